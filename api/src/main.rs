@@ -6,20 +6,20 @@ use std::process::ExitCode;
 use api::config::{Arguments, Command, OctoCommand, TokenCommand};
 use api::webhooks::{self, WebhookCommand};
 use api::{octo, openapi, serve, tokens};
-use migration::start::StopSignal;
-use migration::terminal::{print_error, show};
 use mimalloc::MiMalloc;
+use program::StopSignal;
+use program::terminal::{print_error, show};
 
 /// Takes less processor time for a request than the allocator of the C library (`docs/benchmarks.md`).
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
 fn main() -> ExitCode {
-    migration::start::run(program())
+    program::run(parse_and_run())
 }
 
-async fn program() -> ExitCode {
-    let arguments: Arguments = match migration::arguments::parse() {
+async fn parse_and_run() -> ExitCode {
+    let arguments: Arguments = match program::arguments::parse() {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };

@@ -4,7 +4,7 @@ use std::error::Error;
 
 use jobs::booking::{BookingSystem as _, CheckError};
 use jobs::config::{self, BookingArgs};
-use migration::terminal::print_error;
+use program::terminal::print_error;
 
 /// Checks `OCTO_ITEMS` against the supplier at `BOOKING_URL`. Returns the text for standard output.
 ///
@@ -22,5 +22,5 @@ pub async fn check(booking: &BookingArgs) -> Result<String, Box<dyn Error>> {
         checked => checked?,
     }
     let name = supplier.supplier().await.unwrap_or_else(|| "the supplier".into());
-    Ok(format!("OK: {} can book every item in OCTO_ITEMS\n", migration::terminal::printable(&name)))
+    Ok(format!("OK: {} can book every item in OCTO_ITEMS\n", program::terminal::printable(&name)))
 }

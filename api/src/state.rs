@@ -8,6 +8,7 @@ use entity::database::{Database, StoreError};
 use entity::key::{Fingerprint, KeyDigest, Record};
 use entity::lifecycle::Keys;
 use jobs::boot_clock::{BootInstant, millis};
+use jobs::log_limiter::LogLimiter;
 use jobs::metrics::Exposition;
 use jobs::operator::Operator;
 use jobs::scheduled::Patience;
@@ -53,10 +54,8 @@ pub struct Service {
     rate_limiter: Option<RateLimiter>,
     /// Keys that the rate limiter has counted. Ten requests at once with one key count once.
     admitted: Cache<KeyDigest, ()>,
-    storage_fault_logged: Cache<(), ()>,
+    storage_faults: LogLimiter<10_000>,
 }
-
-const STORAGE_FAULT_EVERY: Duration = Duration::from_secs(10);
 
 impl Service {
     /// `open`: the server runs without tokens.
@@ -82,7 +81,7 @@ impl Service {
             stopping: CancellationToken::new(),
             rate_limiter: http.rate_limit.0.map(|(count, period)| RateLimiter::new(count, period)),
             admitted: recent_keys(),
-            storage_fault_logged: Cache::builder().max_capacity(1).time_to_live(STORAGE_FAULT_EVERY).build(),
+            storage_faults: LogLimiter::default(),
             settler,
         }
     }
@@ -163,7 +162,7 @@ impl Service {
     /// Logs why the database does not answer, at most every ten seconds. Callers learn only that it does not.
     pub fn log_storage_fault(&self) {
         let db = self.db().clone();
-        if self.storage_fault_logged.entry(()).or_insert(()).is_fresh() {
+        if self.storage_faults.pass("no answer", BootInstant::now()).is_some() {
             tokio::spawn(async move {
                 if let Some(fault) = db.find_fault().await {
                     tracing::warn!(fault, "the database does not answer");

@@ -10,7 +10,7 @@ use entity::webhook::{self, Again, Event, EventFilter, Webhook};
 use jobs::boot_clock::millis;
 use jobs::config::{account, duration};
 use jobs::webhooks::{self as sender, Receiver, Verdict};
-use migration::terminal::printable;
+use program::terminal::printable;
 
 use crate::auth::LOCAL_ACCOUNT;
 

@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use clap::{Args, ValueEnum};
 use entity::database::{Database, DatabaseSettings};
-use migration::start::{Start, StopSignal};
+use migration::start::Start;
+use program::StopSignal;
 use reqwest::Url;
 use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use migration::start::StopSignal;
+use program::StopSignal;
 use tokio::time::{Instant, timeout_at};
 
 /// A fifth of the grace, and at most this, is reserved for the last writes.

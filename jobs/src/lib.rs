@@ -13,6 +13,7 @@ pub mod config;
 pub mod drain;
 pub mod health;
 pub mod listener;
+pub mod log_limiter;
 pub mod metrics;
 pub mod monitor;
 pub mod operator;

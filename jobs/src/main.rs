@@ -21,8 +21,8 @@ use jobs::operator::cli::report::{self, Report};
 use jobs::scheduled::{self, Patience};
 use jobs::settle::Settler;
 use jobs::settle::journal::Journal;
-use migration::start::StopSignal;
-use migration::terminal::{print_error, say, show};
+use program::StopSignal;
+use program::terminal::{print_error, say, show};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -77,11 +77,11 @@ enum JobName {
 }
 
 fn main() -> ExitCode {
-    migration::start::run(program())
+    program::run(parse_and_run())
 }
 
-async fn program() -> ExitCode {
-    let arguments: Arguments = match migration::arguments::parse() {
+async fn parse_and_run() -> ExitCode {
+    let arguments: Arguments = match program::arguments::parse() {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };
@@ -182,7 +182,7 @@ async fn run(arguments: Arguments) -> Result<ExitCode, Box<dyn Error>> {
     }
     let scheduler = scheduled::start(&arguments.schedule, release, cleanup, webhooks).await?;
     say("jobs: the scheduler runs; stop it with SIGTERM or Ctrl-C");
-    migration::start::tell_systemd_ready();
+    program::tell_systemd_ready();
     stop_signal.requested().await;
     stop.cancel();
     tasks.close();

@@ -5,13 +5,13 @@ use std::io::{IsTerminal, Write as _};
 use std::sync::OnceLock;
 use std::time::Duration;
 
-use migration::terminal::{briefly, logs_to_journal, printable};
 use opentelemetry::Context;
 use opentelemetry::propagation::TextMapPropagator as _;
 use opentelemetry::trace::{TraceContextExt as _, TracerProvider as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::propagation::TraceContextPropagator;
 use opentelemetry_sdk::trace::SdkTracerProvider;
+use program::terminal::{briefly, logs_to_journal, printable};
 use tracing::field::Field;
 use tracing::{Event, Level, Span, Subscriber};
 use tracing_appender::non_blocking::{ErrorCounter, NonBlockingBuilder, WorkerGuard};

@@ -14,7 +14,6 @@ use tokio::time::timeout;
 use crate::connect::CHECK_WITHIN;
 use crate::session::Sessions;
 
-pub mod arguments;
 pub mod backup;
 pub mod connect;
 mod m20261202_000001_create_idempotency_key;
@@ -37,7 +36,9 @@ mod server;
 pub mod session;
 mod sqlite_files;
 pub mod start;
-pub mod terminal;
+
+// Release 0.2.0 had these modules here.
+pub use program::{arguments, terminal};
 
 /// An arbitrary number. Every process of this service must use the same one.
 const ADVISORY_LOCK: i64 = 0x7265_7365_7276_6501;

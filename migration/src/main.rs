@@ -2,8 +2,9 @@
 
 use clap::{Parser, Subcommand};
 use migration::session::Sessions;
-use migration::start::{Start, StopSignal};
-use migration::terminal::{print_error, say};
+use migration::start::Start;
+use program::StopSignal;
+use program::terminal::{print_error, say};
 use sea_orm_migration::sea_orm::ConnectOptions;
 use std::error::Error;
 use std::process::ExitCode;
@@ -32,11 +33,11 @@ enum Command {
 }
 
 fn main() -> ExitCode {
-    migration::start::run(program())
+    program::run(parse_and_run())
 }
 
-async fn program() -> ExitCode {
-    let arguments: Arguments = match migration::arguments::parse() {
+async fn parse_and_run() -> ExitCode {
+    let arguments: Arguments = match program::arguments::parse() {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };

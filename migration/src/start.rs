@@ -1,23 +1,21 @@
-//! The start of every program. A signal can stop it at any time. If a step takes long, the program says what it is
+//! A program waits for its database at the start. A signal can stop it at any time. If a step takes long, the program says what it is
 //! waiting for, and which process or session blocks it.
 
 use std::collections::BTreeSet;
 use std::error::Error;
-use std::fmt::Display;
 use std::future::Future;
-use std::io;
 use std::path::Path;
-use std::process::ExitCode;
 use std::time::Duration;
 
+use program::terminal;
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _, Row as _};
-use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::time::timeout;
 
 use crate::ADVISORY_LOCK;
 use crate::connect::{Place, message};
 use crate::sqlite_files::locked_by;
-use crate::terminal;
+
+pub use program::{StopSignal, Stopped, tell_systemd_ready};
 
 /// A step that takes longer than this says what it is waiting for.
 const FIRST_REPORT_AFTER: Duration = Duration::from_secs(2);
@@ -27,59 +25,6 @@ const QUERY_TIMEOUT: Duration = Duration::from_secs(1);
 /// A migration waits for its lock only briefly and then tries again, so one query may miss it.
 const QUERY_ATTEMPTS: u32 = 10;
 const QUERY_PAUSE: Duration = Duration::from_millis(100);
-
-/// Receives SIGTERM and SIGINT. A process with id 1, such as the first one in a container, ignores these signals unless
-/// it receives them. So create this before anything else.
-#[derive(Debug)]
-pub struct StopSignal {
-    terminate: Signal,
-    interrupt: Signal,
-}
-
-#[derive(Debug, thiserror::Error)]
-#[error("stopped while waiting for {0}")]
-pub struct Stopped(String);
-
-impl StopSignal {
-    /// From now on, the signals no longer end the process by themselves.
-    ///
-    /// # Errors
-    /// The error of the operating system.
-    pub fn receive() -> io::Result<Self> {
-        Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
-    }
-
-    /// Returns at the next signal, or immediately if one has arrived since the last call.
-    pub async fn requested(&mut self) {
-        tokio::select! {
-            _ = self.terminate.recv() => {}
-            _ = self.interrupt.recv() => {}
-        }
-    }
-
-    /// Does `work` unless a signal arrives first. `awaited` tells the user what the program is waiting for.
-    ///
-    /// # Errors
-    /// [`Stopped`], or the error of the work.
-    pub async fn unless<T, E: Into<Box<dyn Error>>>(
-        &mut self,
-        awaited: impl Display,
-        work: impl Future<Output = Result<T, E>>,
-    ) -> Result<T, Box<dyn Error>> {
-        tokio::select! {
-            biased;
-            () = self.requested() => Err(Stopped(awaited.to_string()).into()),
-            done = work => done.map_err(Into::into),
-        }
-    }
-}
-
-/// Tells systemd that the service is ready. `systemctl start` waits for this, and fails if the process exits first. Does nothing without systemd.
-pub fn tell_systemd_ready() {
-    if let Err(error) = sd_notify::notify(&[sd_notify::NotifyState::Ready]) {
-        tracing::warn!(%error, "cannot tell systemd that the service is ready");
-    }
-}
 
 #[derive(Debug)]
 pub struct Start<'a> {
@@ -117,18 +62,6 @@ async fn report_waiting(database_url: &str, awaited: &str) -> std::convert::Infa
         }
         tokio::time::sleep(NEXT_REPORT_AFTER).await;
     }
-}
-
-/// Runs a program. Its end does not wait for blocking calls: a name lookup may take half a minute and cannot be interrupted.
-///
-/// # Panics
-/// The operating system gives the process no thread.
-#[expect(clippy::expect_used, reason = "nothing can run without threads")]
-pub fn run(program: impl Future<Output = ExitCode>) -> ExitCode {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("threads for the program");
-    let code = runtime.block_on(program);
-    runtime.shutdown_background();
-    code
 }
 
 /// Returns a sentence that says why the database does not answer, if that can be found out.
@@ -187,32 +120,4 @@ async fn lock_holders(session: &mut sqlx::PgConnection) -> Result<Vec<String>, s
         tokio::time::sleep(QUERY_PAUSE).await;
     }
     Ok(holders.into_iter().collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use std::sync::mpsc;
-
-    use super::*;
-
-    /// As a name lookup does whose server does not answer.
-    #[test]
-    fn the_end_of_a_program_does_not_wait_for_a_blocking_call() {
-        let (answer, lookup) = mpsc::channel::<()>();
-        let (ended_tx, ended) = mpsc::channel();
-        std::thread::spawn(move || {
-            let code = run(async {
-                let (begun_tx, begun) = tokio::sync::oneshot::channel();
-                tokio::task::spawn_blocking(move || {
-                    let _ = begun_tx.send(());
-                    let _ = lookup.recv();
-                });
-                let _ = begun.await;
-                ExitCode::SUCCESS
-            });
-            let _ = ended_tx.send(code);
-        });
-        assert!(ended.recv_timeout(Duration::from_secs(60)).is_ok(), "it waits for the call");
-        drop(answer);
-    }
 }

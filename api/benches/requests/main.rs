@@ -32,8 +32,8 @@ use std::error::Error;
 use std::process::ExitCode;
 
 use arguments::{Arguments, Role};
-use migration::start::StopSignal;
 use mimalloc::MiMalloc;
+use program::StopSignal;
 use server::Servers;
 use tokio::runtime::Builder;
 

@@ -18,10 +18,11 @@ use std::time::Duration;
 use hyper::body::Incoming;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::server::conn::auto;
-use poem::Endpoint;
+use poem::endpoint::BoxEndpoint;
 use poem::http::uri::Scheme;
 use poem::http::{StatusCode, header};
 use poem::web::{LocalAddr, RemoteAddr};
+use poem::{Endpoint, EndpointExt as _};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
@@ -81,9 +82,20 @@ impl ConnectionCutter {
 /// requests finish for at most `grace`. Returns the number of connections that it had to cut after `grace`.
 ///
 /// A panic in a handler ends only its own connection, or on HTTP/2 its own stream.
-pub async fn serve<E: Endpoint + 'static>(
+pub fn serve(
     listener: TcpListener,
-    endpoint: E,
+    endpoint: impl Endpoint + 'static,
+    limits: Limits,
+    shutdown: CancellationToken,
+    grace: Duration,
+) -> impl Future<Output = usize> {
+    // With one type for all endpoints, the code of HTTP is compiled once.
+    accept(listener, endpoint.map_to_response().boxed(), limits, shutdown, grace)
+}
+
+async fn accept(
+    listener: TcpListener,
+    endpoint: BoxEndpoint<'static>,
     limits: Limits,
     shutdown: CancellationToken,
     grace: Duration,
@@ -138,15 +150,15 @@ fn concerns_one_connection(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset | io::ErrorKind::ConnectionRefused)
 }
 
-struct Connection<E> {
-    endpoint: Arc<E>,
+struct Connection {
+    endpoint: Arc<BoxEndpoint<'static>>,
     remote: RemoteAddr,
     limits: Limits,
     shutdown: CancellationToken,
     cut: CancellationToken,
 }
 
-impl<E: Endpoint + 'static> Connection<E> {
+impl Connection {
     async fn run(self, stream: TcpStream) {
         // Without this option, small responses wait for the caller's delayed acknowledgement.
         let _ = stream.set_nodelay(true);

@@ -14,7 +14,6 @@ pub mod counts;
 mod create;
 mod heartbeat;
 pub mod journal;
-mod log_limiter;
 pub mod policy;
 mod store;
 
@@ -32,6 +31,7 @@ use tracing::field::Empty;
 use crate::booking::{BookingSystem, NoEffect, Reason, Refusal};
 use crate::boot_clock::BootInstant;
 use crate::health::Health;
+use crate::log_limiter::LogLimiter;
 use crate::metrics::Metrics;
 use crate::operator::Operator;
 use crate::representation;
@@ -40,7 +40,6 @@ use attempt::Attempt;
 use counts::Counts;
 use heartbeat::LiveLease;
 use journal::Journal;
-use log_limiter::LogLimiter;
 use policy::{Capabilities, Timing, Trigger};
 
 pub(crate) use create::booked;

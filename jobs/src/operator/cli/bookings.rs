@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use migration::terminal::printable;
+use program::terminal::printable;
 
 use super::read_list;
 use crate::operator::Operator;

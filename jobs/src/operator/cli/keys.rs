@@ -9,7 +9,7 @@ use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::KeyFilter;
 use entity::reservation::{self, Details};
 use entity::timestamp::Timestamp;
-use migration::terminal::{print_error, printable};
+use program::terminal::{print_error, printable};
 
 use super::many::{self, OneOrAll, Settle};
 use super::{Action, booking_id};

@@ -9,7 +9,7 @@ use clap::builder::NonEmptyStringValueParser;
 use entity::key::{KeyState, Operation};
 use entity::lifecycle::KeyFilter;
 use entity::timestamp::Timestamp;
-use migration::terminal::printable;
+use program::terminal::printable;
 
 use super::keys::operation;
 use super::{Action, operator_name, read_list};

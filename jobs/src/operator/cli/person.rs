@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use clap::Subcommand;
 use entity::lifecycle::Person;
-use migration::terminal::printable;
+use program::terminal::printable;
 
 use super::Action;
 use crate::operator::person::Similar;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use entity::daily_count;
 use entity::database::StoreError;
 use entity::timestamp::Timestamp;
-use migration::terminal::printable;
+use program::terminal::printable;
 
 use crate::boot_clock::millis;
 use crate::config::duration;

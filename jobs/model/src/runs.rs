@@ -1,7 +1,7 @@
 //! The tests. The promises hold, every broken rule is found, and every assumption is needed.
 //!
 //! This command prints the number of states and the counter-examples:
-//! `cargo test -p jobs --test model -- --nocapture --test-threads=1`.
+//! `cargo test -p model -- --nocapture --test-threads=1`.
 //! `MODEL_BOUNDS=large` selects larger bounds, which need a release build.
 
 use std::time::Instant;
