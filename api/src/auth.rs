@@ -1,21 +1,20 @@
 //! Finds the account of a caller by its bearer token. An open server takes callers without a valid token for the account `local`.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use entity::api_token::{self, Principal, Role};
 use entity::api_token_use;
+use entity::database::Database;
 use jobs::boot_clock::{BootInstant, millis};
 use moka::sync::Cache;
+use poem::Request;
 use poem::http::header;
-use poem::{Request, RequestBody, Result};
-use poem_openapi::registry::{MetaSecurityScheme, Registry};
-use poem_openapi::{ApiExtractor, ApiExtractorType, ExtractParamOptions};
 use sha2::{Digest, Sha256};
+use tokio_util::task::TaskTracker;
 use tracing::Span;
 
 use crate::problem::{Code, Problem};
-use crate::state::Service;
+use crate::storage;
 
 pub const LOCAL_ACCOUNT: &str = "local";
 /// A token stays valid for this long after the beginning of its last check, however long the check took. So every process refuses a revoked
@@ -23,7 +22,6 @@ pub const LOCAL_ACCOUNT: &str = "local";
 const TOKEN_VALID: Duration = Duration::from_secs(4);
 /// How often a process notes in the database that it uses a token.
 const NOTE_USE_EVERY: Duration = Duration::from_secs(60);
-const SCHEME: &str = "bearerToken";
 
 /// The authenticated caller. Every operation takes it first, so nothing else is read before.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -43,8 +41,8 @@ pub struct OperatorCaller {
 impl OperatorCaller {
     /// # Errors
     /// `unauthenticated` or `forbidden`.
-    pub async fn of(service: &Arc<Service>, request: &Request) -> Result<Self, Problem> {
-        let caller = service.authenticator.authenticate(service, request).await?;
+    pub async fn of(authenticator: &Authenticator, request: &Request) -> Result<Self, Problem> {
+        let caller = authenticator.authenticate(request).await?;
         if caller.principal.role != Role::Operator {
             return Err(Problem::new(Code::Forbidden, "This address needs a token with the role `operator`. Nothing was done."));
         }
@@ -60,44 +58,14 @@ impl Caller {
     }
 }
 
-impl<'a> ApiExtractor<'a> for Caller {
-    const TYPES: &'static [ApiExtractorType] = &[ApiExtractorType::SecurityScheme];
-
-    type ParamType = ();
-    type ParamRawType = ();
-
-    fn register(registry: &mut Registry) {
-        registry.create_security_scheme(
-            SCHEME,
-            MetaSecurityScheme {
-                ty: "http",
-                description: Some(
-                    "A token made by `api token create`. A server without tokens asks for none, takes any, and listens on loopback only.",
-                ),
-                name: None,
-                key_in: None,
-                scheme: Some("bearer"),
-                bearer_format: None,
-                flows: None,
-                openid_connect_url: None,
-            },
-        );
-    }
-
-    fn security_schemes() -> Vec<&'static str> {
-        vec![SCHEME]
-    }
-
-    async fn from_request(request: &'a Request, _: &mut RequestBody, _: ExtractParamOptions<()>) -> Result<Self> {
-        let service = Service::of(request)?;
-        Ok(service.authenticator.authenticate(&service, request).await?)
-    }
-}
-
 #[derive(Debug)]
 pub struct Authenticator {
     /// The server was started for its own machine, without a token.
     open: bool,
+    db: Database,
+    storage_timeout: Duration,
+    /// A graceful stop waits for these.
+    tasks: TaskTracker,
     known: KnownTokens,
     /// Tokens whose use was noted lately.
     noted: Cache<[u8; 32], ()>,
@@ -127,17 +95,17 @@ impl KnownTokens {
 impl Authenticator {
     /// `open`: the server takes callers without a token.
     #[must_use]
-    pub fn new(open: bool) -> Self {
+    pub fn new(open: bool, db: Database, storage_timeout: Duration, tasks: TaskTracker) -> Self {
         let noted = Cache::builder().max_capacity(10_000).time_to_live(NOTE_USE_EVERY).build();
-        Self { open, known: KnownTokens::new(), noted, process: rand::random() }
+        Self { open, db, storage_timeout, tasks, known: KnownTokens::new(), noted, process: rand::random() }
     }
 
-    async fn authenticate(&self, service: &Arc<Service>, request: &Request) -> Result<Caller, Problem> {
+    pub(crate) async fn authenticate(&self, request: &Request) -> Result<Caller, Problem> {
         let token = bearer_token(request);
         // An open server checks tokens, too: the first one may have been created since the start. If it did not count yet, a retry after the
         // restart would reach another account and book again.
         let known = match &token {
-            Some(token) => self.find(service, token).await?,
+            Some(token) => self.find(token).await?,
             None => None,
         };
         let anyone = || Caller { principal: Principal { account: LOCAL_ACCOUNT.into(), role: Role::Operator }, token: None };
@@ -152,26 +120,26 @@ impl Authenticator {
     }
 
     /// `None` if there is no such token, or it was revoked.
-    async fn find(&self, service: &Arc<Service>, token: &str) -> Result<Option<Caller>, Problem> {
+    async fn find(&self, token: &str) -> Result<Option<Caller>, Problem> {
         let digest: [u8; 32] = Sha256::digest(token).into();
         let caller = |principal| Caller { principal, token: Some(digest) };
         if let Some(principal) = self.known.find(&digest, BootInstant::now()) {
             return Ok(Some(caller(principal)));
         }
-        let (db, checked_at, token) = (service.db().clone(), BootInstant::now(), token.to_owned());
-        let found = service.storage(async move { api_token::authenticate(&db, &token).await }).await?;
+        let (db, checked_at, token) = (self.db.clone(), BootInstant::now(), token.to_owned());
+        let found = storage::run(self.storage_timeout, async move { api_token::authenticate(&db, &token).await }).await?;
         if let Some(principal) = &found {
             self.known.insert(digest, checked_at, principal.clone());
-            self.note_use(service, digest);
+            self.note_use(digest);
         }
         Ok(found.map(caller))
     }
 
     /// No request waits for this.
-    fn note_use(&self, service: &Arc<Service>, digest: [u8; 32]) {
+    fn note_use(&self, digest: [u8; 32]) {
         if self.noted.entry(digest).or_insert(()).is_fresh() {
-            let (db, noted, process) = (service.db().clone(), self.noted.clone(), self.process);
-            service.settler.tasks().spawn(async move {
+            let (db, noted, process) = (self.db.clone(), self.noted.clone(), self.process);
+            self.tasks.spawn(async move {
                 if let Err(error) = api_token_use::note(&db, &digest, process).await {
                     tracing::debug!(%error, "cannot note the use of a token");
                     noted.invalidate(&digest);

@@ -6,6 +6,7 @@ use jobs::boot_clock::millis;
 use poem::web::Json;
 use poem::{IntoResponse, Request, Response, Result};
 use poem_openapi::param::Path;
+use poem_openapi::types::ToJSON as _;
 use poem_openapi::{OpenApi, Tags};
 use serde_json::json;
 
@@ -14,7 +15,7 @@ use crate::idempotency::fingerprint;
 use crate::idempotency::key::{self, KeySyntax};
 use crate::openapi::parameters::QueryParameter;
 use crate::openapi::responses::{Documented, documented};
-use crate::openapi::schemas::{IdempotencyKeyBody, IdempotencyPolicyBody, OperationBody};
+use crate::openapi::schemas::{FingerprintPolicyBody, IdempotencyKeyBody, IdempotencyPolicyBody, OperationBody};
 use crate::problem::{Code, Problem};
 use crate::query::{QueryParameters, invalid};
 use crate::state::Service;
@@ -77,6 +78,7 @@ async fn get(request: &Request, caller: &Caller, key: &str) -> Result<Response, 
         State::Released { expires_at_ms, .. } => (None, expires_at_ms),
         State::InProgress { .. } | State::OutcomeUnknown { .. } => (None, None),
     };
+    // `IdempotencyKeyBody` would write times with `+00:00`, and callers get them with `Z`.
     let body = json!({
         "key": key.as_str(),
         "operation": operation.as_str(),
@@ -95,21 +97,25 @@ fn policy(request: &Request) -> Result<Response, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let settings = service.settler.settings();
-    let body = json!({
-        "header": "Idempotency-Key",
-        "key_syntax": match service.key_syntax { KeySyntax::Lenient => "lenient", KeySyntax::Strict => "strict" },
-        "key_max_length": 255,
-        "scope": ["account", "method", "route"],
-        "retention_ms": millis(settings.retention),
-        "lease_ms": millis(settings.lease),
-        "stored": ["status", "Content-Type", "Location", "ETag", "body"],
-        "fingerprint": {
-            "version": fingerprint::CURRENT,
-            "algorithm": "SHA-256",
-            "canonical_form": "RFC 8785",
-            "members": ["version", "method", "route", "path_parameters", "body"],
+    let texts = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
+    let body = IdempotencyPolicyBody {
+        header: "Idempotency-Key".into(),
+        key_syntax: match service.key_syntax {
+            KeySyntax::Lenient => "lenient".into(),
+            KeySyntax::Strict => "strict".into(),
         },
-        "client_reference": true,
-    });
-    Ok(Json(body).into_response())
+        key_max_length: 255,
+        scope: texts(&["account", "method", "route"]),
+        retention_ms: millis(settings.retention),
+        lease_ms: millis(settings.lease),
+        stored: texts(&["status", "Content-Type", "Location", "ETag", "body"]),
+        fingerprint: FingerprintPolicyBody {
+            version: fingerprint::CURRENT.into(),
+            algorithm: "SHA-256".into(),
+            canonical_form: "RFC 8785".into(),
+            members: texts(&["version", "method", "route", "path_parameters", "body"]),
+        },
+        client_reference: Some(true),
+    };
+    Ok(Json(body.to_json()).into_response())
 }

@@ -23,5 +23,6 @@ pub mod sandbox;
 pub mod serve;
 pub mod server;
 pub mod state;
+pub mod storage;
 pub mod tokens;
 pub mod webhooks;

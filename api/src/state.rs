@@ -26,6 +26,7 @@ use crate::idempotency::waiters::KeyWaiters;
 use crate::metrics::Metrics;
 use crate::problem::{Code, Problem};
 use crate::rate_limit::RateLimiter;
+use crate::storage::{self, storage_problem, storage_unavailable};
 
 #[derive(Debug)]
 pub struct Service {
@@ -64,14 +65,14 @@ impl Service {
         let recent_keys = || Cache::builder().max_capacity(100_000).time_to_live(Duration::from_secs(300)).build();
         Self {
             keys: settler.keys().clone(),
-            authenticator: Authenticator::new(open),
+            authenticator: Authenticator::new(open, settler.keys().db().clone(), storage_timeout, settler.tasks().clone()),
             waiting: KeyWaiters::default(),
             responses: ResponseCache::new(http.answer_cache.0),
             known: recent_keys(),
             metrics: Metrics::default(),
             exposition: Exposition::new(settler.keys().clone(), settler.metrics().clone()),
             patience,
-            operator: settler.operator(),
+            operator: Operator::of(&settler),
             storage_timeout,
             answer_within: settler.settings().answer_within,
             public_base: settler.settings().public_base.clone(),
@@ -97,24 +98,15 @@ impl Service {
         self.keys.db()
     }
 
-    /// Runs a database operation in its own task, because a statement must not be cancelled half-way, and waits for it at most
-    /// `DATABASE_ACQUIRE_TIMEOUT`.
+    /// Runs a database operation with `DATABASE_ACQUIRE_TIMEOUT`.
     ///
     /// # Errors
-    /// `storage-unavailable`, or `internal` if a row cannot be read.
+    /// As [`storage::run`].
     pub async fn storage<T: Send + 'static>(
         &self,
         operation: impl Future<Output = Result<T, StoreError>> + Send + 'static,
     ) -> Result<T, Problem> {
-        match tokio::time::timeout(self.storage_timeout, tokio::spawn(operation)).await {
-            Ok(Ok(Ok(value))) => Ok(value),
-            Ok(Ok(Err(error))) => Err(storage_problem(&error)),
-            Ok(Err(panicked)) => {
-                tracing::error!(%panicked, "a database operation panicked");
-                Err(Problem::new(Code::Internal, "The service failed while it handled this request."))
-            }
-            Err(_elapsed) => Err(storage_unavailable()),
-        }
+        storage::run(self.storage_timeout, operation).await
     }
 
     /// Finds a key, even if it has expired. The read belongs to its batch, so a caller may stop waiting for it at any time.
@@ -190,23 +182,4 @@ impl Service {
     pub const fn is_rate_limited(&self) -> bool {
         self.rate_limiter.is_some()
     }
-}
-
-/// The problem for a caller whose database operation failed. Logs the error, so nobody else needs to.
-pub fn storage_problem(error: &StoreError) -> Problem {
-    match error {
-        StoreError::Unavailable(_) => {
-            tracing::warn!(%error, "a database operation failed");
-            storage_unavailable()
-        }
-        StoreError::Unreadable(_) => {
-            tracing::error!(%error, "a stored row is unreadable");
-            Problem::new(Code::Internal, "The service failed while it handled this request.")
-        }
-    }
-}
-
-fn storage_unavailable() -> Problem {
-    Problem::new(Code::StorageUnavailable, "The service cannot reach its storage. Send the same request again.")
-        .retry_after_s(rand::random_range(1..=3))
 }

@@ -3,13 +3,11 @@
 //! The journal is evidence, not state: no decision depends on it. It is written in batches beside the work, so the last moments before a
 //! crash may be missing.
 
-use std::sync::LazyLock;
-
 use sea_orm::entity::prelude::*;
 use sea_orm::{Condition, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
 use crate::database::batch::{ABSENT, BatchSql, Kind};
-use crate::database::sql::{ROW_ID, Sql, ties};
+use crate::database::sql::{ROW_ID, Sql, statement, ties};
 use crate::database::{Database, StoreError};
 use crate::key::KeyDigest;
 
@@ -60,7 +58,7 @@ pub struct Entry {
 /// Entries in one statement at most: SQLite takes 32766 parameters.
 pub const BATCH: usize = 500;
 
-static WRITE: LazyLock<BatchSql<11>> = LazyLock::new(|| {
+statement!(WRITE as BatchSql<11>, {
     let columns = [
         ("tie", Kind::Number),
         ("reference", Kind::Text),
@@ -140,11 +138,11 @@ pub async fn find(db: &Database, request_id: Option<&str>, keys: &[KeyDigest]) -
     Ok(db.all::<Model>("find in journal", &query).await?.pop().map(|entry| entry.reference))
 }
 
-static DELETE: LazyLock<Sql> = LazyLock::new(|| {
+statement!(DELETE as Sql, {
     Sql::new(
         "delete journal",
         "WITH due AS MATERIALIZED (SELECT id FROM attempt_journal AS old WHERE at_ms <= {now} - $1 \
-         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{c} = old.reference) ORDER BY at_ms LIMIT $2 \
+         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = old.reference) ORDER BY at_ms LIMIT $2 \
          {skip_locked}) DELETE FROM attempt_journal WHERE id IN (SELECT id FROM due)",
     )
 });

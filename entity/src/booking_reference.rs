@@ -1,12 +1,10 @@
 //! The table `booking_reference`: later references of a booking, for booking systems in which a reference can be spent. The first reference is the
 //! reservation's id and has no row.
 
-use std::sync::LazyLock;
-
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;
 use crate::lifecycle::Lease;
@@ -34,25 +32,25 @@ const INSERT: &str = "INSERT INTO booking_reference (id, reference, reservation_
      SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference)";
 
 // Only the owner of the lease may book under another reference.
-static NOTE: LazyLock<Sql> = LazyLock::new(|| {
+statement!(NOTE as Sql, {
     let of_lease = "digest = $3 AND lease_token = $4 AND lease_ended_at_ms IS NULL AND lease_until_ms > {now}";
     Sql::new("note reference", &format!("{INSERT}, $1, $2, {{now}} FROM idempotency_key WHERE {of_lease}"))
 });
 
 // The lock makes a claim of the key wait, so its worker reads the new reference.
-static NOTE_RELEASED: LazyLock<Sql> = LazyLock::new(|| {
-    let seen = "reference{c} = $2 AND attempt = $3 AND state = 'released' {for_update}";
+statement!(NOTE_RELEASED as Sql, {
+    let seen = "reference{by_bytes} = $2 AND attempt = $3 AND state = 'released' {for_update}";
     Sql::new("note reference", &format!("{INSERT}, $1, reservation_id, {{now}} FROM idempotency_key WHERE {seen}"))
 });
 
-static NOTE_ADOPTED: LazyLock<Sql> = LazyLock::new(|| Sql::new("note reference", &format!("{INSERT}, $1, $2, {{now}}")));
+statement!(NOTE_ADOPTED = "note reference", "{INSERT}, $1, $2, {{now}}");
 
-static DELETE: LazyLock<Sql> = LazyLock::new(|| {
+statement!(DELETE as Sql, {
     Sql::new(
         "delete references",
         "DELETE FROM booking_reference WHERE id IN (SELECT id FROM booking_reference AS old WHERE created_at_ms <= {now} - $1 \
-         AND NOT EXISTS (SELECT 1 FROM reservation WHERE reservation.id{c} = old.reservation_id) \
-         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{c} = old.reservation_id) LIMIT $2)",
+         AND NOT EXISTS (SELECT 1 FROM reservation WHERE reservation.id{by_bytes} = old.reservation_id) \
+         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = old.reservation_id) LIMIT $2)",
     )
 });
 

@@ -1,12 +1,10 @@
 //! The table `job_run`: when each scheduled job last succeeded, in any process.
 
-use std::sync::LazyLock;
-
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::ExprTrait as _;
 use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
@@ -33,7 +31,7 @@ pub struct LastSuccess {
     pub age_ms: i64,
 }
 
-static SUCCEEDED: LazyLock<Sql> = LazyLock::new(|| {
+statement!(SUCCEEDED as Sql, {
     Sql::new(
         "note job run",
         "INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, {now}, $2) \

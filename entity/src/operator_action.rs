@@ -1,11 +1,9 @@
 //! The table `operator_action`: an audit of what operators did to keys. Each row is written in the commit that does it, and is never deleted.
 
-use std::sync::LazyLock;
-
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QueryTrait as _};
 
-use crate::database::sql::{ROW_ID, Sql, ties};
+use crate::database::sql::{ROW_ID, Sql, statement, ties};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;
 
@@ -54,7 +52,7 @@ impl<'a> From<&'a Record> for Subject<'a> {
     }
 }
 
-static WRITE: LazyLock<Sql> = LazyLock::new(|| {
+statement!(WRITE as Sql, {
     let insert = "INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) {with_id}";
     Sql::new("write audit", &format!("{insert} VALUES ({ROW_ID} + $1, {{now}}, $2, $3, $4, $5, $6, $7)"))
 });

@@ -119,6 +119,13 @@ fn whole(db: &Database, reservations: Select<Entity>) -> SelectStatement {
 }
 
 impl Reservation {
+    /// A reservation that the booking system has just confirmed. `created_at_ms` is when its key was claimed.
+    #[must_use]
+    pub const fn new(id: String, account: String, details: Details, booking_id: String, created_at_ms: i64) -> Self {
+        let (status, updated_at_ms) = (Status::Confirmed, created_at_ms);
+        Self { id, account, status, details, booking_id, booked_as: None, version: 1, busy_for_ms: None, created_at_ms, updated_at_ms }
+    }
+
     fn read(row: &QueryResult) -> Result<Self, StoreError> {
         let Row { reservation: model, booked_as, now_ms } = Row::from_query_result(row, "")?;
         let unreadable = |column: &str| StoreError::Unreadable(format!("reservation.{column}"));

@@ -2,12 +2,10 @@
 //!
 //! A trigger writes the events, in the commit that settles a key (see the migration that makes the tables). Nothing here does.
 
-use std::sync::LazyLock;
-
 use sea_orm::{FromQueryResult, Value};
 
 use crate::database::batch::{ABSENT, BatchSql, Kind, WriteBatches as _};
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 
 /// How long the secret before the last rotation still signs, too.
@@ -82,7 +80,7 @@ pub enum Again {
 
 macro_rules! statements {
     ($($name:ident = $label:literal, $template:expr;)*) => {
-        $(static $name: LazyLock<Sql> = LazyLock::new(|| Sql::new($label, $template));)*
+        $(statement!($name = $label, "{}", $template);)*
     };
 }
 
@@ -119,7 +117,7 @@ statements! {
     TAKE = "take events",
         "WITH due AS MATERIALIZED (SELECT id FROM webhook_event AS later WHERE webhook_id = $1 AND next_attempt_at_ms <= {now} \
          AND NOT EXISTS (SELECT 1 FROM webhook_event AS earlier WHERE earlier.webhook_id = $1 \
-         AND earlier.reservation_id{c} = later.reservation_id{c} AND earlier.id < later.id AND earlier.next_attempt_at_ms IS NOT NULL) \
+         AND earlier.reservation_id{by_bytes} = later.reservation_id{by_bytes} AND earlier.id < later.id AND earlier.next_attempt_at_ms IS NOT NULL) \
          ORDER BY next_attempt_at_ms LIMIT $2 {skip_locked}) \
          UPDATE webhook_event SET attempts = attempts + 1, next_attempt_at_ms = {now} + $3 \
          WHERE id IN (SELECT id FROM due) AND next_attempt_at_ms <= {now} \
@@ -288,7 +286,7 @@ pub async fn answered(db: &Database, answers: &[(Event, String, Next)]) -> Resul
 }
 
 // After an event is sent again, its attempts are counted anew. So their number does not tell them apart, but the end of the hold does.
-static ANSWERED: LazyLock<BatchSql<6>> = LazyLock::new(|| {
+statement!(ANSWERED as BatchSql<6>, {
     let columns = [
         ("event_id", Kind::Number),
         ("attempt", Kind::Number),

@@ -18,8 +18,6 @@ use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 
 use crate::boot_clock::BootInstant;
-use crate::settle::Outcome;
-use crate::settle::policy::Trigger;
 use crate::{process, telemetry};
 
 /// A scrape answers within this time, whatever the database does.
@@ -94,9 +92,8 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    pub fn attempt_ended(&self, operation: Operation, outcome: &Outcome, trigger: Trigger) {
-        let trigger = if trigger == Trigger::Request { "request" } else { "release_job" };
-        self.attempts.get_or_create(&AttemptLabels { operation: operation.as_str(), outcome: outcome.name(), trigger }).inc();
+    pub fn attempt_ended(&self, operation: Operation, outcome: &'static str, trigger: &'static str) {
+        self.attempts.get_or_create(&AttemptLabels { operation: operation.as_str(), outcome, trigger }).inc();
     }
 
     /// `result` is one of a few classes.

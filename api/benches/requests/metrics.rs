@@ -5,8 +5,6 @@ use std::time::{Duration, Instant};
 
 use entity::database::statistics::Statistics;
 use entity::key::Operation;
-use jobs::settle::Outcome;
-use jobs::settle::policy::Trigger;
 
 const REQUESTS: u32 = 100_000;
 
@@ -26,7 +24,7 @@ pub fn print() {
             database.statement_seconds.observe(began.elapsed().as_secs_f64());
         }
         work.call_ended("book", "done", black_box(5));
-        work.attempt_ended(Operation::Create, &Outcome::Pending, Trigger::Request);
+        work.attempt_ended(Operation::Create, "pending", "request");
         http.answered("POST", 201, None, black_box(false), took);
     };
     println!("\n| metrics of one request | CPU, µs |\n|---|---:|");

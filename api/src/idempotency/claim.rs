@@ -17,11 +17,12 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tracing::Instrument as _;
 use uuid::Uuid;
 
-use super::flow::IdempotentRequest;
 use super::problems;
+use super::request::IdempotentRequest;
 use crate::problem::Problem;
 use crate::server::memory;
-use crate::state::{Service, storage_problem};
+use crate::state::Service;
+use crate::storage::storage_problem;
 
 /// The requirements of a new key on its reservation, and the reservation as it was then.
 #[derive(Debug, Default)]

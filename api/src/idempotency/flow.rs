@@ -7,9 +7,9 @@
 
 use std::sync::Arc;
 
-use entity::key::{Fingerprint, KeyDigest, Operation, Record, State, StoredResponse};
+use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::ClaimResult;
-use entity::reservation::{Details, Status};
+use entity::reservation::Status;
 use jobs::boot_clock::BootInstant;
 use jobs::representation;
 use jobs::settle::{Outcome, counts};
@@ -17,71 +17,15 @@ use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 
 use super::claim::{NewClaim, claim};
-use super::fingerprint;
-use super::precondition::{self, IfMatch};
+use super::precondition;
 use super::prefer::Preference;
 use super::problems;
+use super::request::{Action, IdempotentRequest};
 use super::response::{Content, KeyedResponse};
 use super::wait_policy::WaitPolicy;
 use crate::found::{Found, unreadable};
 use crate::problem::{Code, Problem};
-use crate::reservations::fields::Change;
 use crate::state::Service;
-
-/// A requested operation with its valid headers and body.
-#[derive(Debug, Clone)]
-pub enum Action {
-    Create(Details),
-    Change { id: String, change: Change, if_match: IfMatch },
-    Cancel { id: String, if_match: IfMatch },
-}
-
-impl Action {
-    #[must_use]
-    pub const fn operation(&self) -> Operation {
-        match self {
-            Self::Create(_) => Operation::Create,
-            Self::Change { .. } => Operation::Change,
-            Self::Cancel { .. } => Operation::Cancel,
-        }
-    }
-
-    /// The reservation in the path.
-    #[must_use]
-    pub fn path_id(&self) -> Option<&str> {
-        match self {
-            Self::Create(_) => None,
-            Self::Change { id, .. } | Self::Cancel { id, .. } => Some(id),
-        }
-    }
-}
-
-/// A request that has passed authentication.
-#[derive(Debug, Clone)]
-pub struct IdempotentRequest {
-    pub account: String,
-    pub action: Action,
-    pub digest: KeyDigest,
-    /// The body in the form of RFC 8785.
-    pub body: Vec<u8>,
-    /// The fingerprint of the request under each version of the rules that this release knows, newest first.
-    pub fingerprints: Vec<Fingerprint>,
-}
-
-impl IdempotentRequest {
-    /// `key` is the decoded idempotency key.
-    #[must_use]
-    pub fn new(account: String, action: Action, key: &str) -> Self {
-        let digest = KeyDigest::of(&account, action.operation(), key);
-        let body = match &action {
-            Action::Create(details) => fingerprint::canonical(details),
-            Action::Change { change, .. } => fingerprint::canonical(change),
-            Action::Cancel { .. } => fingerprint::canonical(&()),
-        };
-        let fingerprints = fingerprint::fingerprints(action.operation(), action.path_id(), &body);
-        Self { account, action, digest, body, fingerprints }
-    }
-}
 
 /// `Retry-After` of a 202 for the request that started the work. Duplicates get a random delay.
 const FIRST_RETRY_S: u64 = 1;

@@ -10,6 +10,7 @@ pub mod key;
 pub mod precondition;
 pub mod prefer;
 pub(crate) mod problems;
+pub mod request;
 pub mod response;
 mod wait_policy;
 pub mod waiters;

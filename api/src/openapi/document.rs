@@ -11,8 +11,10 @@ use serde_json::{Value, json};
 use crate::keys::KeysApi;
 use crate::reservations::ReservationsApi;
 
+pub type Operations = (ReservationsApi, KeysApi);
+
 #[must_use]
-pub fn service() -> OpenApiService<(ReservationsApi, KeysApi), ()> {
+pub fn service() -> OpenApiService<Operations, ()> {
     OpenApiService::new((ReservationsApi, KeysApi), "Reservation API", env!("CARGO_PKG_VERSION"))
         .description(
             "Reservations that can be retried safely. Every `POST` and `PATCH` needs an `Idempotency-Key`. Create one key for each operation \
@@ -46,12 +48,6 @@ pub fn document() -> Value {
     tidy(&mut document);
     super::examples::add_to(&mut document);
     document
-}
-
-/// The operations of a document.
-pub(super) fn operations(document: &mut Value) -> impl Iterator<Item = &mut Value> {
-    let paths = document["paths"].as_object_mut().into_iter().flat_map(|paths| paths.values_mut());
-    paths.filter_map(Value::as_object_mut).flat_map(|operations| operations.values_mut())
 }
 
 fn correct_schemas(schemas: &mut Value) {

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::document::operations;
+use super::operations;
 
 const RECORDED: &str = include_str!("examples.json");
 

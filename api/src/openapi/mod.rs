@@ -8,3 +8,11 @@ pub mod responses;
 pub mod schemas;
 pub mod swagger_ui;
 pub mod yaml;
+
+use serde_json::Value;
+
+/// The operations of a document.
+fn operations(document: &mut Value) -> impl Iterator<Item = &mut Value> {
+    let paths = document["paths"].as_object_mut().into_iter().flat_map(|paths| paths.values_mut());
+    paths.filter_map(Value::as_object_mut).flat_map(|operations| operations.values_mut())
+}

@@ -2,7 +2,8 @@
 
 use serde_json::{Value, json};
 
-use super::document::{operations, tidy};
+use super::document::tidy;
+use super::operations;
 use super::responses;
 
 #[must_use]

@@ -12,7 +12,7 @@ use poem_openapi::registry::{MetaResponses, Registry};
 use poem_openapi::types::{ToJSON, Type};
 use serde_json::{Value, json};
 
-use super::document::operations;
+use super::operations;
 use crate::problem::{MEDIA_TYPE, Problem, ProblemBody};
 
 /// Status and description of a response. The description of a problem names its codes in backticks; `examples` adds their examples.

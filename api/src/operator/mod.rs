@@ -28,7 +28,8 @@ use crate::openapi;
 use crate::openapi::schemas::KeyStateBody;
 use crate::problem::{Code, Problem};
 use crate::query::QueryParameters;
-use crate::state::{Service, storage_problem};
+use crate::state::Service;
+use crate::storage::storage_problem;
 use schemas::{
     ActionBody, BookingBody, DecisionBody, DoneBody, KeyBody, KeyDetailBody, ProposalBody, ResolveBody, SettleBody, SettledBody,
     SummaryBody,
@@ -40,13 +41,17 @@ const LIST_LIMIT: u64 = 500;
 
 pub struct OperatorApi;
 
-fn api() -> OpenApiService<(OperatorApi, WebhooksApi), ()> {
+pub type Operations = (OperatorApi, WebhooksApi);
+
+pub const PREFIX: &str = "/operator";
+
+fn api() -> OpenApiService<Operations, ()> {
     OpenApiService::new((OperatorApi, WebhooksApi), "Reservation API for operators", env!("CARGO_PKG_VERSION"))
         .description(
             "Shows keys of all accounts, and settles those whose outcome is unknown. It needs a token with the role `operator`. Every change \
              of a key needs a reason and is stored in the audit with the fingerprint of the token.",
         )
-        .url_prefix("/operator")
+        .url_prefix(PREFIX)
 }
 
 /// The document of this API.

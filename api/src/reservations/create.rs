@@ -4,9 +4,10 @@ use entity::reservation::Details;
 use poem::Request;
 
 use crate::auth::Caller;
-use crate::idempotency::flow::{self, Action, IdempotentRequest};
+use crate::idempotency::flow;
 use crate::idempotency::key::IdempotencyKey;
 use crate::idempotency::prefer::Preference;
+use crate::idempotency::request::{Action, IdempotentRequest};
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::Problem;
 use crate::query::QueryParameters;

@@ -7,6 +7,7 @@ use poem::http::uri::Authority;
 use poem::http::{Method, StatusCode, header};
 use poem::web::{Data, Query};
 use poem::{Endpoint, EndpointExt, IntoEndpoint, Request, Response, Route, get, handler};
+use poem_openapi::OpenApi as _;
 use serde::Deserialize;
 use tokio_util::sync::CancellationToken;
 
@@ -73,7 +74,7 @@ pub fn app(service: Arc<Service>, settings: AppSettings) -> impl Endpoint<Output
         .at("/metrics", get(health::metrics))
         .at("/favicon.ico", get(icon))
         .nest(
-            "/operator",
+            operator::PREFIX,
             operator::service()
                 .into_endpoint()
                 .around(admit_operators)
@@ -106,10 +107,12 @@ pub fn app(service: Arc<Service>, settings: AppSettings) -> impl Endpoint<Output
 }
 
 fn known_paths() -> Vec<KnownPath> {
-    let (document, operator) = (document::document(), operator::document());
-    let operations = [&document, &operator].into_iter().flat_map(|document| document["paths"].as_object()).flatten();
-    let operations = operations.map(|(path, operations)| {
-        KnownPath::new(path, operations.as_object().into_iter().flatten().map(|(method, _)| method.to_ascii_uppercase()))
+    let apis = [("", document::Operations::meta()), (operator::PREFIX, operator::Operations::meta())];
+    let operations = apis.iter().flat_map(|(prefix, apis)| {
+        apis.iter().flat_map(|api| &api.paths).map(move |path| {
+            let methods = path.operations.iter().map(|operation| operation.method.as_str());
+            KnownPath::new(&format!("{prefix}{}", path.path), methods)
+        })
     });
     let pages = PAGES.into_iter().map(str::to_owned).chain(operator::console::paths());
     operations.chain(pages.map(|page| KnownPath::new(&page, ["GET"]))).collect()

@@ -5,3 +5,4 @@ pub mod health;
 pub mod memory;
 pub mod middleware;
 pub mod root;
+mod security_scheme;

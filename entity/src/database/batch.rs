@@ -95,6 +95,13 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
         self.statement.name
     }
 
+    /// All forms of the statement, for the snapshot.
+    #[cfg(test)]
+    pub(crate) fn text(&self, backend: DatabaseBackend) -> String {
+        let (many, one) = (self.statement.text(backend), self.for_one_row.text(backend));
+        if backend == DatabaseBackend::Postgres { format!("{many};\n-- for one row\n{one}") } else { many.into() }
+    }
+
     pub(crate) fn batch(&self, backend: DatabaseBackend, rows: Vec<[Value; COLUMNS]>) -> Batch {
         Batch { name: self.name(), statement: self.with(backend, rows) }
     }

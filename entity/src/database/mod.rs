@@ -18,6 +18,8 @@ mod open;
 mod outdated;
 mod ready;
 mod session;
+#[cfg(test)]
+pub(crate) mod snapshot;
 pub(crate) mod sql;
 pub mod statistics;
 mod transaction;

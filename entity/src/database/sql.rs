@@ -10,7 +10,7 @@ use uuid::Uuid;
 /// - `{now}`: the database's clock in milliseconds since the Unix epoch.
 /// - `{skip_locked}`: several processes share the rows of a table; each skips what another one holds.
 /// - `{for_update}`: locks the rows that are read until the transaction ends. SQLite has one writer at a time and needs neither.
-/// - `{c}` after a text: compares and sorts it by its bytes. SQLite always does. An order that followed the rules of the operating
+/// - `{by_bytes}` after a text: compares and sorts it by its bytes. SQLite always does. An order that followed the rules of the operating
 ///   system would change with its C library, and could not use our indexes.
 /// - `{with_id}` after the columns of an `INSERT`: the statement gives the row its id ([`ROW_ID`]).
 pub(crate) struct Sql {
@@ -44,9 +44,9 @@ impl Sql {
 
     /// A statement whose templates differ.
     pub(crate) fn for_each(name: &'static str, postgres: &str, sqlite: &str) -> Self {
-        let fill = |template: &str, [now, skip_locked, for_update, c, with_id]: [&str; 5]| {
+        let fill = |template: &str, [now, skip_locked, for_update, by_bytes, with_id]: [&str; 5]| {
             let text = template.replace("{now}", now).replace("{skip_locked}", skip_locked);
-            text.replace("{for_update}", for_update).replace("{c}", c).replace("{with_id}", with_id)
+            text.replace("{for_update}", for_update).replace("{by_bytes}", by_bytes).replace("{with_id}", with_id)
         };
         Self {
             name,
@@ -55,7 +55,7 @@ impl Sql {
         }
     }
 
-    pub(super) fn text(&self, backend: DatabaseBackend) -> &str {
+    pub(crate) fn text(&self, backend: DatabaseBackend) -> &str {
         if backend == DatabaseBackend::Postgres { &self.postgres } else { &self.sqlite }
     }
 
@@ -63,3 +63,19 @@ impl Sql {
         Statement::from_sql_and_values(backend, self.text(backend), values)
     }
 }
+
+/// Declares a statement whose text is built on first use, and adds it to the snapshots in `entity/tests/sql`.
+macro_rules! statement {
+    ($visibility:vis $name:ident = $label:expr, $($template:tt)*) => {
+        statement!($visibility $name as Sql, Sql::new($label, &format!($($template)*)));
+    };
+    ($visibility:vis $name:ident as $kind:ty, $build:expr) => {
+        $visibility static $name: std::sync::LazyLock<$kind> = std::sync::LazyLock::new(|| $build);
+        #[cfg(test)]
+        inventory::submit!($crate::database::snapshot::Entry {
+            name: concat!(module_path!(), "::", stringify!($name)),
+            text: |backend| $name.text(backend).into(),
+        });
+    };
+}
+pub(crate) use statement;

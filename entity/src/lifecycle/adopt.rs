@@ -1,10 +1,11 @@
 //! Adopt: an operator makes the reservation of a booking that a restored database has forgotten.
 
+use super::Keys;
 use super::finalize::create;
-use super::{Keys, NewReservation};
 use crate::booking_reference;
 use crate::database::StoreError;
 use crate::operator_action::{OperatorAction, Subject};
+use crate::reservation::Reservation;
 
 impl Keys {
     /// Stores the reservation and the audit row in one commit. Returns false if the reservation exists. `booked_as` is the reference under which the
@@ -12,7 +13,7 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: nothing or everything was stored. Look for the reservation to find out.
-    pub async fn adopt(&self, new: &NewReservation, booked_as: Option<&str>, action: &OperatorAction) -> Result<bool, StoreError> {
+    pub async fn adopt(&self, new: &Reservation, booked_as: Option<&str>, action: &OperatorAction) -> Result<bool, StoreError> {
         let tx = self.db.begin().await?;
         // The insert decides between two operators who do this at once.
         if create(&tx, [new]).await? == 0 {

@@ -1,58 +1,16 @@
 //! Claim: take a key, or learn what has become of it.
 
-use std::sync::{Arc, LazyLock, OnceLock};
+use std::sync::Arc;
 
-use sea_orm::{DatabaseBackend, DbErr, Value};
+use sea_orm::{DbErr, Value};
 
-use super::outcomes::UNCLAIM;
-use super::shared_write::SharedWrite;
-use super::{Keys, Lease, LeasedKey, Origin, SAME_ATTEMPT, lease, statement};
-use crate::database::batch::{Batch, BatchSql, Kind};
-use crate::database::sql::Sql;
-use crate::database::{StoreError, Transaction};
-use crate::key::{COLUMNS, Event, Fingerprint, KeyDigest, Operation, Record, State, StoredResponse};
-
-/// A key as a request wants to claim it.
-///
-/// Claiming it again has no further effect: the token tells whether the stored claim is this one. So a claim whose acknowledgement was lost
-/// is simply repeated.
-#[derive(Debug, Clone)]
-pub struct NewKey {
-    pub digest: KeyDigest,
-    pub account: String,
-    pub operation: Operation,
-    /// The fingerprint of the request under each version of the rules that this release knows, newest first. The first one is stored.
-    pub fingerprints: Vec<Fingerprint>,
-    /// The validated body in the form of RFC 8785.
-    pub request: Vec<u8>,
-    /// The reservation. For a creation, a new UUIDv7.
-    pub reservation_id: String,
-    /// A new UUIDv7. For a creation, the same as `reservation_id`.
-    pub reference: String,
-    /// A new random token.
-    pub lease_token: String,
-    pub lease_ms: i64,
-    /// `None` for a creation.
-    pub precondition: Option<Precondition>,
-    /// The `traceparent` (W3C Trace Context) of the request, if it is traced.
-    pub trace: Option<String>,
-}
-
-/// Requires something of the reservation. The statement that claims the key checks it.
-#[derive(Debug, Clone)]
-pub enum Precondition {
-    /// The reservation is confirmed, no other change of it is unsettled, and it has this version.
-    Change {
-        version: i64,
-        /// All values of the reservation after the change, in the form of RFC 8785.
-        change_to: Vec<u8>,
-    },
-    /// The reservation is confirmed and no other change of it is unsettled.
-    Cancel {
-        /// The version that the caller's `If-Match` named, if it sent one.
-        version: Option<i64>,
-    },
-}
+use super::fragments::{NEW_ATTEMPT, SAME_ATTEMPT};
+use super::new_key::{NewKey, Precondition, Verdict};
+use super::shared_write::{Insert, SharedWrite};
+use super::{Keys, Lease, LeasedKey, Origin};
+use crate::database::StoreError;
+use crate::database::sql::{Sql, statement};
+use crate::key::{COLUMNS, Event, Record, State, StoredResponse};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ClaimMode {
@@ -60,38 +18,6 @@ pub enum ClaimMode {
     Insert,
     /// The key probably exists. If it does not, insert nothing and return [`ClaimResult::NotFound`].
     Existing,
-}
-
-/// Decides once whether a claim commits or its caller is told that nothing was sent. Clones share the decision.
-#[derive(Debug, Clone, Default)]
-pub struct Verdict {
-    commits: Arc<OnceLock<bool>>,
-    is_asked_by_batches: bool,
-}
-
-impl Verdict {
-    /// New keys without a precondition share their commit with others. If `is_asked_by_batches`, they obey the verdict too, which on PostgreSQL
-    /// costs two more round trips. Otherwise a refused one may commit all the same, and must be unclaimed.
-    #[must_use]
-    pub fn new(is_asked_by_batches: bool) -> Self {
-        Self { is_asked_by_batches, ..Self::default() }
-    }
-
-    /// Returns false if the caller was refused.
-    #[must_use]
-    pub fn may_commit(&self) -> bool {
-        *self.commits.get_or_init(|| true)
-    }
-
-    /// Returns false if the claim may commit at any moment.
-    #[must_use]
-    pub fn refuse(&self) -> bool {
-        !*self.commits.get_or_init(|| false)
-    }
-
-    fn is_refused(&self) -> bool {
-        self.commits.get() == Some(&false)
-    }
 }
 
 /// What a claim found.
@@ -239,81 +165,6 @@ impl NewKey {
     }
 }
 
-/// The claim of a creation. It has no precondition, so it shares its statement with others.
-pub(super) struct Insert {
-    pub(super) new: Arc<NewKey>,
-    verdict: Verdict,
-}
-
-impl Insert {
-    /// Whether the batch must ask before it commits.
-    pub(super) const fn asks(&self) -> bool {
-        self.verdict.is_asked_by_batches
-    }
-
-    /// Deletes the inserted keys again whose callers were refused meanwhile.
-    pub(super) async fn undo_refused(tx: &Transaction<'_>, rows: &[&Self], claimed: &mut Vec<Record>) -> Result<(), StoreError> {
-        for row in rows {
-            if row.asks() && claimed.iter().any(|record| row.made(record)) && !row.verdict.may_commit() {
-                claimed.retain(|record| !row.made(record));
-                tx.execute(&UNCLAIM, vec![row.new.digest.into(), row.new.lease_token.clone().into()]).await?;
-            }
-        }
-        Ok(())
-    }
-
-    fn made(&self, record: &Record) -> bool {
-        record.lease_token.as_ref() == Some(&self.new.lease_token)
-    }
-
-    /// The statement returns the keys that it inserted, and on PostgreSQL those that existed.
-    pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
-        let values = |Self { new, .. }: &&Self| -> [Value; 9] {
-            [
-                new.digest.into(),
-                new.account.clone().into(),
-                i64::from(new.fingerprints[0].version).into(),
-                new.fingerprints[0].sha256.to_vec().into(),
-                new.request.clone().into(),
-                new.reference.clone().into(),
-                new.lease_token.clone().into(),
-                new.lease_ms.into(),
-                new.trace.clone().unwrap_or_default().into(),
-            ]
-        };
-        INSERT_CREATIONS.batch(backend, rows.iter().map(values).collect())
-    }
-}
-
-static INSERT_CREATIONS: LazyLock<BatchSql<9>> = LazyLock::new(|| {
-    let columns = [
-        ("new_digest", Kind::Bytes),
-        ("account", Kind::Text),
-        ("fingerprint_version", Kind::Number),
-        ("fingerprint", Kind::Bytes),
-        ("request", Kind::Bytes),
-        ("reference", Kind::Text),
-        ("lease_token", Kind::Text),
-        ("lease_ms", Kind::Number),
-        ("new_trace", Kind::Text),
-    ];
-    let insert = |order: &str| {
-        format!(
-            "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, \
-             lease_token, lease_until_ms, state, attempt, created_at_ms, trace) \
-             SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, \
-             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, NULLIF(new_trace, '') FROM batch WHERE true {order} \
-             ON CONFLICT DO NOTHING RETURNING {}",
-            *COLUMNS
-        )
-    };
-    // PostgreSQL also returns the keys that existed before, so a replay at a process that does not know the key needs no second statement.
-    // SQLite has no INSERT inside a WITH.
-    let existing = format!("SELECT {} FROM idempotency_key WHERE digest IN (SELECT new_digest FROM batch)", *COLUMNS);
-    let postgres = format!(", inserted AS ({}) SELECT * FROM inserted UNION ALL {existing}", insert("ORDER BY new_digest"));
-    BatchSql::new(Event::Claim.as_str(), columns, &postgres, &format!(" {}", insert("")))
-});
-
 /// Inserts the key only if the reservation allows it. The reservation's row is locked meanwhile, so this statement sees a change that
 /// another one has just finalized.
 fn insert_if(version: &str) -> String {
@@ -321,7 +172,7 @@ fn insert_if(version: &str) -> String {
         "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, \
          lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace) \
          SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, {{now}} + $10, $11, 'in_progress', 1, {{now}}, $13 \
-         FROM (SELECT id FROM reservation WHERE id{{c}} = $7 AND account = $2 AND status = 'confirmed' \
+         FROM (SELECT id FROM reservation WHERE id{{by_bytes}} = $7 AND account = $2 AND status = 'confirmed' \
          AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}}) AND {version} {{for_update}}) AS reservation WHERE true \
          ON CONFLICT DO NOTHING RETURNING {}",
         *COLUMNS
@@ -336,7 +187,7 @@ fn take_if(event: Event, deadline: &str) -> String {
     format!(
         "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, lease_until_ms = {{now}} + $4, expires_at_ms = NULL, \
          next_look_at_ms = NULL WHERE {SAME_ATTEMPT} AND {} AND {deadline} RETURNING {}",
-        lease::NEW_ATTEMPT,
+        NEW_ATTEMPT,
         event.state_filter(),
         *COLUMNS
     )

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use sea_orm::{DbErr, QueryResult};
 
-use super::{Keys, statement};
+use super::Keys;
 use crate::database::StoreError;
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::key::{KeyDigest, StoredResponse};
 use crate::operator_action::{OperatorAction, Subject};
 use crate::reservation::Details;
@@ -34,7 +34,7 @@ pub const ERASED_NAME: &str = "(erased)";
 
 statement!(RESERVATIONS = "find person", "SELECT id, account FROM reservation WHERE id = $1 OR reserved_by = $2 {{for_update}}");
 // The request is canonical JSON, so a name has exactly one spelling in it.
-static KEYS: std::sync::LazyLock<Sql> = std::sync::LazyLock::new(|| {
+statement!(KEYS as Sql, {
     let select = "SELECT digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key WHERE ";
     Sql::for_each(
         "find keys of person",
@@ -45,7 +45,7 @@ static KEYS: std::sync::LazyLock<Sql> = std::sync::LazyLock::new(|| {
 // The new version makes a change fail that was claimed with the old name.
 statement!(
     ERASE_RESERVATION = "erase reservation",
-    "UPDATE reservation SET reserved_by = $2, note = NULL, version = version + 1 WHERE id{{c}} = $1"
+    "UPDATE reservation SET reserved_by = $2, note = NULL, version = version + 1 WHERE id{{by_bytes}} = $1"
 );
 statement!(
     ERASE_KEY = "erase key",

@@ -1,10 +1,8 @@
 //! Expired keys are deleted. A key that is `in_progress` or `outcome_unknown` has no expiry, so these statements never touch it.
 
-use std::sync::LazyLock;
-
-use super::{Keys, statement};
+use super::Keys;
 use crate::database::StoreError;
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::key::{Event, KeyDigest};
 
 // The rows are deleted by their physical address: looking each one up by its digest takes three times as long. On PostgreSQL the lock keeps a row
@@ -12,7 +10,7 @@ use crate::key::{Event, KeyDigest};
 //
 // On PostgreSQL the commit of a batch does not wait for the disk, which leaves the disk to live requests. If the server crashes, some rows come
 // back, and the next run deletes them again. The setting is part of the statement, which saves a transaction with more round trips.
-static EXPIRE: LazyLock<Sql> = LazyLock::new(|| {
+statement!(EXPIRE as Sql, {
     let expired = format!("{} AND expires_at_ms <= {{now}}", Event::Expire.state_filter());
     let oldest =
         |address: &str| format!("SELECT {address} FROM idempotency_key WHERE {expired} ORDER BY expires_at_ms LIMIT $1 {{skip_locked}}");

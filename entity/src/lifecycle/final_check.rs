@@ -2,9 +2,10 @@
 //!
 //! It takes no lease, because the same request may claim the key meanwhile. Its statements compare state, reference and attempt instead.
 
-use super::{Keys, SAME_ATTEMPT, Transition, statement};
+use super::fragments::SAME_ATTEMPT;
+use super::{Keys, Transition};
 use crate::database::StoreError;
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Event, Record};
 
 // MATERIALIZED: as in `lease.rs`.

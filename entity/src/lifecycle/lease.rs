@@ -1,34 +1,13 @@
 //! The lease of a worker: renew it, end it, or take over the keys of workers that are gone.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 
-use sea_orm::DatabaseBackend;
-
-use super::shared_write::SharedWrite;
-use super::{Keys, Lease, LeasedKey, Origin, Transition, later_of, statement};
+use super::fragments::{NEW_ATTEMPT, later_of};
+use super::shared_write::{Renewal, SharedWrite};
+use super::{Keys, Lease, LeasedKey, Origin, Transition};
 use crate::database::StoreError;
-use crate::database::batch::{Batch, BatchSql, Kind};
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Event, Record};
-
-/// A worker that vanished may have sent its request until its lease was over, so it counts as having done so. A worker that ended its lease
-/// stored when it last sent one.
-pub(super) const NEW_ATTEMPT: &str = "attempt = attempt + 1, lease_ended_at_ms = NULL, maybe_sent_until_ms = CASE \
-     WHEN lease_ended_at_ms IS NULL AND lease_until_ms IS NOT NULL \
-          AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) \
-     THEN lease_until_ms ELSE maybe_sent_until_ms END";
-
-static RENEW: LazyLock<BatchSql<3>> = LazyLock::new(|| {
-    let columns = [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text), ("lease_ms", Kind::Number)];
-    // A worker that marks its key unknown leaves its token there, but no deadline. Its last renewal may arrive after that.
-    let template = format!(
-        " UPDATE idempotency_key SET lease_until_ms = {{now}} + lease_ms FROM batch \
-         WHERE digest = leased_digest AND lease_token = leased_token \
-         AND lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL AND {} RETURNING digest, lease_token",
-        Event::Renew.state_filter()
-    );
-    BatchSql::new(Event::Renew.as_str(), columns, &template, &template)
-});
 
 statement!(
     END_LEASE = Event::EndLease.as_str(),
@@ -45,19 +24,6 @@ statement!(
     "{}",
     sweep(Event::Recheck, "next_look_at_ms <= {now} AND (lease_until_ms IS NULL OR lease_until_ms <= {now})", "next_look_at_ms")
 );
-
-pub(super) struct Renewal {
-    pub(super) lease: Lease,
-    lease_ms: i64,
-}
-
-impl Renewal {
-    /// The statement returns the leases that it renewed.
-    pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
-        let values = |Self { lease, lease_ms }: &&Self| [lease.digest.into(), lease.token.clone().into(), (*lease_ms).into()];
-        RENEW.batch(backend, rows.iter().map(values).collect())
-    }
-}
 
 /// Leases the keys that are due, longest due first.
 fn sweep(event: Event, due: &str, order: &str) -> String {

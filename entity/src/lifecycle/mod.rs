@@ -11,7 +11,9 @@ mod erase;
 mod expire;
 mod final_check;
 mod finalize;
+mod fragments;
 mod lease;
+mod new_key;
 mod outcomes;
 mod read;
 mod resolve;
@@ -20,9 +22,10 @@ mod write_check;
 
 use std::sync::Arc;
 
-pub use claim::{ClaimMode, ClaimResult, NewKey, Precondition, Verdict};
+pub use claim::{ClaimMode, ClaimResult};
 pub use erase::{Erased, Person};
-pub use finalize::{Effect, NewReservation};
+pub use finalize::Effect;
+pub use new_key::{NewKey, Precondition, Verdict};
 pub use read::{Backlog, KeyFilter};
 
 use sea_orm::{DbErr, QueryResult};
@@ -117,20 +120,3 @@ impl Transition {
         if rows == 0 { Self::NotApplied } else { Self::Applied }
     }
 }
-
-/// Matches a key without a lease, as it was seen: reference `$1`, attempt `$2`. The number of the attempt alone is not enough, because it
-/// starts again at 1 after the key has expired.
-const SAME_ATTEMPT: &str = "reference{c} = $1 AND attempt = $2";
-
-/// `column` becomes the time `ago` milliseconds ago, unless it is later already or `ago` is null.
-fn later_of(column: &str, ago: &str) -> String {
-    format!("CASE WHEN {ago} IS NULL OR {column} >= {{now}} - {ago} THEN {column} ELSE {{now}} - {ago} END")
-}
-
-/// Builds the text of a statement on first use.
-macro_rules! statement {
-    ($visibility:vis $name:ident = $event:expr, $($template:tt)*) => {
-        $visibility static $name: std::sync::LazyLock<Sql> = std::sync::LazyLock::new(|| Sql::new($event, &format!($($template)*)));
-    };
-}
-use statement;

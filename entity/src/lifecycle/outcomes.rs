@@ -1,8 +1,9 @@
 //! The ways in which a worker leaves a key without a final response.
 
-use super::{Keys, Lease, Transition, later_of, statement};
+use super::fragments::later_of;
+use super::{Keys, Lease, Transition};
 use crate::database::StoreError;
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::key::Event;
 
 statement!(

@@ -1,7 +1,6 @@
 //! Reads of keys. They change nothing.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::LazyLock;
 
 use sea_orm::sea_query::{Expr, ExprTrait as _, SelectStatement};
 use sea_orm::{
@@ -9,10 +8,10 @@ use sea_orm::{
     QueryTrait as _,
 };
 
-use super::{Keys, statement};
+use super::Keys;
 use crate::database::batch::{BatchSql, Kind};
 use crate::database::group_commit::Batched;
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::idempotency_key::{Column, Entity};
 use crate::key::{COLUMNS, KeyDigest, KeyState, Operation, Record};
@@ -47,7 +46,7 @@ pub struct Backlog {
     pub now_ms: i64,
 }
 
-static BACKLOG: LazyLock<Sql> = LazyLock::new(|| {
+statement!(BACKLOG as Sql, {
     let (lapsed, unknown) = ("state = 'in_progress' AND lease_until_ms <= {now}", "state = 'outcome_unknown'");
     let count = |condition: &str| format!("(SELECT count(*) FROM idempotency_key WHERE {condition})");
     let oldest = |column: &str, condition: &str| format!("(SELECT {{now}} - min({column}) FROM idempotency_key WHERE {condition})");
@@ -69,7 +68,7 @@ static BACKLOG: LazyLock<Sql> = LazyLock::new(|| {
 
 // Every replay and every poll sends one of these, so their text is built only once.
 statement!(FIND = "find", "SELECT {} FROM idempotency_key WHERE digest = $1", *COLUMNS);
-static FIND_MANY: LazyLock<BatchSql<1>> = LazyLock::new(|| {
+statement!(FIND_MANY as BatchSql<1>, {
     let select = format!(" SELECT {} FROM idempotency_key WHERE digest IN (SELECT wanted FROM batch)", *COLUMNS);
     BatchSql::new("find", [("wanted", Kind::Bytes)], &select, &select)
 });

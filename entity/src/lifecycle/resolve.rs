@@ -1,15 +1,12 @@
 //! Resolve: an operator settles an `outcome_unknown` key. Each resolution stores an audit row in the same commit.
 
 use super::finalize::{Effect, Target};
-use super::{Keys, Transition, statement};
+use super::fragments::UNKNOWN_AND_IDLE;
+use super::{Keys, Transition};
 use crate::database::StoreError;
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::key::{Event, Record, StoredResponse};
 use crate::operator_action::OperatorAction;
-
-/// Matches an `outcome_unknown` key as the operator saw it, unless the release job is working on it: that worker may be about to send something.
-pub(super) const UNKNOWN_AND_IDLE: &str =
-    "reference{c} = $1 AND attempt = $2 AND state = 'outcome_unknown' AND (lease_until_ms IS NULL OR lease_until_ms <= {now})";
 
 statement!(
     RELEASE = Event::Release.as_str(),

@@ -4,9 +4,9 @@ use sea_orm::Value;
 use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
-use super::{Keys, statement};
+use super::Keys;
 use crate::database::StoreError;
-use crate::database::sql::Sql;
+use crate::database::sql::{Sql, statement};
 use crate::key::{KeyDigest, Operation};
 
 statement!(
@@ -21,7 +21,7 @@ statement!(
     "INSERT INTO reservation (id, account, client_reference, status, item_code, quantity, reserved_by, note, booking_id, created_at_ms, \
      updated_at_ms) VALUES ($1, 'write-check', NULL, 'confirmed', 'write-check', 1, 'write-check', $2, $1, {{now}}, {{now}})"
 );
-statement!(DELETE_RESERVATION = "delete reservation for write check", "DELETE FROM reservation WHERE id{{c}} = $1");
+statement!(DELETE_RESERVATION = "delete reservation for write check", "DELETE FROM reservation WHERE id{{by_bytes}} = $1");
 
 /// As much as a claim may carry with the default `BODY_LIMIT` of 64 KiB. An update in place would succeed on a full disk.
 const REQUEST_BYTES: usize = 64 * 1024;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, stolen};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, NewReservation, Transition};
-use entity::reservation::{self, Filter};
+use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, Transition};
+use entity::reservation::{self, Filter, Reservation};
 use futures_util::future::join_all;
 use sea_orm::{ConnectionTrait, DatabaseBackend, TransactionTrait};
 
@@ -195,7 +195,7 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
         let (keys, reference) = (keys.clone(), key.record.reference.clone());
         let Effect::Create(new) = booked(&key) else { unreachable!() };
         // Only one is booked: the database would refuse a mix-up of two bookings by itself.
-        let effect = if i != BOOKED { Effect::Refused } else { Effect::Create(NewReservation { booking_id: reference.clone(), ..new }) };
+        let effect = if i != BOOKED { Effect::Refused } else { Effect::Create(Reservation { booking_id: reference.clone(), ..new }) };
         tokio::spawn(async move { keys.finalize(&key.lease, &response(&reference), &effect, LONG_MS).await.unwrap() })
     });
     together(finalizes.collect(), other).await;

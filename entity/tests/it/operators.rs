@@ -4,9 +4,9 @@ use crate::support::{COMPLETED, Fresh, LONG_MS, confirmed, details, entry, lease
 use entity::attempt_journal::{self, BATCH};
 use entity::booking_reference;
 use entity::key::{KeyState, Record};
-use entity::lifecycle::{Effect, NewKey, NewReservation, Person, Transition};
+use entity::lifecycle::{Effect, NewKey, Person, Transition};
 use entity::operator_action::{self, OperatorAction};
-use entity::reservation::{self, Details};
+use entity::reservation::{self, Details, Reservation};
 use sea_orm::ConnectionTrait;
 
 crate::on_both_databases![
@@ -81,7 +81,7 @@ async fn an_operator_moves_no_key_that_a_worker_holds(fresh: Fresh) {
 
 async fn a_reservation_is_adopted_once(fresh: Fresh) {
     let id = "01a2844c-c415-72ff-ac79-3d3a552dd1e2".to_owned();
-    let new = NewReservation { id: id.clone(), account: "local".into(), details: details(), booking_id: "BK-1".into(), created_at_ms: 1 };
+    let new = Reservation::new(id.clone(), "local".into(), details(), "BK-1".into(), 1);
     assert!(fresh.keys.adopt(&new, Some("later"), &action()).await.unwrap());
     assert!(!fresh.keys.adopt(&new, Some("again"), &action()).await.unwrap());
     assert_eq!(reservation::find(&fresh.db, "local", &id).await.unwrap().unwrap().booking_id, "BK-1");

@@ -6,7 +6,7 @@ use std::time::Duration;
 use entity::attempt_journal;
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, StoredResponse};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, Lease, LeasedKey, NewKey, NewReservation, Precondition};
+use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, Lease, LeasedKey, NewKey, Precondition};
 use entity::reservation::{self, Details, Reservation};
 use sea_orm::{ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait as _};
 use uuid::Uuid;
@@ -127,13 +127,7 @@ pub fn response(body: &str) -> Arc<StoredResponse> {
 
 pub fn booked(leased: &LeasedKey) -> Effect {
     let Record { reservation_id, account, created_at_ms, .. } = &*leased.record;
-    Effect::Create(NewReservation {
-        id: reservation_id.clone(),
-        account: account.clone(),
-        details: details(),
-        booking_id: "BK-1".into(),
-        created_at_ms: *created_at_ms,
-    })
+    Effect::Create(Reservation::new(reservation_id.clone(), account.clone(), details(), "BK-1".into(), *created_at_ms))
 }
 
 pub fn change_of(reservation: &Reservation, key: &str, precondition: Precondition) -> NewKey {

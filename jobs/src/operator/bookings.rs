@@ -3,9 +3,8 @@
 use std::collections::HashSet;
 
 use entity::key::State;
-use entity::lifecycle::NewReservation;
 use entity::operator_action::OperatorAction;
-use entity::reservation::{self, Details, Status};
+use entity::reservation::{self, Details, Reservation, Status};
 
 use super::{Operator, OperatorError};
 use crate::booking::LookupResult;
@@ -142,7 +141,7 @@ impl Operator {
         };
         let details = Details { client_reference, ..described };
         let created_at_ms = created_at_ms(&reference).ok_or(OperatorError::NotFound)?;
-        let new = NewReservation { id: reference, account, details: details.clone(), booking_id, created_at_ms };
+        let new = Reservation::new(reference, account, details.clone(), booking_id, created_at_ms);
         if let Some(action) = action
             && !self.keys.adopt(&new, booked_as, action).await?
         {

@@ -18,7 +18,7 @@ pub use find::{Found, History, KeyName};
 
 use crate::booking::BookingSystem;
 use crate::representation::UnreadableRequest;
-use crate::settle::SettleSettings;
+use crate::settle::{SettleSettings, Settler};
 
 /// What the operator found out about an unknown key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -112,6 +112,14 @@ pub struct Operator {
     /// `None` if `BOOKING_URL` is not set.
     pub booking: Option<Arc<dyn BookingSystem>>,
     pub settings: SettleSettings,
+}
+
+impl Operator {
+    /// Uses the keys and the booking system of these workers.
+    #[must_use]
+    pub fn of(settler: &Settler) -> Self {
+        Self { keys: settler.keys().clone(), booking: Some(Arc::clone(settler.booking())), settings: settler.settings().clone() }
+    }
 }
 
 #[cfg(test)]

@@ -1,5 +1,7 @@
 //! An operator settles a key whose outcome is unknown. The booking system is asked first, and a request that may still arrive is waited for.
 
+use std::collections::BTreeMap;
+
 use entity::booking_reference;
 use entity::daily_count;
 use entity::database::StoreError;
@@ -13,8 +15,9 @@ use crate::booking::shown::{Change, Shown};
 use crate::booking::{Booking, LookupResult, Refusal};
 use crate::boot_clock::millis;
 use crate::representation;
+use crate::settle::booked;
+use crate::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
 use crate::settle::policy::Situation;
-use crate::settle::{booked, counts};
 
 impl Operator {
     /// Asks the booking system for the booking of this reservation.
@@ -133,7 +136,7 @@ impl Operator {
         let OperatorAction { said, reason, operator } = action;
         tracing::warn!(reference = %seen.reference, account = %seen.account, said, reason, operator, "an operator resolved a key");
         // The key is settled, and these numbers are only for `jobs report`.
-        if let Err(error) = daily_count::add(self.keys.db(), &counts::resolved(seen.operation, finding)).await {
+        if let Err(error) = daily_count::add(self.keys.db(), &counts(seen.operation, finding)).await {
             tracing::warn!(%error, "cannot count this for `jobs report`");
         }
         Ok(state)
@@ -194,4 +197,16 @@ impl Operator {
         let retention_ms = if refused_cancellation { 0 } else { retention_ms };
         Ok(keys.resolve_with_response(seen, &response, &effect, retention_ms, action).await?)
     }
+}
+
+/// What an operator's decision adds to `jobs report`.
+fn counts(operation: Operation, finding: &Finding) -> BTreeMap<String, i64> {
+    let made = match (operation, finding) {
+        (Operation::Create, Finding::Booked(_)) => Some(BOOKINGS),
+        (Operation::Change, Finding::Booked(_)) => Some(CHANGES),
+        (Operation::Cancel, Finding::Booked(_)) => Some(CANCELLATIONS),
+        (_, Finding::NotBooked) => None,
+    };
+    let settled = if made.is_some() { "carried out" } else { "not carried out" };
+    made.map(Into::into).into_iter().chain([format!("{SETTLED}/{settled}, said an operator")]).map(|name| (name, 1)).collect()
 }

@@ -80,7 +80,8 @@ impl<'a> Attempt<'a> {
     /// Counts, logs and journals the end of the attempt.
     pub(super) fn end(&self, outcome: &Outcome) {
         let Record { operation, reference, attempt, .. } = &*self.record;
-        self.settler.metrics().attempt_ended(*operation, outcome, self.trigger);
+        let trigger = if self.trigger == Trigger::Request { "request" } else { "release_job" };
+        self.settler.metrics().attempt_ended(*operation, outcome.name(), trigger);
         self.settler.counts().ended(*operation, outcome, self.origin == Origin::Recheck);
         self.settler.0.journal.note(Entry {
             request_id: REQUEST_ID.try_with(Clone::clone).ok(),

@@ -14,7 +14,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::Outcome;
 use crate::booking::Reason;
-use crate::operator::Finding;
 
 const WRITE_EVERY: Duration = Duration::from_secs(1);
 
@@ -77,16 +76,4 @@ impl Counts {
             }
         }
     }
-}
-
-/// What an operator's decision adds.
-pub(crate) fn resolved(operation: Operation, finding: &Finding) -> BTreeMap<String, i64> {
-    let made = match (operation, finding) {
-        (Operation::Create, Finding::Booked(_)) => Some(BOOKINGS),
-        (Operation::Change, Finding::Booked(_)) => Some(CHANGES),
-        (Operation::Cancel, Finding::Booked(_)) => Some(CANCELLATIONS),
-        (_, Finding::NotBooked) => None,
-    };
-    let settled = if made.is_some() { "carried out" } else { "not carried out" };
-    made.map(Into::into).into_iter().chain([format!("{SETTLED}/{settled}, said an operator")]).map(|name| (name, 1)).collect()
 }

@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use entity::booking_reference;
 use entity::key::{Record, StoredResponse};
-use entity::lifecycle::{Effect, NewReservation};
-use entity::reservation::{Details, Reservation, Status};
+use entity::lifecycle::Effect;
+use entity::reservation::{Details, Reservation};
 
 use super::Outcome;
 use super::attempt::Attempt;
@@ -210,25 +210,6 @@ impl Attempt<'_> {
 
 /// The response and the reservation that follow from a booking. They are the same whoever finds the booking, and whenever.
 pub(crate) fn booked(public_base: &str, record: &Record, details: Details, booking: Booking) -> (Arc<StoredResponse>, Effect) {
-    let reservation = Reservation {
-        id: record.reservation_id.clone(),
-        account: record.account.clone(),
-        status: Status::Confirmed,
-        details,
-        booking_id: booking.booking_id,
-        booked_as: None,
-        version: 1,
-        busy_for_ms: None,
-        created_at_ms: record.created_at_ms,
-        updated_at_ms: record.created_at_ms,
-    };
-    let response = representation::created(public_base, &reservation);
-    let effect = Effect::Create(NewReservation {
-        id: reservation.id,
-        account: reservation.account,
-        details: reservation.details,
-        booking_id: reservation.booking_id,
-        created_at_ms: reservation.created_at_ms,
-    });
-    (response, effect)
+    let new = Reservation::new(record.reservation_id.clone(), record.account.clone(), details, booking.booking_id, record.created_at_ms);
+    (representation::created(public_base, &new), Effect::Create(new))
 }

@@ -33,7 +33,6 @@ use crate::boot_clock::BootInstant;
 use crate::health::Health;
 use crate::log_limiter::LogLimiter;
 use crate::metrics::Metrics;
-use crate::operator::Operator;
 use crate::representation;
 use crate::telemetry::{TRACE, link_trace};
 use attempt::Attempt;
@@ -176,14 +175,8 @@ impl Settler {
         &self.0.keys
     }
 
-    /// An operator's access to the same keys and the same booking system.
-    #[must_use]
-    pub fn operator(&self) -> Operator {
-        Operator { keys: self.0.keys.clone(), booking: Some(Arc::clone(&self.0.booking)), settings: self.0.settings.clone() }
-    }
-
-    pub(crate) fn booking(&self) -> &dyn BookingSystem {
-        &*self.0.booking
+    pub(crate) fn booking(&self) -> &Arc<dyn BookingSystem> {
+        &self.0.booking
     }
 
     /// The latest reference of a booking. A new one replaces a reference whose hold has expired, and an operator may have adopted the booking under

@@ -1,7 +1,7 @@
 //! What an operator does with single keys. `api/tests/it` tests the commands.
 
 use entity::key::{Record, State};
-use entity::lifecycle::{Effect, LeasedKey, NewReservation};
+use entity::lifecycle::{Effect, LeasedKey};
 use entity::operator_action::OperatorAction;
 use entity::reservation::{Details, Reservation};
 use jobs::operator::booking_list::{self, ListFormat};
@@ -24,7 +24,7 @@ async fn ordered_reservation(world: &World) -> Reservation {
     let leased = world.claim_key(new_key("booked")).await;
     let Record { reservation_id, created_at_ms, .. } = (*leased.record).clone();
     let (account, booking_id) = ("local".into(), "BK-1".into());
-    let new = NewReservation { id: reservation_id.clone(), account, details: ordered(1), booking_id, created_at_ms };
+    let new = Reservation::new(reservation_id.clone(), account, ordered(1), booking_id, created_at_ms);
     world.keys.finalize(&leased.lease, &representation::cancelled(), &Effect::Create(new), 60_000).await.unwrap();
     world.reservation(&reservation_id).await.unwrap()
 }
@@ -33,7 +33,7 @@ async fn ordered_reservation(world: &World) -> Reservation {
 #[tokio::test]
 async fn a_key_is_found_by_its_client_reference_before_there_is_a_reservation() {
     let world = World::new().await;
-    let operator = world.settler(NEITHER).operator();
+    let operator = Operator::of(&world.settler(NEITHER));
     let name = KeyName::Any("order-17".into());
     assert!(matches!(operator.find(&name).await, Err(OperatorError::NotFound)));
     let leased = world.claim_key(entity::lifecycle::NewKey { request: serde_json::to_vec(&ordered(1)).unwrap(), ..new_key("k") }).await;
@@ -54,7 +54,7 @@ async fn a_change_that_an_operator_settles_keeps_the_client_reference() {
     let before = ordered_reservation(&world).await;
     let seen = unknown(&world, &world.claim_change(&before, 7).await).await;
     let action = OperatorAction { said: "changed".into(), reason: "r".into(), operator: "o".into() };
-    world.settler(NEITHER).operator().resolve(&seen, &Finding::Booked("BK-1".into()), &action, true).await.unwrap();
+    Operator::of(&world.settler(NEITHER)).resolve(&seen, &Finding::Booked("BK-1".into()), &action, true).await.unwrap();
     let State::Completed { response, .. } = world.keys.find(&seen.digest).await.unwrap().unwrap().state else { panic!("it is settled") };
     let after = world.reservation(&before.id).await.unwrap();
     assert_eq!(after.details, ordered(7));
@@ -65,7 +65,7 @@ async fn a_change_that_an_operator_settles_keeps_the_client_reference() {
 #[tokio::test]
 async fn a_list_with_a_hold_that_was_never_confirmed_does_not_say_booked() {
     let world = World::new().await;
-    let operator = Operator { booking: None, ..world.settler(NEITHER).operator() };
+    let operator = Operator { booking: None, ..Operator::of(&world.settler(NEITHER)) };
     let seen = unknown(&world, &world.claim().await).await;
     for (status, is_booked) in [("CONFIRMED", true), ("", true), ("ON_HOLD", false), ("Expired", false), ("rejected by staff", false)] {
         let list = format!("reference,booking_id,status\n{},BK-1,{status}\n", seen.reference);

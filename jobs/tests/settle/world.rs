@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, NewReservation, Precondition};
+use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, Precondition};
 use entity::reservation::{self, Details, Reservation};
 use jobs::booking::HttpSettings;
 use jobs::booking::http::HttpBookingSystem;
@@ -138,13 +138,13 @@ impl World {
     /// Stores a confirmed reservation with quantity 1.
     pub async fn confirmed_reservation(&self) -> Reservation {
         let leased = self.claim_key(new_key("booked")).await;
-        let effect = Effect::Create(NewReservation {
-            id: leased.record.reservation_id.clone(),
-            account: "local".into(),
-            details: details(1),
-            booking_id: "BK-1".into(),
-            created_at_ms: leased.record.created_at_ms,
-        });
+        let effect = Effect::Create(Reservation::new(
+            leased.record.reservation_id.clone(),
+            "local".into(),
+            details(1),
+            "BK-1".into(),
+            leased.record.created_at_ms,
+        ));
         // No test reads the response.
         self.keys.finalize(&leased.lease, &representation::cancelled(), &effect, 60_000).await.unwrap();
         self.reservation(&leased.record.reservation_id).await.unwrap()

@@ -81,7 +81,7 @@ pub fn is_loopback_name(name: &[u8]) -> bool {
 pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(next: Arc<E>, mut request: Request) -> Result<E::Output> {
     let service = Service::of(&request)?;
     if request.uri().path() != "/openapi.json" {
-        let operator = OperatorCaller::of(&service, &request).await?;
+        let operator = OperatorCaller::of(&service.authenticator, &request).await?;
         request.set_data(operator);
         if request.uri().path_and_query().is_some_and(|target| target.as_str().contains("%00")) {
             return Err(Problem::invalid(vec![FieldError::new("", "the address contains the character U+0000")]).into());

@@ -3,9 +3,14 @@
 //! SQLite has one writer, so there everything that waits shares the next transaction. PostgreSQL commits several transactions at once, so
 //! there each kind has batches of its own, and a batch is one statement.
 
-use super::claim::Insert;
-use super::finalize::Completion;
-use super::lease::Renewal;
+mod completion;
+mod insert;
+mod renewal;
+
+pub(super) use completion::Completion;
+pub(super) use insert::Insert;
+pub(super) use renewal::Renewal;
+
 use super::{Keys, Lease, Transition};
 use crate::database::batch::WriteBatches;
 use crate::database::group_commit::{Batched, GroupCommit};

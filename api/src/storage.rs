@@ -1,0 +1,45 @@
+//! How a request waits for the database, and what its caller is told if the database fails.
+
+use std::time::Duration;
+
+use entity::database::StoreError;
+
+use crate::problem::{Code, Problem};
+
+/// Runs a database operation in its own task, because a statement must not be cancelled half-way, and waits for it at most `limit`.
+///
+/// # Errors
+/// `storage-unavailable`, or `internal` if a row cannot be read.
+pub async fn run<T: Send + 'static>(
+    limit: Duration,
+    operation: impl Future<Output = Result<T, StoreError>> + Send + 'static,
+) -> Result<T, Problem> {
+    match tokio::time::timeout(limit, tokio::spawn(operation)).await {
+        Ok(Ok(Ok(value))) => Ok(value),
+        Ok(Ok(Err(error))) => Err(storage_problem(&error)),
+        Ok(Err(panicked)) => {
+            tracing::error!(%panicked, "a database operation panicked");
+            Err(Problem::new(Code::Internal, "The service failed while it handled this request."))
+        }
+        Err(_elapsed) => Err(storage_unavailable()),
+    }
+}
+
+/// The problem for a caller whose database operation failed. Logs the error, so nobody else needs to.
+pub fn storage_problem(error: &StoreError) -> Problem {
+    match error {
+        StoreError::Unavailable(_) => {
+            tracing::warn!(%error, "a database operation failed");
+            storage_unavailable()
+        }
+        StoreError::Unreadable(_) => {
+            tracing::error!(%error, "a stored row is unreadable");
+            Problem::new(Code::Internal, "The service failed while it handled this request.")
+        }
+    }
+}
+
+pub fn storage_unavailable() -> Problem {
+    Problem::new(Code::StorageUnavailable, "The service cannot reach its storage. Send the same request again.")
+        .retry_after_s(rand::random_range(1..=3))
+}

@@ -1,0 +1,87 @@
+//! The claim of a new key, as a row of a batch.
+
+use std::sync::Arc;
+
+use sea_orm::{DatabaseBackend, Value};
+
+use crate::database::batch::{Batch, BatchSql, Kind};
+use crate::database::sql::statement;
+use crate::database::{StoreError, Transaction};
+use crate::key::{COLUMNS, Event, Record};
+use crate::lifecycle::new_key::{NewKey, Verdict};
+use crate::lifecycle::outcomes::UNCLAIM;
+
+/// The claim of a creation. It has no precondition, so it shares its statement with others.
+pub struct Insert {
+    pub new: Arc<NewKey>,
+    pub verdict: Verdict,
+}
+
+impl Insert {
+    /// Whether the batch must ask before it commits.
+    pub(super) const fn asks(&self) -> bool {
+        self.verdict.is_asked_by_batches
+    }
+
+    /// Deletes the inserted keys again whose callers were refused meanwhile.
+    pub(super) async fn undo_refused(tx: &Transaction<'_>, rows: &[&Self], claimed: &mut Vec<Record>) -> Result<(), StoreError> {
+        for row in rows {
+            if row.asks() && claimed.iter().any(|record| row.made(record)) && !row.verdict.may_commit() {
+                claimed.retain(|record| !row.made(record));
+                tx.execute(&UNCLAIM, vec![row.new.digest.into(), row.new.lease_token.clone().into()]).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn made(&self, record: &Record) -> bool {
+        record.lease_token.as_ref() == Some(&self.new.lease_token)
+    }
+
+    /// The statement returns the keys that it inserted, and on PostgreSQL those that existed.
+    pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
+        let values = |Self { new, .. }: &&Self| -> [Value; 9] {
+            [
+                new.digest.into(),
+                new.account.clone().into(),
+                i64::from(new.fingerprints[0].version).into(),
+                new.fingerprints[0].sha256.to_vec().into(),
+                new.request.clone().into(),
+                new.reference.clone().into(),
+                new.lease_token.clone().into(),
+                new.lease_ms.into(),
+                new.trace.clone().unwrap_or_default().into(),
+            ]
+        };
+        INSERT_CREATIONS.batch(backend, rows.iter().map(values).collect())
+    }
+}
+
+statement!(INSERT_CREATIONS as BatchSql<9>, {
+    let columns = [
+        ("new_digest", Kind::Bytes),
+        ("account", Kind::Text),
+        ("fingerprint_version", Kind::Number),
+        ("fingerprint", Kind::Bytes),
+        ("request", Kind::Bytes),
+        ("reference", Kind::Text),
+        ("lease_token", Kind::Text),
+        ("lease_ms", Kind::Number),
+        ("new_trace", Kind::Text),
+    ];
+    let insert = |order: &str| {
+        format!(
+            "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, \
+             lease_token, lease_until_ms, state, attempt, created_at_ms, trace) \
+             SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, \
+             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, NULLIF(new_trace, '') FROM batch WHERE true {order} \
+             ON CONFLICT DO NOTHING RETURNING {}",
+            *COLUMNS
+        )
+    };
+    // PostgreSQL also returns the keys that existed before, so a replay at a process that does not know the key needs no second statement.
+    // SQLite has no INSERT inside a WITH.
+    let existing = format!("SELECT {} FROM idempotency_key WHERE digest IN (SELECT new_digest FROM batch)", *COLUMNS);
+    let postgres = format!(", inserted AS ({}) SELECT * FROM inserted UNION ALL {existing}", insert("ORDER BY new_digest"));
+    BatchSql::new(Event::Claim.as_str(), columns, &postgres, &format!(" {}", insert("")))
+});
