@@ -47,8 +47,7 @@ impl<'a> Setup<'a> {
         if name == "api" {
             settings.insert("LISTEN".into(), format!("127.0.0.1:{port}"));
         }
-        let log = self.folder.join(format!("{name}-{port}.log"));
-        let program = Program { name, arguments: Vec::new(), shell: None, settings, folder: self.folder.to_owned(), log };
+        let program = Program::new(process::binary(name), settings, self.folder, &format!("{name}-{port}"));
         Process { port, process: process::Process::start(program) }
     }
 }

@@ -5,8 +5,9 @@ use std::path::Path;
 use std::process::Command;
 
 use crate::Outcome;
+use crate::common::process::Program;
 use crate::connection::Connection;
-use crate::process::Process;
+use crate::process::{Process, helper};
 use crate::server::Servers;
 use crate::workload::{Expected, new_key};
 
@@ -15,7 +16,7 @@ const USUAL: (u64, u64) = (300, 2000);
 /// For `--check`.
 const FEW: (u64, u64) = (50, 200);
 /// A replay from memory: parse the request, compute its fingerprint, find the response, send it. In an unoptimised build, and a fifth more than measured.
-const MOST_FOR_A_REPLAY: u64 = 950_000;
+const MOST_FOR_A_REPLAY: u64 = 785_000;
 
 /// With `check`, only replays are counted, and too many instructions are an error.
 pub async fn run(servers: &Servers, check: bool) -> Outcome<()> {
@@ -24,13 +25,12 @@ pub async fn run(servers: &Servers, check: bool) -> Outcome<()> {
     }
     println!("| database | server | requests | instructions a request | share of the crates, % |\n|---|---|---|---:|---|");
     let folder = servers.folder.path();
-    let mut command = valgrind(folder);
-    let process = Process::start(command.arg(std::env::current_exe()?).arg("empty-route"), folder)?;
+    let process = valgrind(helper("empty-route", folder)?)?;
     println!("| - | - | empty route | {} |", count(&process, folder, Expected::Success, USUAL).await?.describe());
     drop(process);
     for server in &servers.all {
         for (name, expected) in [("fresh", Expected::Created), ("hot", Expected::Replay)] {
-            let process = Process::start(servers.configure(valgrind(folder).arg(&server.program), server, &[]), folder)?;
+            let process = valgrind(servers.program(server, &[]))?;
             let instructions = count(&process, folder, expected, USUAL).await?;
             println!("| {} | {} | {name} | {} |", server.database.product(), server.name, instructions.describe());
         }
@@ -43,7 +43,7 @@ async fn run_check(servers: &Servers) -> Outcome<()> {
     for server in &servers.all {
         // The scheduler works by the clock, so on a busy machine it would add more to each request.
         let without_jobs = [("SCHEDULER", "off")];
-        let process = Process::start(servers.configure(valgrind(folder).arg(&server.program), server, &without_jobs), folder)?;
+        let process = valgrind(servers.program(server, &without_jobs))?;
         let instructions = count(&process, folder, Expected::Replay, FEW).await?.each;
         println!("a replay from memory takes {instructions} instructions; allowed: {MOST_FOR_A_REPLAY}");
         if instructions > MOST_FOR_A_REPLAY {
@@ -67,12 +67,12 @@ impl Instructions {
     }
 }
 
-/// The environment is empty, because valgrind and `callgrind_control` derive the names of their pipes from it.
-fn valgrind(folder: &Path) -> Command {
-    let mut command = Command::new("valgrind");
-    command.env_clear().arg("--tool=callgrind").arg(format!("--callgrind-out-file={}", folder.join("callgrind").display()));
-    command.arg(pipes(folder));
-    command
+/// valgrind and `callgrind_control` name their pipes after the user and the host in their environment. Neither gets one.
+fn valgrind(program: Program) -> Outcome<Process> {
+    let counts = format!("--callgrind-out-file={}", program.folder.join("callgrind").display());
+    let mut arguments = vec!["--tool=callgrind".into(), counts, pipes(&program.folder), program.path.display().to_string()];
+    arguments.extend(program.arguments);
+    Process::start(Program { path: "valgrind".into(), arguments, ..program })
 }
 
 async fn count(process: &Process, folder: &Path, expected: Expected, (warm_up, counted): (u64, u64)) -> Outcome<Instructions> {

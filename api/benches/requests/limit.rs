@@ -6,7 +6,7 @@ use crate::arguments::Arguments;
 use crate::common::database::Engine;
 use crate::load::{Figures, Load};
 use crate::pgbench::Pgbench;
-use crate::process::Process;
+use crate::process::{Process, helper};
 use crate::server::Servers;
 use crate::sqlite;
 use crate::workload::Workload;
@@ -69,7 +69,7 @@ pub struct Limits {
 impl Limits {
     pub async fn prepare(arguments: &Arguments, servers: &Servers) -> Outcome<Self> {
         let pgbench = if arguments.database.contains(&Engine::Postgres) { Pgbench::prepare().await? } else { None };
-        Ok(Self { pgbench, empty_route: Process::helper("empty-route", servers.folder.path())? })
+        Ok(Self { pgbench, empty_route: Process::start(helper("empty-route", servers.folder.path())?)? })
     }
 
     pub async fn measure(&self, limit: Limit, load: &Load, servers: &Servers) -> Outcome<Figures> {

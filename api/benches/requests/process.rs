@@ -1,40 +1,38 @@
 //! Processes that a benchmark starts and measures. Each prints its address in its first line.
 
-use std::fs::File;
-use std::io::{BufRead, BufReader};
-use std::path::Path;
-use std::process::{Child, Command, Stdio};
+use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use crate::Outcome;
+use crate::common::process::{self, Program};
 
 pub struct Process {
     pub port: u16,
-    child: Child,
+    process: process::Process,
+}
+
+/// A program whose log is in this folder.
+pub fn program(path: PathBuf, settings: BTreeMap<String, String>, folder: &Path) -> Program {
+    Program::new(path, settings, folder, &uuid::Uuid::new_v4().to_string())
+}
+
+/// This program in another role.
+pub fn helper(role: &str, folder: &Path) -> Outcome<Program> {
+    Ok(Program { arguments: vec![role.into()], ..program(std::env::current_exe()?, BTreeMap::new(), folder) })
 }
 
 impl Process {
-    /// Starts this program in another role.
-    pub fn helper(role: &str, folder: &Path) -> Outcome<Self> {
-        Self::start(Command::new(std::env::current_exe()?).arg(role), folder)
-    }
-
-    /// Starts the command and waits until it listens.
-    pub fn start(command: &mut Command, folder: &Path) -> Outcome<Self> {
-        let log = folder.join("log");
-        let program = command.get_program().to_string_lossy().into_owned();
-        let started = command.current_dir(folder).stdin(Stdio::null()).stdout(Stdio::piped()).stderr(File::create(&log)?).spawn();
-        let mut child = started.map_err(|error| format!("cannot start {program}: {error}"))?;
-        let mut lines = child.stdout.take().map(BufReader::new).ok_or("no standard output")?.lines();
-        let first = lines.next().transpose()?.unwrap_or_default();
-        let Some(port) = first.rsplit_once(':').and_then(|(_, port)| port.parse().ok()) else {
-            let _ = child.kill();
-            child.wait()?;
-            let complaint = std::fs::read_to_string(&log)?;
-            return Err(format!("{program} does not listen: {}", complaint.lines().last().unwrap_or(&first)).into());
-        };
-        // A closed pipe would make the next line of the process fail.
-        std::thread::spawn(move || lines.for_each(drop));
-        Ok(Self { port, child })
+    /// Starts the program and waits until it listens.
+    #[expect(clippy::disallowed_methods, reason = "nothing is measured while a process starts")]
+    pub fn start(program: Program) -> Outcome<Self> {
+        let process = process::Process::start(program);
+        while !process.has_exited() && !process.output().contains('\n') {
+            std::thread::sleep(Duration::from_millis(10));
+        }
+        let port = process.output().lines().next().and_then(|line| line.rsplit_once(':')?.1.parse().ok());
+        let port = port.ok_or_else(|| format!("{} does not listen: {}", process.program().path.display(), process.log().trim()))?;
+        Ok(Self { port, process })
     }
 
     pub fn url(&self) -> String {
@@ -42,26 +40,17 @@ impl Process {
     }
 
     pub fn pid(&self) -> u32 {
-        self.child.id()
+        self.process.id()
     }
 
     /// Most memory held since the start, or since [`Process::forget_peak`].
     pub fn peak_mib(&self) -> f64 {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.pid())).unwrap_or_default();
-        let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).and_then(|rest| rest.split_whitespace().next());
-        peak.and_then(|kib| kib.parse::<f64>().ok()).map_or(f64::NAN, |kib| kib / 1024.0)
+        self.process.peak_memory_kib().map_or(f64::NAN, |kib| kib as f64 / 1024.0)
     }
 
     pub fn forget_peak(&self) {
         // If the system refuses, the peak since the start is shown.
         let _ = std::fs::write(format!("/proc/{}/clear_refs", self.pid()), "5");
-    }
-}
-
-impl Drop for Process {
-    fn drop(&mut self) {
-        let _ = self.child.kill();
-        let _ = self.child.wait();
     }
 }
 

@@ -8,8 +8,9 @@ use tempfile::TempDir;
 use crate::Outcome;
 use crate::arguments::Arguments;
 use crate::common::database::Engine;
+use crate::common::process::Program;
 use crate::database::{Database, describe_postgres};
-use crate::process::Process;
+use crate::process::{Process, helper, program};
 
 pub struct Server {
     /// Name of the build.
@@ -34,7 +35,7 @@ impl Servers {
     /// Creates the databases and their completed keys.
     pub async fn prepare(arguments: &Arguments) -> Outcome<Self> {
         let folder = TempDir::with_prefix("reservation-bench-")?;
-        let booking = Process::helper("booking-system", folder.path())?;
+        let booking = Process::start(helper("booking-system", folder.path())?)?;
         let mut servers = Self { all: Vec::new(), booking, folder, settings: arguments.set.clone() };
         for build in arguments.builds() {
             let knows_answer_cache = accepts(&build.program, "--answer-cache=off")?;
@@ -53,18 +54,19 @@ impl Servers {
 
     /// Starts a new process. Each cell gets one, so that its peak of memory is not that of an earlier cell.
     pub fn start(&self, server: &Server, settings: &[(&str, &str)]) -> Outcome<Process> {
-        Process::start(self.configure(&mut Command::new(&server.program), server, settings), self.folder.path())
+        Process::start(self.program(server, settings))
     }
 
-    /// Sets the environment of a command that runs `api`. Settings keep their defaults where the benchmark allows it.
-    pub fn configure<'a>(&self, command: &'a mut Command, server: &Server, settings: &[(&str, &str)]) -> &'a mut Command {
-        command
-            .env_clear()
-            .envs([("DATABASE_URL", &*server.database.url), ("BOOKING_URL", &self.booking.url()), ("LISTEN", "127.0.0.1:0")])
+    /// Settings keep their defaults where the benchmark allows it.
+    pub fn program(&self, server: &Server, more: &[(&str, &str)]) -> Program {
+        let booking = self.booking.url();
+        let settings = [("DATABASE_URL", &*server.database.url), ("BOOKING_URL", &booking), ("LISTEN", "127.0.0.1:0")]
+            .into_iter()
             // The held request must stay in progress until its cell ends.
-            .envs([("BOOKING_TIMEOUT", "1h"), ("ANSWER_WITHIN", "1h")])
-            .envs(self.settings.iter().cloned())
-            .envs(settings.iter().copied())
+            .chain([("BOOKING_TIMEOUT", "1h"), ("ANSWER_WITHIN", "1h")])
+            .chain(self.settings.iter().map(|(name, value)| (&**name, &**value)))
+            .chain(more.iter().copied());
+        program(server.program.clone(), settings.map(|(name, value)| (name.into(), value.into())).collect(), self.folder.path())
     }
 
     /// Settings that decide how long a commit takes.

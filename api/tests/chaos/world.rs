@@ -279,7 +279,6 @@ async fn start(
         settings.insert("LISTEN".into(), format!("127.0.0.1:{port}"));
         settings.insert("SCHEDULER".into(), if name == settings::WITH_EMBEDDED_JOBS { "embedded" } else { "off" }.into());
     }
-    let log = folder.join(format!("{name}.log"));
-    let program = Program { name: program, arguments: Vec::new(), shell: None, settings, folder: folder.to_owned(), log };
+    let program = Program::new(process::binary(program), settings, folder, &name);
     Process { name, process: process::Process::start(program), port, database_link, commits, booking_link, is_taken: AtomicBool::default() }
 }

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 /// A program, and all that it gets from outside.
 pub struct Program {
-    pub name: &'static str,
+    pub path: PathBuf,
     pub arguments: Vec<String>,
     /// A line of shell that runs first. It must end with `exec "$@"`.
     pub shell: Option<String>,
@@ -17,6 +17,13 @@ pub struct Program {
     pub folder: PathBuf,
     /// What it writes to standard error. Its standard output is beside it, with the extension `out`.
     pub log: PathBuf,
+}
+
+impl Program {
+    /// The program runs in `folder` and writes to the file `label.log` there.
+    pub fn new(path: PathBuf, settings: BTreeMap<String, String>, folder: &Path, label: &str) -> Self {
+        Self { path, arguments: Vec::new(), shell: None, settings, folder: folder.to_owned(), log: folder.join(format!("{label}.log")) }
+    }
 }
 
 /// A running program. Dropping it kills the process.
@@ -29,6 +36,10 @@ pub struct Process {
 impl Process {
     pub fn start(program: Program) -> Self {
         Self { child: Mutex::new(run(&program)), program, disk_is_full: AtomicBool::default() }
+    }
+
+    pub fn id(&self) -> u32 {
+        self.child.lock().unwrap().id()
     }
 
     pub fn log(&self) -> String {
@@ -85,7 +96,7 @@ impl Process {
 
     /// The highest memory use so far, or `None` if the system does not report it.
     pub fn peak_memory_kib(&self) -> Option<u64> {
-        let status = std::fs::read_to_string(format!("/proc/{}/status", self.child.lock().unwrap().id())).ok()?;
+        let status = std::fs::read_to_string(format!("/proc/{}/status", self.id())).ok()?;
         status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?.split_whitespace().next()?.parse().ok()
     }
 }
@@ -115,10 +126,10 @@ pub fn binary(name: &str) -> PathBuf {
 fn run(program: &Program) -> Child {
     let append = |path: &Path| File::options().create(true).append(true).open(path).expect("the log file opens");
     let mut command = match &program.shell {
-        None => Command::new(binary(program.name)),
+        None => Command::new(&program.path),
         Some(line) => {
             let mut command = Command::new("sh");
-            command.args(["-c", line, "sh"]).arg(binary(program.name));
+            command.args(["-c", line, "sh"]).arg(&program.path);
             command
         }
     };
@@ -133,5 +144,5 @@ fn run(program: &Program) -> Child {
         command.env("SSL_CERT_FILE", "/dev/null");
     }
     command.envs(&program.settings).stdin(Stdio::null()).stdout(append(&program.log.with_extension("out"))).stderr(append(&program.log));
-    command.spawn().unwrap_or_else(|e| panic!("{} does not start: {e}", program.name))
+    command.spawn().unwrap_or_else(|e| panic!("{} does not start: {e}", program.path.display()))
 }

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use super::support::coding::encode_one;
 use super::support::prelude::*;
 
-tests!(both [
+tests!(sqlite [
     a_compressed_response_is_read_for_every_operation,
     an_unknown_content_coding_is_logged_and_recovered_from,
     decompression_bombs_cost_no_memory,

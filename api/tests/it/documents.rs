@@ -6,8 +6,6 @@ use super::support::prelude::*;
 tests!(both [
     health_and_metrics_report_the_state,
     responses_contain_the_public_address,
-    a_proxy_may_strip_the_sub_path_or_keep_it,
-    a_sub_path_may_have_the_name_of_a_path,
 ] sqlite [
     the_served_and_the_committed_document_are_the_same,
     the_document_has_everything_that_generators_need,
@@ -16,6 +14,8 @@ tests!(both [
     pages_of_allowed_origins_may_call,
     a_preflight_is_subject_to_the_host_check,
     the_examples_are_real_responses,
+    a_proxy_may_strip_the_sub_path_or_keep_it,
+    a_sub_path_may_have_the_name_of_a_path,
 ]);
 
 /// Callers from elsewhere need one.

@@ -4,16 +4,15 @@ use super::support::ledger::problem_fault;
 use super::support::prelude::*;
 use crate::common::wire::{Unframed, Wire};
 
-tests!(both [
+tests!(sqlite [
+    titles_use_the_language_of_the_caller,
+    invalid_http_ends_the_connection,
+    every_problem_code_has_a_page,
     every_error_is_a_problem_document,
     a_refusal_is_readable_while_the_body_is_still_being_sent,
     a_body_that_is_too_large_or_too_slow_is_refused,
     an_endless_body_is_refused_at_the_first_byte_over_the_limit,
     a_wrong_method_gets_the_allowed_ones,
-] sqlite [
-    titles_use_the_language_of_the_caller,
-    invalid_http_ends_the_connection,
-    every_problem_code_has_a_page,
 ]);
 
 /// B53

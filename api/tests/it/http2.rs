@@ -7,9 +7,10 @@ use crate::common::wire::{Unframed, Wire};
 use bytes::Bytes;
 
 tests!(both [
-    a_key_is_the_same_over_both_protocols,
     a_reset_stream_or_a_cut_connection_does_not_stop_the_work,
     many_streams_of_one_connection_book_once,
+] sqlite [
+    a_key_is_the_same_over_both_protocols,
     an_error_ends_only_its_own_stream,
     an_error_leaves_a_keep_alive_connection_usable,
     expect_continue_gets_100_or_the_refusal,

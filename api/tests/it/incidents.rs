@@ -6,13 +6,19 @@ use std::path::Path;
 use std::process::Command;
 
 tests!(both [
-    the_booking_system_is_down,
-    the_booking_system_rejects_us,
     requests_cannot_be_stored,
     keys_are_stuck,
     outcomes_stay_unknown,
     the_cleanup_is_behind,
-] sqlite [the_disk_is_full, a_receiver_of_events_fails] postgres [the_database_is_away, the_clock_of_the_database_jumps]);
+] sqlite [
+    the_disk_is_full,
+    a_receiver_of_events_fails,
+    the_booking_system_is_down,
+    the_booking_system_rejects_us,
+] postgres [
+    the_database_is_away,
+    the_clock_of_the_database_jumps,
+]);
 
 /// Scrapes before the incident.
 const HEALTHY: usize = 4;

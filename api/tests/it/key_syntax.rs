@@ -2,7 +2,7 @@
 
 use super::support::prelude::*;
 
-tests!(both [
+tests!(sqlite [
     a_key_is_the_same_in_every_spelling,
     a_key_of_a_change_is_the_same_in_every_spelling,
     a_malformed_key_claims_nothing,

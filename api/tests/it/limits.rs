@@ -4,8 +4,13 @@ use super::support::prelude::*;
 use crate::common::wire::Unframed;
 use std::time::{Duration, Instant};
 
-tests!(both [slow_and_endless_senders_do_not_affect_other_callers, the_rate_limit_counts_neither_replays_nor_refusals]
-    sqlite [a_long_request_gets_a_short_problem, requests_that_fill_the_memory_lock_no_operator_out]);
+tests!(both [
+    the_rate_limit_counts_neither_replays_nor_refusals,
+] sqlite [
+    a_long_request_gets_a_short_problem,
+    requests_that_fill_the_memory_lock_no_operator_out,
+    slow_and_endless_senders_do_not_affect_other_callers,
+]);
 
 /// While the booking system hangs, its callers fill the memory. That is when operators need the console.
 async fn requests_that_fill_the_memory_lock_no_operator_out(case: &Case) {

@@ -53,6 +53,10 @@ async fn each_request_path_sends_the_documented_number_of_statements(case: &Case
     let changed = service.patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 2})).await;
     assert_eq!((changed.status, statements(&service).await - before - METRICS), (200, 4), "a fresh change");
 
+    let before = statements(&service).await;
+    service.delete(&first.id()).await.expect_no_content();
+    assert_eq!(statements(&service).await - before - METRICS, 4, "a fresh cancellation");
+
     // A process that does not know the key tries to claim it. On SQLite that does not return the stored record.
     let other = case.api(&upstream).set("SCHEDULER", "off").set("LEASE", "60s").set("ANSWER_CACHE", "off").start().await;
     let unknown = if case.engine == Engine::Sqlite { 2 } else { 1 };

@@ -7,8 +7,9 @@ tests!(both [
     a_request_is_the_same_in_every_spelling,
     a_body_with_another_meaning_is_another_request,
     an_invalid_retry_does_not_change_the_record,
-    all_errors_of_a_body_are_reported_together,
     lengths_are_counted_in_characters,
+] sqlite [
+    all_errors_of_a_body_are_reported_together,
     a_query_never_changes_the_meaning_of_a_request,
 ]);
 

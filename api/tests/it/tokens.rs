@@ -151,6 +151,8 @@ async fn a_token_rotation_under_load_refuses_no_request(case: &Case) {
                 let (now, key, body) = (token.lock().unwrap().clone(), case.key(), case.body());
                 service.post(&key, &body).token(&now).await.expect_created();
                 sent.fetch_add(1, Ordering::SeqCst);
+                // Leaves the processors to other tests while the old token runs out.
+                sleep_ms(50).await;
             }
         })
     }));

@@ -55,9 +55,7 @@ impl Database {
     pub async fn remove(&self) {
         self.database.remove().await;
         if self.engine == Engine::Postgres {
-            for role in [self.name().to_owned(), self.role()] {
-                self.run_as_admin(&format!("DROP ROLE IF EXISTS {role}")).await;
-            }
+            self.run_as_admin(&format!("DROP ROLE IF EXISTS {}, {}", self.name(), self.role())).await;
         }
     }
 

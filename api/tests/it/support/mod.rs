@@ -32,6 +32,7 @@ pub mod prelude {
 pub use crate::common::database::Engine;
 
 /// Turns async functions into tests: `both [a, b]` gives `sqlite::a`, `postgres::a`, `sqlite::b`, `postgres::b`.
+/// A rule in which the database plays no part, such as one of HTTP, goes under `sqlite` alone.
 /// The compiler reports a function that is in no list as dead code.
 macro_rules! tests {
     ($(both [$($both:ident),* $(,)?])? $(sqlite [$($sqlite:ident),* $(,)?])? $(postgres [$($postgres:ident),* $(,)?])?) => {

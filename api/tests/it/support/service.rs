@@ -5,9 +5,9 @@ use super::ledger::Ledger;
 use super::wait::eventually;
 use crate::common::clock::Clock;
 use crate::common::ports::free_port;
-use crate::common::process::{Process, Program};
+use crate::common::process::{Process, Program, binary};
 use std::ops::Deref;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 
 /// Short timeouts keep the tests fast. The lease and the patience with the database are long, so that a slow machine does not look like a dead
@@ -26,6 +26,7 @@ const SETTINGS: &[(&str, &str)] = &[
 
 /// A process to start.
 pub struct Setup {
+    name: &'static str,
     program: Program,
     ledger: Arc<Ledger>,
 }
@@ -33,8 +34,7 @@ pub struct Setup {
 impl Setup {
     pub(super) fn new(name: &'static str, folder: &Path, ledger: &Arc<Ledger>) -> Self {
         let settings = SETTINGS.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        let program = Program { name, arguments: Vec::new(), shell: None, settings, folder: folder.to_owned(), log: PathBuf::new() };
-        Self { program, ledger: Arc::clone(ledger) }
+        Self { name, program: Program::new(binary(name), settings, folder, name), ledger: Arc::clone(ledger) }
     }
 
     pub fn set(mut self, name: &str, value: impl ToString) -> Self {
@@ -53,7 +53,7 @@ impl Setup {
     }
 
     pub const fn program(&self) -> &'static str {
-        self.program.name
+        self.name
     }
 
     pub fn clock(mut self, clock: &Clock) -> Self {
@@ -81,11 +81,11 @@ impl Setup {
     /// Starts the process without waiting until it is ready.
     pub fn spawn(mut self) -> Service {
         let (port, program) = (free_port(), &mut self.program);
-        if program.name == "api" {
+        if self.name == "api" {
             program.settings.entry("LISTEN".to_owned()).or_insert_with(|| format!("127.0.0.1:{port}"));
         }
         let port = program.settings.get("LISTEN").and_then(|l| l.rsplit_once(':')?.1.parse().ok()).unwrap_or(port);
-        program.log = program.folder.join(format!("{}-{port}.log", program.name));
+        program.log = program.folder.join(format!("{}-{port}.log", self.name));
         Service(Arc::new(Running { port, ledger: self.ledger, process: Process::start(self.program) }))
     }
 

@@ -8,13 +8,14 @@ pub const TIMEOUT: Duration = Duration::from_secs(120);
 
 /// Polls `ask` until it returns `Some`. Fails with `what` after [`TIMEOUT`].
 pub async fn eventually<T>(what: &str, mut ask: impl AsyncFnMut() -> Option<T>) -> T {
-    let end = Instant::now() + TIMEOUT;
+    let began = Instant::now();
     loop {
         if let Some(value) = ask().await {
             return value;
         }
-        assert!(Instant::now() < end, "timed out waiting until {what}");
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        assert!(began.elapsed() < TIMEOUT, "timed out waiting until {what}");
+        // Each question costs a connection, so a long wait asks less often.
+        tokio::time::sleep((began.elapsed() / 5).clamp(Duration::from_millis(50), Duration::from_millis(200))).await;
     }
 }
 
