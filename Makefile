@@ -4,9 +4,9 @@ SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
 # Most tests wait for leases and timeouts rather than for the processor, so more run at once than there are cores.
-export RUST_TEST_THREADS ?= 6
+export RUST_TEST_THREADS ?= 10
 
-CARGO_DENY_VERSION := 0.20.2
+CARGO_DENY_VERSION := 0.19.0
 
 # The same storm every time; more of it by make chaos.
 SHORT_STORM := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= cargo test -q -p api --test chaos -- --test-threads=2
@@ -18,7 +18,7 @@ SHORT_BACKLOG := cargo bench --profile dev -p api --bench backlog -- --leases 20
 CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_DEB_VERSION := 3.8.0
 
-.PHONY: package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser lint lint-openapi openapi chaos bench backlog bench-short planted mutants deny-installed
+.PHONY: package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser lint lint-openapi openapi chaos bench backlog bench-short planted mutants deny tools sql test-docs
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -26,11 +26,22 @@ help: ## list the targets
 build: ## build every binary
 	cargo build --workspace
 
-test: build ## run all tests and a short storm, on SQLite and on PostgreSQL, and Swagger UI in a browser (what is missing is installed on Debian)
-	.ci/needs "ls /usr/sbin/pgbouncer || command -v pgbouncer" pgbouncer
-	.ci/needs "promtool --version" prometheus
+test: build tools ## run all tests and a short storm, on SQLite and on PostgreSQL, and Swagger UI in a browser (what is missing is installed on Debian)
 	.ci/with-postgres bash -c 'cargo test --workspace && $(SHORT_STORM)'
 	timeout 10m .ci/browser
+
+tools:
+	.ci/needs "ls /usr/sbin/pgbouncer || command -v pgbouncer" pgbouncer
+	.ci/needs "promtool --version" prometheus
+
+test-docs: build tools ## run the commands in the pages, and test the alert rules
+	.ci/readme README.md
+	.ci/readme README.ja.md
+	BOOKING_PROTOCOL=octo .ci/readme docs/octo.md
+	.ci/needs 'command -v sqlite3' sqlite3
+	.ci/with-postgres bash -c '.ci/readme docs/idempotency.md && .ci/readme docs/idempotency.ja.md'
+	promtool check rules docs/monitoring/alerts.yaml
+	promtool test rules docs/monitoring/alerts.test.yaml
 
 test-contract: ## run schemathesis against the server, on SQLite and on PostgreSQL (SECONDS_EACH=600 for longer)
 	.ci/contract
@@ -41,10 +52,9 @@ test-clients: build ## run the clients' tests: helpers, generated SDKs, docs/try
 test-browser: build ## try Swagger UI and the TypeScript helper in Chromium (SCREENSHOTS=docs/images keeps pictures)
 	.ci/browser
 
-lint: deny-installed ## check formatting, lints, licences and sources
+lint: deny ## check formatting, lints, licences and sources
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets -- -D warnings
-	cargo deny check bans licenses sources
 
 lint-openapi: ## check openapi.yaml with two validators and a linter (needs Python and Node.js)
 	.ci/lint-openapi
@@ -52,6 +62,9 @@ lint-openapi: ## check openapi.yaml with two validators and a linter (needs Pyth
 openapi: ## regenerate openapi.yaml from the code
 	cargo run -q -p api -- openapi > openapi.yaml.new
 	mv openapi.yaml.new openapi.yaml
+
+sql: ## regenerate entity/tests/sql, the final text of the statements for each database
+	UPDATE_EXPECT=1 cargo test -q --workspace --lib sql_snapshots
 
 # In /var/tmp, because /tmp is memory on some systems: a commit there would cost nothing.
 bench: ## measure requests, on SQLite and on PostgreSQL (BENCH="--workload fresh --connections 16", BENCH=--help, FSYNC=off)
@@ -87,7 +100,7 @@ ha: build ## break a cluster of PostgreSQL, Patroni, HAProxy and PgBouncer on th
 	.ci/needs "command -v patroni && command -v etcd && command -v /usr/sbin/haproxy && command -v /usr/sbin/pgbouncer" patroni python3-etcd etcd-server haproxy pgbouncer postgresql
 	.ci/ha
 
-upgrade: build ## upgrade from another release to this one under load, go back, and upgrade again (FROM=v0.1.0)
+upgrade: build ## upgrade from another release to this one under load, go back, and upgrade again (FROM=COMMIT)
 	.ci/needs "command -v /usr/sbin/haproxy" haproxy
 	FROM=$(FROM) .ci/with-postgres .ci/upgrade
 
@@ -109,7 +122,10 @@ mutants: ## run cargo-mutants over what decides about keys, for an hour or two (
 		CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force cargo-mutants --version $(CARGO_MUTANTS_VERSION)
 	.ci/with-postgres .ci/mutants $(MUTANTS)
 
-# Unoptimised: it runs for a second, and compiles in a third of the time.
-deny-installed:
-	@cargo deny --version 2>/dev/null | grep -qx 'cargo-deny $(CARGO_DENY_VERSION)' || \
-		CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force cargo-deny --version $(CARGO_DENY_VERSION)
+# conda-forge has it ready. Otherwise it is compiled unoptimised, in a third of the time: it runs for a second.
+deny: export PATH := $(PATH):$(CURDIR)/target/deny/bin
+deny:
+	@command -v cargo-deny >/dev/null || \
+		{ command -v micromamba >/dev/null && micromamba create -q -y -p '$(CURDIR)/target/deny' -c conda-forge cargo-deny=$(CARGO_DENY_VERSION); } || \
+		env -u RUSTFLAGS -u RUSTC_WORKSPACE_WRAPPER CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug cargo-deny --version $(CARGO_DENY_VERSION)
+	cargo deny check bans licenses sources

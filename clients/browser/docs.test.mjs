@@ -197,7 +197,12 @@ for (const strips of [true, false]) {
     const service = await startService({ PUBLIC_URL: `http://127.0.0.1:${port}/booking` });
     const proxy = await startProxy(port, service.port, "/booking", strips);
     try {
-      for (const path of ["/docs", "/docs/", "/", ""]) {
+      for (const path of ["/", ""]) {
+        const response = await fetch(proxy.url + path);
+        await response.text();
+        assert.deepEqual([response.status, response.url], [200, `${proxy.url}/docs`], `/booking${path} leads to the page`);
+      }
+      for (const path of ["/docs", "/docs/"]) {
         await t.test(`opened as /booking${path}`, async () => {
           const { page, faults } = await open(proxy.url + path);
           await authorize(page);

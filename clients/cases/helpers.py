@@ -1,14 +1,20 @@
 """Runs the example programs of each helper. `.ci/clients` builds them first."""
 
 import json
+import os
 import subprocess
 import sys
 import threading
+from functools import cache
+from socket import socket
 from typing import Any
 
+from forked import Forked, start_parent
 from service import ROOT, target
 
 CLIENTS = ROOT / "clients"
+#: The cases use plain HTTP, so no start needs to read CA certificates.
+ENVIRONMENT = os.environ | {"NODE_EXTRA_CA_CERTS": "", "SSL_CERT_FILE": "", "SSL_CERT_DIR": "/none"}
 
 
 def command(language: str, program: str) -> list[str]:
@@ -17,7 +23,8 @@ def command(language: str, program: str) -> list[str]:
         case "python":
             return [sys.executable, str(CLIENTS / f"python/examples/{program}.py")]
         case "typescript":
-            return ["node", str(CLIENTS / f"typescript/dist/examples/{program.replace('_', '-')}.js")]
+            # Without the flag, each start optimises the HTTP parser, which takes longer than its few requests.
+            return ["node", "--liftoff-only", str(CLIENTS / f"typescript/dist/examples/{program.replace('_', '-')}.js")]
         case _:
             return [str(target(CLIENTS / "rust") / "debug/examples" / program)]
 
@@ -25,6 +32,11 @@ def command(language: str, program: str) -> list[str]:
 # `.ci/clients` installs or builds the package of these languages, which has an example shop.
 SHOPS = ["python", "typescript"]
 LANGUAGES = ["python", "typescript", "rust"]
+
+
+@cache
+def python_parent() -> socket:
+    return start_parent(command("python", "one")[-1], ENVIRONMENT)
 
 
 class Run:
@@ -43,7 +55,11 @@ class Run:
     def __init__(self, language: str, task: dict[str, Any]) -> None:
         self._input = json.dumps(task)
         pipe = subprocess.PIPE
-        self._process = subprocess.Popen(command(language, "one"), stdin=pipe, stdout=pipe, stderr=pipe, text=True)
+        self._process: Forked | subprocess.Popen[str]
+        if language == "python":
+            self._process = Forked(python_parent())
+        else:
+            self._process = subprocess.Popen(command(language, "one"), stdin=pipe, stdout=pipe, stderr=pipe, text=True, env=ENVIRONMENT)
         #: What the program wrote to standard error.
         self.errors = ""
         self._lock = threading.Lock()

@@ -30,15 +30,15 @@ def run(*command: str | Path, folder: Path | None = None) -> None:
 
 def install_python(source: str, folder: Path) -> list[str]:
     """Returns the command that runs the shop."""
-    run(sys.executable, "-m", "venv", folder / "venv")
+    run(sys.executable, "-m", "venv", "--without-pip", folder / "venv")
     python = folder / "venv/bin/python"
-    run(python, "-m", "pip", "install", "-q", "--disable-pip-version-check", source, "fastapi", "python-multipart", "uvicorn")
+    run(sys.executable, "-m", "pip", "--python", python, "install", "-q", "--no-compile", source, "fastapi", "python-multipart", "uvicorn")
     shutil.copy(PACKAGE / "examples/shop.py", folder)
     return [str(python), str(folder / "shop.py")]
 
 
 def install_typescript(folder: Path) -> list[str]:
-    """Returns the command that runs the shop. `npm test` has compiled the driver."""
+    """Returns the command that runs the shop. `npm run drivers` has compiled the driver."""
     run("npm", "pack", "--ignore-scripts", "--pack-destination", folder, folder=TYPESCRIPT)
     (folder / "package.json").write_text('{ "type": "module" }')
     run(

@@ -78,7 +78,7 @@ def typescript_fetch(tsc: Path) -> None:
     """Checks that the code of openapi-generator, the other common generator, compiles in strict mode."""
     folder = openapi_generator("typescript-fetch", "importFileExtension=.js")
     (folder / "package.json").write_text('{"type": "module"}')
-    options = ["--strict", "--noEmit", "--target", "ES2022", "--module", "NodeNext", "--lib", "ES2023,DOM"]
+    options = ["--strict", "--noEmit", "--skipLibCheck", "--target", "ES2022", "--module", "NodeNext", "--lib", "ES2023,DOM"]
     run(tsc, *options, folder / "generated/index.ts")
     found = [re.findall(r"^    async (\w+)\(", file.read_text(), re.MULTILINE) for file in folder.glob("generated/apis/*.ts")]
     compare([name for names in found for name in names if not name.endswith(("Raw", "RequestOpts"))], operations())
@@ -149,6 +149,8 @@ def main() -> None:
     BUILD.mkdir(parents=True, exist_ok=True)
     # Finds the generators, and a formatter that one of them needs to avoid a warning.
     os.environ["PATH"] = f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}"
+    # openapi-generator ends before the optimising compiler of Java pays.
+    os.environ["JAVA_TOOL_OPTIONS"] = "-XX:TieredStopAtLevel=1"
     chosen = sys.argv[1:] or list(SDKS)
     # A token is required here, so that the SDKs must use the security scheme.
     with Service(API_TOKENS=f"acme:{TOKEN}") as service, p.Proxy(service.port) as proxy:

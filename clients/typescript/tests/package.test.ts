@@ -36,7 +36,7 @@ test("a CommonJS project can import the package", async () => {
   await writeFile(join(project, "shop.ts"), PROGRAM);
   const compiler = join(PACKAGE, "node_modules", "typescript", "bin", "tsc");
   for (const module of [["--module", "commonjs", "--moduleResolution", "node10"], ["--module", "node16"]]) {
-    execFileSync(execPath, [compiler, "--strict", "--target", "es2022", "--types", "node", ...module, "shop.ts"], { cwd: project, stdio: "inherit" });
+    execFileSync(execPath, [compiler, "--strict", "--skipDefaultLibCheck", "--target", "es2022", "--types", "node", ...module, "shop.ts"], { cwd: project, stdio: "inherit" });
     assert.equal(execFileSync(execPath, ["shop.js"], { cwd: project, encoding: "utf8" }), "true\n");
   }
 });
