@@ -112,7 +112,7 @@ sbom: ## write target/sbom.json: all dependencies in the CycloneDX format
 	cargo cyclonedx --version >/dev/null 2>&1 || CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug cargo-cyclonedx --version 0.5.10
 	cargo cyclonedx --format json --manifest-path api/Cargo.toml --override-filename sbom
 	mv api/sbom.json target/sbom.json
-	rm -f entity/sbom.json jobs/sbom.json migration/sbom.json
+	rm -f entity/sbom.json jobs/sbom.json jobs/model/sbom.json migration/sbom.json migration/program/sbom.json
 
 planted: ## remove single guards in a copy, and see that a test notices each: docs/testing.md
 	.ci/with-postgres .ci/plant
@@ -123,9 +123,9 @@ mutants: ## run cargo-mutants over what decides about keys, for an hour or two (
 	.ci/with-postgres .ci/mutants $(MUTANTS)
 
 # conda-forge has it ready. Otherwise it is compiled unoptimised, in a third of the time: it runs for a second.
-deny: export PATH := $(PATH):$(CURDIR)/target/deny/bin
+deny: export PATH := $(CURDIR)/target/deny/bin:$(PATH)
 deny:
-	@command -v cargo-deny >/dev/null || \
+	@cargo-deny --version 2>/dev/null | grep -qx 'cargo-deny $(CARGO_DENY_VERSION)' || \
 		{ command -v micromamba >/dev/null && micromamba create -q -y -p '$(CURDIR)/target/deny' -c conda-forge cargo-deny=$(CARGO_DENY_VERSION); } || \
-		env -u RUSTFLAGS -u RUSTC_WORKSPACE_WRAPPER CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug cargo-deny --version $(CARGO_DENY_VERSION)
-	cargo deny check bans licenses sources
+		env -u RUSTFLAGS -u RUSTC_WORKSPACE_WRAPPER CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force --root target/deny cargo-deny --version $(CARGO_DENY_VERSION)
+	cargo-deny check bans licenses sources

@@ -83,7 +83,7 @@ impl Drop for Telemetry {
 pub fn start(program: &'static str) -> Result<Telemetry, String> {
     let filter = match std::env::var(EnvFilter::DEFAULT_ENV) {
         Ok(text) if !text.is_empty() => EnvFilter::try_new(text).map_err(|error| format!("RUST_LOG: {error}"))?,
-        Ok(_) | Err(_) => EnvFilter::new("warn,api=info,jobs=info,entity=info,migration=info"),
+        Ok(_) | Err(_) => EnvFilter::new("warn,api=info,jobs=info,entity=info,migration=info,program=info"),
     };
     let filter = filter.add_directive(format!("{TRACE}=error").parse().map_err(|error| format!("RUST_LOG: {error}"))?);
     // A thread of its own writes the log. If nobody reads it, lines are dropped and no request waits.
