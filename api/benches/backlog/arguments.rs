@@ -2,55 +2,38 @@
 
 use std::time::Duration;
 
+use clap::Parser;
+
 use crate::common::database::Engine;
 
-const USAGE: &str = "usage: cargo bench -p api --bench backlog -- [--leases N] [--expired N] [--rate REQUESTS_PER_SECOND] \
-     [--quiet SECONDS] [--database sqlite|postgres|both] [--set NAME=VALUE]...";
-
+/// How fast a backlog is cleared, and what that costs live requests
+#[derive(Parser)]
+#[command(override_usage = "make backlog BACKLOG=\"[OPTIONS]\"", args_override_self = true)]
 pub struct Arguments {
-    /// The number of keys whose worker is dead. 0 skips this part.
+    /// Keys whose worker is dead; 0 skips this part
+    #[arg(long, default_value = "10000")]
     pub leases: usize,
-    /// The number of expired keys. 0 skips this part.
+    /// Expired keys; 0 skips this part
+    #[arg(long, default_value = "150000")]
     pub expired: usize,
-    /// Live requests per second.
+    /// Live requests per second
+    #[arg(long, default_value = "50", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub rate: u64,
-    /// How long to measure live requests without a backlog, both before and after it.
+    /// Seconds of live requests without a backlog, both before and after it
+    #[arg(long, default_value = "8", value_parser = |text: &str| text.parse().map(Duration::from_secs))]
     pub quiet: Duration,
-    pub databases: Vec<Engine>,
-    /// Additional settings for the processes.
+    #[arg(long, default_value = "both", value_parser = ["sqlite", "postgres", "both"])]
+    database: String,
+    /// A setting of the processes
+    #[arg(long = "set", value_name = "NAME=VALUE", value_parser = crate::common::process::pair)]
     pub settings: Vec<(String, String)>,
+    /// Cargo passes this.
+    #[arg(long, hide = true)]
+    bench: bool,
 }
 
 impl Arguments {
-    pub fn parse() -> Self {
-        let mut arguments = Self {
-            leases: 10_000,
-            expired: 150_000,
-            rate: 50,
-            quiet: Duration::from_secs(8),
-            databases: vec![Engine::Sqlite, Engine::Postgres],
-            settings: Vec::new(),
-        };
-        // Cargo adds --bench.
-        let mut words = std::env::args().skip(1).filter(|word| word != "--bench");
-        while let Some(name) = words.next() {
-            let value = words.next().expect(USAGE);
-            match name.as_str() {
-                "--leases" => arguments.leases = value.parse().expect(USAGE),
-                "--expired" => arguments.expired = value.parse().expect(USAGE),
-                "--rate" => arguments.rate = value.parse().expect(USAGE),
-                "--quiet" => arguments.quiet = Duration::from_secs(value.parse().expect(USAGE)),
-                "--database" => {
-                    arguments.databases.retain(|engine| value == engine.name() || value == "both");
-                    assert!(!arguments.databases.is_empty(), "{USAGE}");
-                }
-                "--set" => {
-                    let (name, value) = value.split_once('=').expect(USAGE);
-                    arguments.settings.push((name.to_owned(), value.to_owned()));
-                }
-                _ => panic!("{USAGE}"),
-            }
-        }
-        arguments
+    pub fn databases(&self) -> impl Iterator<Item = Engine> {
+        [Engine::Sqlite, Engine::Postgres].into_iter().filter(|engine| self.database == engine.name() || self.database == "both")
     }
 }

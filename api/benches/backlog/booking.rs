@@ -5,8 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use tokio::net::TcpListener;
-
+use crate::common::mock;
 use crate::common::wire::{Message, Unframed, Wire, response};
 
 /// The duration of one call.
@@ -31,15 +30,8 @@ pub struct Booking {
 
 impl Booking {
     pub async fn start() -> Self {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
-        let booking = Self { inner: Arc::default(), url: format!("http://{}", listener.local_addr().expect("an address")) };
-        let serving = booking.clone();
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                tokio::spawn(serving.clone().serve(Wire::new(stream)));
-            }
-        });
-        booking
+        let booking = Self::default();
+        Self { url: format!("http://127.0.0.1:{}", mock::serve(&booking, Self::serve).await), ..booking }
     }
 
     /// While it is down, it responds to everything with 503, but still makes every second booking.

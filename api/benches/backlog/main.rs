@@ -16,6 +16,7 @@ mod process;
 mod store;
 
 use arguments::Arguments;
+use clap::Parser as _;
 use store::Store;
 use tempfile::TempDir;
 
@@ -42,9 +43,9 @@ async fn run(arguments: &Arguments) {
             continue;
         }
         println!("\n{head}");
-        for engine in &arguments.databases {
+        for engine in arguments.databases() {
             let folder = TempDir::with_prefix("reservation-bench-").expect("a folder");
-            let store = Store::create(*engine, folder.path()).await;
+            let store = Store::create(engine, folder.path()).await;
             match part {
                 Part::Leases => leases::measure(arguments, &store, folder.path()).await,
                 Part::Expired => expired::measure(arguments, &store, folder.path()).await,

@@ -6,6 +6,7 @@ use std::time::Duration;
 use clap::{Parser, Subcommand};
 
 use crate::common::database::Engine;
+use crate::common::process::pair;
 use crate::workload::Workload;
 
 /// Requests per second, latency, processor time and memory of `api`, next to limits measured in the same run
@@ -97,10 +98,6 @@ impl Arguments {
         let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
         self.server.iter().map(|(name, path)| Build { name: name.clone(), program: repository.join(path) }).collect()
     }
-}
-
-fn pair(text: &str) -> Result<(String, String), String> {
-    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or_else(|| "a name, = and a value".into())
 }
 
 fn engine(text: &str) -> Result<Engine, String> {

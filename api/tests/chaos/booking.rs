@@ -5,7 +5,6 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use serde_json::json;
-use tokio::net::TcpListener;
 
 use super::behaviour::{Behaviour, Effect, ResponseKind};
 use super::booking_request::BookingRequest;
@@ -18,6 +17,7 @@ use super::lease;
 use super::ledger::Ledger;
 use super::sends::Sent;
 use super::traps::{Moment, Traps};
+use crate::common::mock;
 
 /// The promises of a booking system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,16 +59,9 @@ impl BookingSystem {
 
     /// Opens a separate port for one process, so that each send can be assigned to its process. Returns the address.
     pub async fn listen(&self, process: &str) -> String {
-        let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
-        let address = listener.local_addr().expect("an address").to_string();
-        let (serving, process) = (self.clone(), process.to_owned());
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                let (served, process) = (serving.clone(), process.clone());
-                tokio::spawn(async move { served.serve(Wire::new(stream), &process).await });
-            }
-        });
-        address
+        let state = (self.clone(), process.to_owned());
+        let port = mock::serve(&state, |(system, process), wire| async move { system.serve(wire, &process).await }).await;
+        format!("127.0.0.1:{port}")
     }
 
     /// Responds normally to everything from now on.

@@ -5,6 +5,7 @@ pub mod backlog;
 pub mod clock;
 pub mod database;
 pub mod dice;
+pub mod mock;
 pub mod ports;
 pub mod postgres;
 pub mod process;

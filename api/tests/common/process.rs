@@ -146,3 +146,8 @@ fn run(program: &Program) -> Child {
     command.envs(&program.settings).stdin(Stdio::null()).stdout(append(&program.log.with_extension("out"))).stderr(append(&program.log));
     command.spawn().unwrap_or_else(|e| panic!("{} does not start: {e}", program.path.display()))
 }
+
+/// Reads `NAME=VALUE` from the command line of a benchmark.
+pub fn pair(text: &str) -> Result<(String, String), String> {
+    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or_else(|| "a name, = and a value".into())
+}

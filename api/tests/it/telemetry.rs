@@ -1,9 +1,9 @@
 //! Traces and the log: they follow a request everywhere, hold nothing secret, and cost no request if the collector is away.
 
 use super::support::prelude::*;
-use crate::common::wire::{Unframed, Wire};
+use crate::common::mock;
+use crate::common::wire::Unframed;
 use std::sync::{Arc, Mutex};
-use tokio::net::TcpListener;
 
 tests!(both [neither_log_nor_traces_hold_personal_data_or_secrets, a_take_over_links_to_the_trace_of_the_first_attempt] sqlite [
     the_log_names_the_request_of_each_response,
@@ -13,25 +13,18 @@ tests!(both [neither_log_nor_traces_hold_personal_data_or_secrets, a_take_over_l
 
 /// A collector of OpenTelemetry. It keeps what it gets; one that `hangs` never answers.
 async fn collector(hangs: bool) -> (String, Arc<Mutex<Vec<u8>>>) {
-    let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
-    let (address, seen) = (format!("http://{}", listener.local_addr().unwrap()), Arc::<Mutex<Vec<u8>>>::default());
-    let spans = Arc::clone(&seen);
-    tokio::spawn(async move {
-        while let Ok((stream, _)) = listener.accept().await {
-            let spans = Arc::clone(&spans);
-            tokio::spawn(async move {
-                let mut wire = Wire::new(stream);
-                while let Ok(request) = wire.read(Unframed::Empty).await {
-                    spans.lock().unwrap().extend(request.body);
-                    if hangs {
-                        std::future::pending::<()>().await;
-                    }
-                    let _ = wire.write(b"HTTP/1.1 200 OK\r\nContent-Type: application/x-protobuf\r\nContent-Length: 0\r\n\r\n").await;
-                }
-            });
+    let seen = Arc::<Mutex<Vec<u8>>>::default();
+    let port = mock::serve(&(Arc::clone(&seen), hangs), |(spans, hangs), mut wire| async move {
+        while let Ok(request) = wire.read(Unframed::Empty).await {
+            spans.lock().unwrap().extend(request.body);
+            if hangs {
+                std::future::pending::<()>().await;
+            }
+            let _ = wire.write(b"HTTP/1.1 200 OK\r\nContent-Type: application/x-protobuf\r\nContent-Length: 0\r\n\r\n").await;
         }
-    });
-    (address, seen)
+    })
+    .await;
+    (format!("http://127.0.0.1:{port}"), seen)
 }
 
 fn contains(bytes: &[u8], text: &[u8]) -> bool {

@@ -1,12 +1,11 @@
 //! An HTTP gateway between the service and a sandbox. It knows no protocol: it recognises a call by its address, and a booking by the name of
 //! its guest. It breaks such calls in the way that the test asked for.
 
-use crate::common::ports::free_port;
+use crate::common::mock;
 use crate::common::wire::{Message, Unframed, Wire, response};
 use std::io::Result;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
-use tokio::net::TcpListener;
 
 /// The calls that can be broken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -55,17 +54,10 @@ pub struct Gateway {
 
 impl Gateway {
     pub async fn to(to: u16) -> Self {
-        let gateway = Self { port: free_port(), to, faults: Arc::default() };
-        let listener = TcpListener::bind(("127.0.0.1", gateway.port)).await.unwrap();
-        let accepting = gateway.clone();
-        tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                let gateway = accepting.clone();
-                // The service sees a broken connection if this fails.
-                tokio::spawn(async move { gateway.carry(Wire::new(stream)).await });
-            }
-        });
-        gateway
+        let gateway = Self { port: 0, to, faults: Arc::default() };
+        // The service sees a broken connection if this fails.
+        let port = mock::serve(&gateway, |gateway, wire| async move { drop(gateway.carry(wire).await) }).await;
+        Self { port, ..gateway }
     }
 
     /// Breaks the next `call` for this guest that no earlier fault breaks.

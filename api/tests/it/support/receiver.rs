@@ -1,6 +1,6 @@
 //! The receiver of a webhook. It verifies signatures with the public library, and misbehaves as the test says.
 
-use super::wait::eventually;
+use crate::common::mock;
 use crate::common::ports::free_port;
 use crate::common::wire::{Message, Unframed, Wire};
 use reqwest::header::{HeaderMap, HeaderName};
@@ -9,8 +9,6 @@ use standardwebhooks::Webhook;
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
-use tokio::net::TcpListener;
-use tokio::task::AbortHandle;
 
 const FORGED: &str = "400 Bad Signature";
 
@@ -37,7 +35,7 @@ struct Inner {
     seen: Mutex<Vec<(Message, &'static str)>>,
     /// Calls that the sender has given up.
     given_up: AtomicUsize,
-    tasks: Mutex<Vec<AbortHandle>>,
+    server: mock::Server,
 }
 
 impl Receiver {
@@ -49,33 +47,22 @@ impl Receiver {
             secret: OnceLock::new(),
             seen: Mutex::default(),
             given_up: AtomicUsize::new(0),
-            tasks: Mutex::default(),
+            server: mock::Server::default(),
         }));
         receiver.open().await;
         receiver
     }
 
     pub async fn open(&self) {
-        let listener = eventually("the port is free", async || TcpListener::bind(("127.0.0.1", self.0.port)).await.ok()).await;
-        let receiver = self.clone();
-        let listening = tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                let served = receiver.clone();
-                let task = tokio::spawn(async move { served.serve(Wire::new(stream)).await });
-                receiver.0.tasks.lock().unwrap().push(task.abort_handle());
-            }
-        });
-        self.0.tasks.lock().unwrap().push(listening.abort_handle());
+        self.0.server.open(self.0.port, self, Self::serve).await;
     }
 
     /// Cuts open connections and refuses new ones.
     pub async fn close(&self) {
-        let tasks = std::mem::take(&mut *self.0.tasks.lock().unwrap());
-        tasks.iter().for_each(AbortHandle::abort);
-        eventually("the receiver is closed", async || tasks.iter().all(AbortHandle::is_finished).then_some(())).await;
+        self.0.server.close().await;
     }
 
-    async fn serve(&self, mut wire: Wire) {
+    async fn serve(self, mut wire: Wire) {
         while let Ok(request) = wire.read(Unframed::Empty).await {
             let then = {
                 let mut seen = self.0.seen.lock().unwrap();

@@ -2,14 +2,13 @@
 
 use super::upstream_answers as answers;
 use super::wait::{eventually, sleep_ms};
+use crate::common::mock;
 use crate::common::ports::free_port;
 use crate::common::wire::{Message, Unframed, Wire};
 use serde_json::Value;
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
-use tokio::net::TcpListener;
 use tokio::sync::watch;
-use tokio::task::AbortHandle;
 
 /// One step in handling a request. A script is a list of steps, and the first step that responds ends it.
 #[derive(Clone, Debug)]
@@ -84,8 +83,6 @@ pub(super) struct Memory {
     lookups: Scripts,
     changes: Scripts,
     gates: HashMap<&'static str, watch::Sender<bool>>,
-    connections: Vec<AbortHandle>,
-    accepted: usize,
 }
 
 /// The booking system. Clones share it.
@@ -98,7 +95,7 @@ pub(super) struct Inner {
     pub(super) deduplicates: bool,
     /// Whether lookups find bookings. If not, every lookup gets 404.
     pub(super) looks_up: bool,
-    listening: Mutex<Option<AbortHandle>>,
+    server: mock::Server,
     not_reading: watch::Sender<bool>,
     memory: Mutex<Memory>,
 }
@@ -110,7 +107,7 @@ impl Upstream {
             port: free_port(),
             deduplicates,
             looks_up,
-            listening: Mutex::default(),
+            server: mock::Server::default(),
             not_reading: watch::Sender::new(false),
             memory,
         }));
@@ -157,39 +154,24 @@ impl Upstream {
 
     /// Reads again. Requests that were sent in the meantime are lost.
     pub fn resume_reading(&self) {
-        self.memory().connections.drain(..).for_each(|c| c.abort());
+        self.0.server.cut_connections();
         self.0.not_reading.send_replace(false);
     }
 
     /// Cuts open connections and refuses new ones.
     pub async fn close(&self) {
-        let mut tasks: Vec<_> = self.memory().connections.drain(..).collect();
-        tasks.extend(self.0.listening.lock().unwrap().take());
-        tasks.iter().for_each(AbortHandle::abort);
-        eventually("the booking system is closed", async || tasks.iter().all(AbortHandle::is_finished).then_some(())).await;
+        self.0.server.close().await;
         // A service that has not noticed yet would send a request on a closed connection, and not know its outcome.
         sleep_ms(100).await;
     }
 
     pub async fn open(&self) {
-        let listener =
-            eventually("the port of the booking system is free", async || TcpListener::bind(("127.0.0.1", self.0.port)).await.ok()).await;
-        let upstream = self.clone();
-        let listening = tokio::spawn(async move {
-            while let Ok((stream, _)) = listener.accept().await {
-                let served = upstream.clone();
-                let task = tokio::spawn(async move { served.serve(Wire::new(stream)).await });
-                let mut memory = upstream.memory();
-                memory.accepted += 1;
-                memory.connections.push(task.abort_handle());
-            }
-        });
-        *self.0.listening.lock().unwrap() = Some(listening.abort_handle());
+        self.0.server.open(self.0.port, self, Self::serve).await;
     }
 
     /// The number of connections accepted so far.
     pub fn connections(&self) -> usize {
-        self.memory().accepted
+        self.0.server.accepted()
     }
 
     pub fn requests(&self, method: &str) -> Vec<Request> {
@@ -238,7 +220,7 @@ impl Upstream {
         let _ = self.gate(name).subscribe().wait_for(|open| *open).await;
     }
 
-    async fn serve(&self, mut wire: Wire) {
+    async fn serve(self, mut wire: Wire) {
         loop {
             let _ = self.0.not_reading.subscribe().wait_for(|not_reading| !*not_reading).await;
             let Ok(head) = wire.read(Unframed::Empty).await else { return };
@@ -247,7 +229,7 @@ impl Upstream {
             let body = serde_json::from_slice(&head.body).unwrap_or_default();
             let request = Request { method, path, head, body };
             let script = self.memory().arrived(&request);
-            if !answers::play(self, &mut wire, &request, script).await.unwrap_or(false) {
+            if !answers::play(&self, &mut wire, &request, script).await.unwrap_or(false) {
                 return;
             }
         }
