@@ -12,6 +12,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import traceback
 from importlib import import_module
 
@@ -25,8 +26,10 @@ class Forked:
             socket.send_fds(parent, [b"."], [theirs.fileno()])
         _, [self._process], _, _ = socket.recv_fds(self._socket, 1, 1)
         self.returncode: int | None = None
+        self._killed = False
 
     def kill(self) -> None:
+        self._killed = True
         # Unlike a process id, this descriptor never names another process after the end of ours.
         with contextlib.suppress(ProcessLookupError):
             signal.pidfd_send_signal(self._process, signal.SIGKILL)
@@ -37,7 +40,8 @@ class Forked:
         with self._socket, self._socket.makefile() as lines, contextlib.suppress(ConnectionError):
             self._socket.sendall(f"{task}\n".encode())
             result = lines.readline()
-        self.returncode, output, errors = json.loads(result) if result else (-signal.SIGKILL, "", "")
+        no_result = (-signal.SIGKILL, "", "") if self._killed else (1, "", "the process ended without a result")
+        self.returncode, output, errors = json.loads(result) if result.endswith("\n") else no_result
         return output, errors
 
     def __del__(self) -> None:
@@ -58,9 +62,14 @@ def run(program: str, case: socket.socket) -> None:
     sys.stdin, sys.stdout, sys.stderr = io.StringIO(case.makefile().readline()), output, errors
     try:
         runpy.run_path(program, run_name="__main__")
-    except BaseException:
-        status = 1
-        traceback.print_exc()
+    except BaseException as error:
+        if not isinstance(error, SystemExit) or error.code:
+            status = 1
+            traceback.print_exc()
+    # Python waits for these before it exits, so a helper that leaves one behind must fail here, too.
+    for thread in threading.enumerate():
+        if not thread.daemon and thread is not threading.current_thread():
+            thread.join()
     case.sendall(json.dumps([status, output.getvalue(), errors.getvalue()]).encode() + b"\n")
 
 

@@ -87,8 +87,8 @@ def typescript_fetch(tsc: Path) -> None:
 # B62
 def rust(url: str, token: str) -> None:
     folder = CLIENTS / "rust"
-    # The whole workspace, as the helpers are built. A single package has other features, for which Cargo builds its dependencies again.
-    build = ["cargo", "build", "--quiet", "--locked", "--workspace", "--no-default-features"]
+    # Without the examples the libraries have other features, and Cargo would compile them again.
+    build = ["cargo", "build", "--quiet", "--locked", "--no-default-features", "--bins", "--examples"]
     run(*build, cwd=folder)
     messages = run(*build, "--message-format=json", cwd=folder)
     scripts = [line for line in map(json.loads, messages.splitlines()) if line["reason"] == "build-script-executed"]
