@@ -36,7 +36,7 @@ pub struct Service {
     pub waiting: KeyWaiters,
     pub responses: ResponseCache,
     /// Keys that are probably stored. A claim reads them before it tries to insert them.
-    pub known: Cache<KeyDigest, ()>,
+    pub known: Cache<[u8; 32], ()>,
     pub metrics: Metrics,
     pub exposition: Exposition,
     pub patience: Patience,
@@ -54,7 +54,7 @@ pub struct Service {
     pub stopping: CancellationToken,
     rate_limiter: Option<RateLimiter>,
     /// Keys that the rate limiter has counted. Ten requests at once with one key count once.
-    admitted: Cache<KeyDigest, ()>,
+    admitted: Cache<[u8; 32], ()>,
     storage_faults: LogLimiter<10_000>,
 }
 
@@ -120,7 +120,7 @@ impl Service {
 
     /// Remembers a final response, so that its replays need no database. `read_at` and `expires_in_ms` as in [`ResponseCache::insert`].
     pub fn remember(&self, key: KeyDigest, fingerprint: Fingerprint, content: Content, read_at: BootInstant, expires_in_ms: i64) {
-        self.known.insert(key, ());
+        self.known.insert(*key.as_bytes(), ());
         self.responses.insert(key, fingerprint, content, read_at, expires_in_ms);
     }
 
@@ -133,7 +133,7 @@ impl Service {
                 let expires_in_ms = millis(self.settler.settings().retention);
                 self.remember(record.digest, record.fingerprint, content, claim_sent_at, expires_in_ms);
             }
-            Outcome::Unclaimed(_) => self.admitted.invalidate(&record.digest),
+            Outcome::Unclaimed(_) => self.admitted.invalidate(record.digest.as_bytes()),
             Outcome::CancellationRefused(_) | Outcome::Released | Outcome::Pending | Outcome::LeaseLost => {}
         }
         self.waiting.settled(&record.digest);
@@ -155,7 +155,7 @@ impl Service {
     pub fn log_storage_fault(&self) {
         let db = self.db().clone();
         if self.storage_faults.pass("no answer", BootInstant::now()).is_some() {
-            tokio::spawn(async move {
+            program::spawn(async move {
                 if let Some(fault) = db.find_fault().await {
                     tracing::warn!(fault, "the database does not answer");
                 }
@@ -169,7 +169,7 @@ impl Service {
     /// `too-many-requests`
     pub fn admit(&self, account: &str, key: KeyDigest) -> Result<(), Problem> {
         let Some(limiter) = &self.rate_limiter else { return Ok(()) };
-        let admission = self.admitted.try_get_with(key, || {
+        let admission = self.admitted.try_get_with(*key.as_bytes(), || {
             limiter.count(account, Instant::now()).map_err(|wait| {
                 let detail = "Rate limit for new keys exceeded. Nothing was done. Replays do not count.";
                 Problem::new(Code::TooManyRequests, detail).retry_after_s(wait.as_secs() + 1)

@@ -14,11 +14,13 @@ pub async fn run<T: Send + 'static>(
     limit: Duration,
     operation: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> Result<T, Problem> {
-    match tokio::time::timeout(limit, tokio::spawn(operation)).await {
+    let (done, result) = tokio::sync::oneshot::channel();
+    program::spawn(async move { drop(done.send(operation.await)) });
+    match tokio::time::timeout(limit, result).await {
         Ok(Ok(Ok(value))) => Ok(value),
         Ok(Ok(Err(error))) => Err(storage_problem(&error)),
-        Ok(Err(panicked)) => {
-            tracing::error!(%panicked, "a database operation panicked");
+        Ok(Err(_panicked)) => {
+            tracing::error!("a database operation panicked");
             Err(Problem::new(Code::Internal, "The service failed while it handled this request."))
         }
         Err(_elapsed) => Err(storage_unavailable()),

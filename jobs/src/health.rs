@@ -10,8 +10,6 @@ use entity::lifecycle::Keys;
 use serde::Serialize;
 use tokio::sync::Mutex;
 
-use crate::scheduled::Patience;
-
 /// The result of a test write counts for this long, so readiness costs few writes however often it is asked for.
 const SUCCESS_COUNTS_FOR: Duration = Duration::from_secs(5);
 const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(1);
@@ -55,14 +53,10 @@ impl Health {
     ///
     /// # Errors
     /// [`StoreError`]: the database is away, full or read-only.
-    pub async fn ready(&self, patience: &Patience) -> Result<Ready, StoreError> {
+    pub async fn ready(&self, is_overdue: impl Fn(&job_run::LastSuccess) -> bool) -> Result<Ready, StoreError> {
         self.check_writable().await?;
         let runs = job_run::all(self.0.keys.db()).await?;
-        let jobs = runs.into_iter().map(|run| JobHealth {
-            overdue: patience.is_overdue(&run.job, run.age_ms),
-            job: run.job,
-            last_success_age_ms: run.age_ms,
-        });
+        let jobs = runs.into_iter().map(|run| JobHealth { overdue: is_overdue(&run), job: run.job, last_success_age_ms: run.age_ms });
         Ok(Ready { jobs: jobs.collect(), status: "ready" })
     }
 

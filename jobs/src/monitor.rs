@@ -52,7 +52,7 @@ fn live() -> Response {
 async fn ready(monitor: Data<&Arc<Monitor>>) -> Response {
     let (health, patience) = (monitor.health.clone(), monitor.patience.clone());
     // A statement must not be cancelled half-way, so it runs in a task of its own.
-    let check = tokio::spawn(async move { health.ready(&patience).await });
+    let check = tokio::spawn(async move { health.ready(|run| patience.is_overdue(&run.job, run.age_ms)).await });
     let not_ready = |why: &str| response(StatusCode::SERVICE_UNAVAILABLE, &json!({"status": why}));
     match tokio::time::timeout(CHECK_WITHIN, check).await {
         _ if monitor.stop.is_cancelled() => not_ready("stopping"),

@@ -71,7 +71,7 @@ async fn respond_from_storage(service: &Arc<Service>, request: &IdempotentReques
     let IdempotentRequest { account, action, digest, .. } = request;
     let (operation, public_base) = (action.operation(), &service.public_base);
     // A key that probably exists is only read at first. So is every key if new ones may be refused, because a replay never is.
-    let mut exists = service.known.contains_key(digest) || service.is_rate_limited() || service.settler.health().is_suspect();
+    let mut exists = service.known.contains_key(digest.as_bytes()) || service.is_rate_limited() || service.settler.health().is_suspect();
     let mut contested = 0;
     loop {
         // The requirements of a new key. `None`: only a key that exists may be claimed.

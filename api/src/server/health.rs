@@ -27,7 +27,8 @@ pub async fn ready(service: Data<&Arc<Service>>, stopping: Data<&Stopping>) -> R
         return Err(Problem::new(Code::StorageUnavailable, "The server is stopping. Send the request to another one, or again later."));
     }
     let (health, patience) = (service.settler.health().clone(), service.patience.clone());
-    Ok(Json(service.storage(async move { health.ready(&patience).await }).await?).into_response())
+    let check = async move { health.ready(|run| patience.is_overdue(&run.job, run.age_ms)).await };
+    Ok(Json(service.storage(check).await?).into_response())
 }
 
 /// Answers within a second. While the database is away, its values are those of the last reading.

@@ -1,18 +1,14 @@
 //! Opens a pool, and says how its sessions work.
 
-use std::time::Duration;
-
 use migration::session::Sessions;
 use sea_orm::sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 use sea_orm::{ConnectOptions, DatabaseConnection};
 use tokio::time::timeout;
 
 use super::outdated::Outdated;
+use super::ready::PING_IF_IDLE_FOR;
 use super::session::PATIENCE;
 use super::{ConnectError, DatabaseSettings};
-
-/// A ping before every use of a connection would be one more round trip per statement.
-pub(super) const PING_IF_IDLE_FOR: Duration = Duration::from_secs(5);
 
 /// Settings of every session of PostgreSQL.
 ///

@@ -11,9 +11,10 @@ use sea_orm::sqlx::Postgres;
 use sea_orm::sqlx::pool::PoolConnection;
 use tokio::time::Instant;
 
-use super::open::PING_IF_IDLE_FOR;
 use super::outdated::Outdated;
 
+/// A ping before every use of a connection would be one more round trip per statement.
+pub(super) const PING_IF_IDLE_FOR: Duration = Duration::from_secs(5);
 /// After this long a connection goes back to the pool, which closes it when it is old.
 const LONGEST_LOAN: Duration = Duration::from_secs(60);
 

@@ -257,7 +257,7 @@ mod tests {
     use sea_orm::sqlx::postgres::PgPoolOptions;
 
     use super::*;
-    use crate::database::open::PING_IF_IDLE_FOR;
+    use crate::database::ready::PING_IF_IDLE_FOR;
 
     /// The network may have forgotten it.
     #[tokio::test]

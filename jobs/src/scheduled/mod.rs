@@ -48,7 +48,8 @@ impl Patience {
     }
 
     /// Whether two runs have been due since, and had the time to end.
-    pub(crate) fn is_overdue(&self, job: &str, last_success_age_ms: i64) -> bool {
+    #[must_use]
+    pub fn is_overdue(&self, job: &str, last_success_age_ms: i64) -> bool {
         let known = self.0.iter().find(|(name, ..)| *name == job);
         let longest = known.and_then(|(_, schedule, run)| scheduler::since_last_but_one(schedule, *run));
         longest.is_some_and(|longest| last_success_age_ms > millis(longest))

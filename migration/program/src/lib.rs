@@ -1,6 +1,9 @@
 //! What `api`, `jobs` and `migration` need as programs: arguments, a terminal, signals and a runtime. It knows no database.
 
+use std::pin::Pin;
 use std::process::ExitCode;
+
+use tokio::task::JoinHandle;
 
 pub mod arguments;
 mod signals;
@@ -18,6 +21,14 @@ pub fn run(program: impl Future<Output = ExitCode>) -> ExitCode {
     let code = runtime.block_on(program);
     runtime.shutdown_background();
     code
+}
+
+/// `tokio::spawn` with one type for all tasks. Tokio's code for a task is large, and it is compiled again for each type.
+pub fn spawn(task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
+    fn spawn_boxed(task: Pin<Box<dyn Future<Output = ()> + Send>>) -> JoinHandle<()> {
+        tokio::spawn(task)
+    }
+    spawn_boxed(Box::pin(task))
 }
 
 /// Tells systemd that the service is ready. `systemctl start` waits for this, and fails if the process exits first. Does nothing without systemd.
