@@ -27,7 +27,10 @@ const GRACE: Duration = Duration::from_secs(1);
 
 /// Returns the file `NAME.sandbox.jsonl` beside a SQLite database, and memory for any other database.
 pub fn file_beside(database_url: &str, protocol: Protocol) -> Storage {
-    let extension = if protocol == Protocol::Octo { "octo.jsonl" } else { "sandbox.jsonl" };
+    let extension = match protocol {
+        Protocol::Http => "sandbox.jsonl",
+        Protocol::Octo => "octo.jsonl",
+    };
     match migration::connect::sqlite_file(database_url) {
         Some(file) => Storage::File(file.with_extension(extension)),
         None => Storage::Memory,
@@ -50,14 +53,18 @@ pub async fn start(
     };
     let unusable = |error: io::Error| io::Error::new(error.kind(), format!("{unusable}: {error}"));
     let loopback_only = listener.local_addr()?.ip().is_loopback();
-    if protocol == Protocol::Octo {
-        let endpoint = octo::endpoint(storage, loopback_only).await.map_err(unusable)?;
-        return Ok(listener::serve(listener, endpoint, Limits::default(), shutdown, GRACE).map(drop).boxed());
+    match protocol {
+        Protocol::Octo => {
+            let endpoint = octo::endpoint(storage, loopback_only).await.map_err(unusable)?;
+            Ok(listener::serve(listener, endpoint, Limits::default(), shutdown, GRACE).map(drop).boxed())
+        }
+        Protocol::Http => {
+            let ledger = Arc::new(Ledger::new(storage));
+            // This read makes an unusable file stop the start instead of the first booking.
+            routes::on_ledger(&ledger, |ledger| ledger.newest(1).map(drop)).await.map_err(unusable)?;
+            Ok(listener::serve(listener, routes::endpoint(ledger, loopback_only), Limits::default(), shutdown, GRACE).map(drop).boxed())
+        }
     }
-    let ledger = Arc::new(Ledger::new(storage));
-    // This read makes an unusable file stop the start instead of the first booking.
-    routes::on_ledger(&ledger, |ledger| ledger.newest(1).map(drop)).await.map_err(unusable)?;
-    Ok(listener::serve(listener, routes::endpoint(ledger, loopback_only), Limits::default(), shutdown, GRACE).map(drop).boxed())
 }
 
 #[cfg(test)]

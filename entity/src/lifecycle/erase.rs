@@ -82,7 +82,11 @@ impl Found {
 
 /// The details without the person; an unreadable text is removed completely.
 fn without_person(json: &[u8]) -> Vec<u8> {
-    let details = serde_json::from_slice(json).map(|details: Details| Details { reserved_by: ERASED_NAME.into(), note: None, ..details });
+    let details = serde_json::from_slice(json).map(|details| {
+        // Names every field, so that the compiler asks whether a new one is personal. If so, `ERASE_RESERVATION` must clear it, too.
+        let Details { reserved_by: _, note: _, client_reference, item_code, quantity, starts_at, ends_at } = details;
+        Details { reserved_by: ERASED_NAME.into(), note: None, client_reference, item_code, quantity, starts_at, ends_at }
+    });
     details.ok().and_then(|details| serde_json::to_vec(&details).ok()).unwrap_or_else(|| b"{}".to_vec())
 }
 

@@ -1,16 +1,16 @@
-//! The fields of a reservation in a request: validated by hand in `read`, and described in `document`. `ARCHITECTURE.md` lists where else a new
+//! The fields of a reservation in a request: validated by hand in `validate`, and described in `document`. `ARCHITECTURE.md` lists where else a new
 //! field belongs.
 
 mod change;
 mod document;
-mod read;
+mod validate;
 
 use entity::reservation::Details;
 use serde_json::Value;
 
 pub use self::change::Change;
 pub use self::document::{ChangeReservationBody, CreateReservationBody};
-pub use self::read::{change, check_period, create};
+pub use self::validate::{change, check_period, create};
 use crate::body::StrictBody;
 use crate::problem::FieldError;
 
@@ -46,14 +46,14 @@ mod tests {
         let create = serde_json::to_value(&registry.schemas["CreateReservation"]).unwrap();
         let change = serde_json::to_value(&registry.schemas["ChangeReservation"]).unwrap();
         assert_eq!(create["required"], serde_json::json!(["item_code", "quantity", "reserved_by"]));
-        assert_eq!(create["properties"]["item_code"]["maxLength"], read::ITEM_CODE_MAX);
-        assert_eq!(create["properties"]["reserved_by"]["maxLength"], read::RESERVED_BY_MAX);
+        assert_eq!(create["properties"]["item_code"]["maxLength"], validate::ITEM_CODE_MAX);
+        assert_eq!(create["properties"]["reserved_by"]["maxLength"], validate::RESERVED_BY_MAX);
         assert!(change.get("required").is_none());
         for schema in [&create, &change] {
             let properties = &schema["properties"];
             assert_eq!(properties["quantity"]["minimum"].as_f64(), Some(1.0));
             assert_eq!(properties["quantity"]["maximum"].as_f64(), Some(f64::from(i32::MAX)));
-            assert_eq!(properties["note"]["maxLength"], read::NOTE_MAX);
+            assert_eq!(properties["note"]["maxLength"], validate::NOTE_MAX);
             for optional in ["starts_at", "ends_at", "note"] {
                 assert_eq!(properties[optional]["nullable"], true, "{optional}");
             }

@@ -1,4 +1,4 @@
-//! An HTTP gateway between the service and a sandbox. It knows no protocol: it recognises a call by its address, and a booking by the name of
+//! An HTTP gateway between the service and a sandbox. It recognises a call by its address, and a booking by the name of
 //! its guest. It breaks such calls in the way that the test asked for.
 
 use crate::common::mock;
