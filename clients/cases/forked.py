@@ -66,10 +66,8 @@ def run(program: str, case: socket.socket) -> None:
         if not isinstance(error, SystemExit) or error.code:
             status = 1
             traceback.print_exc()
-    # Python waits for these before it exits, so a helper that leaves one behind must fail here, too.
-    for thread in threading.enumerate():
-        if not thread.daemon and thread is not threading.current_thread():
-            thread.join()
+    # Waits for threads as the end of Python does, so that a helper which leaves one behind fails here, too.
+    threading._shutdown()  # type: ignore[attr-defined]
     case.sendall(json.dumps([status, output.getvalue(), errors.getvalue()]).encode() + b"\n")
 
 

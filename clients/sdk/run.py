@@ -87,8 +87,8 @@ def typescript_fetch(tsc: Path) -> None:
 # B62
 def rust(url: str, token: str) -> None:
     folder = CLIENTS / "rust"
-    # Without the examples the libraries have other features, and Cargo would compile them again.
-    build = ["cargo", "build", "--quiet", "--locked", "--no-default-features", "--bins", "--examples"]
+    # As for the tests: with fewer packages or targets, the libraries have other features and are compiled again.
+    build = ["cargo", "build", "--quiet", "--locked", "--workspace", "--no-default-features", "--bins", "--examples"]
     run(*build, cwd=folder)
     messages = run(*build, "--message-format=json", cwd=folder)
     scripts = [line for line in map(json.loads, messages.splitlines()) if line["reason"] == "build-script-executed"]
