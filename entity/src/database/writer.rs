@@ -199,6 +199,16 @@ mod tests {
         assert!(db.execute(&insert(), vec![]).await.is_err());
     }
 
+    #[tokio::test]
+    async fn a_failed_batch_leaves_no_transaction_open() {
+        let folder = tempfile::tempdir().unwrap();
+        let db = database(&folder, Duration::from_secs(10)).await;
+        let writer = Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
+        let twice = vec![insert().with(db.backend(), vec![]); 2];
+        assert!(writer.turn().await.unwrap().ask_together(twice.clone()).await.is_err());
+        assert_eq!(writer.turn().await.unwrap().ask(&twice[0]).await.unwrap().changed, 1);
+    }
+
     /// Otherwise a `COMMIT` that was never answered would count.
     #[tokio::test]
     async fn a_missing_answer_is_an_error() {

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Transition};
 use entity::reservation;
-use sea_orm::ConnectionTrait;
+use sea_orm::{ConnectionTrait, TransactionTrait};
 
 use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, stolen};
 
@@ -52,6 +52,25 @@ async fn commits_hold_after_sqlite_has_ended_a_transaction_by_itself() {
     let seen =
         fresh.raw.query_one_raw(sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, "SELECT count(*) AS n FROM reservation"));
     assert_eq!(seen.await.unwrap().unwrap().try_get::<i64>("", "n").unwrap(), 1);
+}
+
+/// Migrations write through the pool, not through the writer.
+#[tokio::test]
+async fn the_pool_replaces_a_connection_whose_transaction_sqlite_has_ended() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut options = sea_orm::ConnectOptions::new(format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display()));
+    options.max_connections(1);
+    let open = async || migration::connect::open(options.clone(), std::time::Duration::from_secs(60)).await.unwrap();
+    let pool = open().await;
+    pool.execute_unprepared("CREATE TABLE t (n integer NOT NULL ON CONFLICT ROLLBACK)").await.unwrap();
+    let ended = pool.begin().await.unwrap();
+    assert!(ended.execute_unprepared("INSERT INTO t VALUES (NULL)").await.is_err());
+    drop(ended);
+
+    pool.begin().await.unwrap().rollback().await.unwrap();
+    pool.execute_unprepared("INSERT INTO t VALUES (1)").await.unwrap();
+    let select = sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, "SELECT n FROM t");
+    assert!(open().await.query_one_raw(select).await.unwrap().is_some(), "reported as stored, but missing");
 }
 
 /// An acknowledged commit survives a power failure only if SQLite waits for the disk (2 is FULL), and on macOS only with `fullfsync`. A lost

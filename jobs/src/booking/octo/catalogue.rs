@@ -342,6 +342,7 @@ mod tests {
         let tour = item(|_| {}).unwrap();
         let three_days = time("2031-07-01T09:00:00+01:00", &json!({"localDateTimeEnd": "2031-07-04T09:00:00+01:00"}));
         assert!(tour.is_booked_for(&three_days, Some(at("2031-07-01T08:00:00Z"))));
+        assert!(!tour.is_booked_for(&three_days, Some(at("2031-07-01T09:00:00Z"))));
         assert!(!tour.is_booked_for(&three_days, Some(at("2031-07-02T08:00:00Z"))));
         let pass = time("2031-07-01T00:00:00+01:00", &json!({"localDateTimeEnd": "2031-07-04T00:00:00+01:00", "allDay": true}));
         assert!(tour.is_booked_for(&pass, Some(at("2031-07-01T08:00:00Z"))));
