@@ -118,6 +118,8 @@ async fn a_claim_that_commits_after_its_caller_was_refused_is_undone(case: &Case
             request.clone().await.expect_problem(503, "storage-unavailable");
             ahead.await.unwrap().expect_problem(503, "storage-unavailable");
             blocked.release().await;
+            // SQLite asks for a lock only every 100 ms. If the next lock came at once, the late claim would never commit.
+            sleep_ms(300).await;
         }
         // A process that stops finishes what it has begun.
         service.terminate();
