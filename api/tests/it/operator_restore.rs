@@ -121,8 +121,16 @@ async fn a_booking_is_adopted_under_its_later_reference(case: &Case) {
     assert_eq!(keys(&["lookup", &id]).await.expect_success().stdout, format!("booked as {booking_id}\n"));
     let adopt = ["adopt", &booked_as, "--booking-id", &booking_id, "--account", "local", "--reason", "twice"];
     assert!(keys(&adopt).await.expect_refusal().stderr.contains("another reservation"));
-    // A later cancellation names the booking as the booking system knows it.
-    service.delete(&id).await.expect_no_content();
+    // A later cancellation names the booking as the booking system knows it, also after a take-over, which reads the reference again.
+    upstream.on_change([vec![Silence]]);
+    let _connection = service.delete(&id).send().await.unwrap();
+    let first = eventually("the cancellation is sent", async || upstream.requests("DELETE").first().cloned()).await;
+    assert!(first.path.ends_with(&booked_as), "{first:?}");
+    service.kill_9();
+    upstream.on_change([vec![Answer]]);
+    case.lapse_leases().await;
+    service.restart().await;
+    eventually("the job cancels", async || (service.reservation(&id).await.json()["status"] == "cancelled").then_some(())).await;
     assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
     later.verify_and_remove().await;
 }
