@@ -36,6 +36,7 @@ pub struct Service {
     pub waiting: KeyWaiters,
     pub responses: ResponseCache,
     /// Keys that are probably stored. A claim reads them before it tries to insert them.
+    /// The digests are plain bytes, as those of tokens are, because moka is compiled again for each type.
     pub known: Cache<[u8; 32], ()>,
     pub metrics: Metrics,
     pub exposition: Exposition,

@@ -1,12 +1,11 @@
-//! The server under every mock: booking systems, gateways, collectors and receivers of webhooks. A mock only says how it answers.
+//! Accepts connections for mocks of booking systems, gateways, collectors and receivers of webhooks. A mock only says how it answers.
 
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
-use backon::{ConstantBuilder, Retryable as _};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
+use super::wait::eventually;
 use super::wire::Wire;
 
 /// Serves on a new port until the test ends, and returns the port.
@@ -33,8 +32,7 @@ impl Server {
         F: Future<Output = ()> + Send + 'static,
     {
         // A process that another test is starting holds copies of our closed sockets for a moment.
-        let patiently = ConstantBuilder::new().with_delay(Duration::from_millis(20)).with_max_times(1500);
-        let listener = (|| TcpListener::bind(("127.0.0.1", port))).retry(patiently).await.expect("a free port");
+        let listener = eventually("the port is free", move || async move { TcpListener::bind(("127.0.0.1", port)).await.ok() }).await;
         let port = listener.local_addr().expect("an address").port();
         let (tasks, state) = (Arc::clone(&self.0), state.clone());
         let listening = tokio::spawn(async move {

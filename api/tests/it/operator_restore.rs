@@ -132,6 +132,7 @@ async fn a_booking_is_adopted_under_its_later_reference(case: &Case) {
     service.restart().await;
     eventually("the job cancels", async || (service.reservation(&id).await.json()["status"] == "cancelled").then_some(())).await;
     assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
+    service.delete(&id).await.expect_no_content();
     later.verify_and_remove().await;
 }
 

@@ -3,8 +3,6 @@
 use std::pin::Pin;
 use std::process::ExitCode;
 
-use tokio::task::JoinHandle;
-
 pub mod arguments;
 mod signals;
 pub mod terminal;
@@ -23,12 +21,12 @@ pub fn run(program: impl Future<Output = ExitCode>) -> ExitCode {
     code
 }
 
-/// `tokio::spawn` with one type for all tasks. Tokio's code for a task is large, and it is compiled again for each type.
-pub fn spawn(task: impl Future<Output = ()> + Send + 'static) -> JoinHandle<()> {
-    fn spawn_boxed(task: Pin<Box<dyn Future<Output = ()> + Send>>) -> JoinHandle<()> {
-        tokio::spawn(task)
+/// Starts a task that nobody joins, and gives all such tasks one type. Tokio's code for a task is large, and it is compiled again for each type.
+pub fn spawn(task: impl Future<Output = ()> + Send + 'static) {
+    fn spawn_boxed(task: Pin<Box<dyn Future<Output = ()> + Send>>) {
+        tokio::spawn(task);
     }
-    spawn_boxed(Box::pin(task))
+    spawn_boxed(Box::pin(task));
 }
 
 /// Tells systemd that the service is ready. `systemctl start` waits for this, and fails if the process exits first. Does nothing without systemd.

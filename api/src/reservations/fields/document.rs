@@ -1,4 +1,4 @@
-//! How the API description shows the request bodies. `validate` validates them; a test compares the limits.
+//! How the API description shows the request bodies. A test compares its limits with those in `validate`.
 
 use chrono::{DateTime, FixedOffset};
 use poem_openapi::{Object, types::Example};

@@ -1,4 +1,4 @@
-//! The fields of a reservation in a request: validated by hand in `validate`, and described in `document`. `ARCHITECTURE.md` lists where else a new
+//! The fields of a reservation in a request: `validate` checks them by hand, and `document` describes them. `ARCHITECTURE.md` lists where else a new
 //! field belongs.
 
 mod change;

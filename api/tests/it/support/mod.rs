@@ -16,7 +16,7 @@ pub mod receiver;
 pub mod service;
 pub mod upstream;
 mod upstream_answers;
-pub mod wait;
+pub use crate::common::wait;
 
 /// Imports that nearly every test file needs.
 pub mod prelude {
