@@ -802,7 +802,7 @@ info:
     name: "MIT"
     url: "https://opensource.org/license/mit"
   title: "Reservation API"
-  version: "0.3.0"
+  version: "0.4.0"
 openapi: "3.0.0"
 paths:
   /idempotency-keys/{key}:

@@ -156,7 +156,7 @@ impl Service {
     pub fn log_storage_fault(&self) {
         let db = self.db().clone();
         if self.storage_faults.pass("no answer", BootInstant::now()).is_some() {
-            program::spawn(async move {
+            tokio::spawn(async move {
                 if let Some(fault) = db.find_fault().await {
                     tracing::warn!(fault, "the database does not answer");
                 }

@@ -15,7 +15,7 @@ pub async fn run<T: Send + 'static>(
     operation: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> Result<T, Problem> {
     let (done, result) = tokio::sync::oneshot::channel();
-    program::spawn(async move { drop(done.send(operation.await)) });
+    tokio::spawn(async move { drop(done.send(operation.await)) });
     match tokio::time::timeout(limit, result).await {
         Ok(Ok(Ok(value))) => Ok(value),
         Ok(Ok(Err(error))) => Err(storage_problem(&error)),

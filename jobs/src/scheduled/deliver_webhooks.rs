@@ -79,7 +79,7 @@ impl DeliverWebhooks {
                 () = tokio::time::sleep(TAKE_AGAIN), if may_take => {}
                 // A receiver that hangs must not hold up the next run, which calls the others.
                 () = tokio::time::sleep(TAKE_AGAIN), if is_over && !stop.is_cancelled() => {
-                    program::spawn(self.clone().finish(calls));
+                    tokio::spawn(self.clone().finish(calls));
                     break;
                 }
             }

@@ -1,6 +1,5 @@
 //! What `api`, `jobs` and `migration` need as programs: arguments, a terminal, signals and a runtime. It knows no database.
 
-use std::pin::Pin;
 use std::process::ExitCode;
 
 pub mod arguments;
@@ -21,12 +20,10 @@ pub fn run(program: impl Future<Output = ExitCode>) -> ExitCode {
     code
 }
 
-/// Starts a task that nobody joins, and gives all such tasks one type. Tokio's code for a task is large, and it is compiled again for each type.
+/// Starts a task that nobody joins.
+#[deprecated(since = "0.4.0", note = "call `tokio::spawn`")]
 pub fn spawn(task: impl Future<Output = ()> + Send + 'static) {
-    fn spawn_boxed(task: Pin<Box<dyn Future<Output = ()> + Send>>) {
-        tokio::spawn(task);
-    }
-    spawn_boxed(Box::pin(task));
+    tokio::spawn(task);
 }
 
 /// Tells systemd that the service is ready. `systemctl start` waits for this, and fails if the process exits first. Does nothing without systemd.

@@ -215,7 +215,7 @@ async fn keep_going(schedule: String, job: ScheduledJob, ticked: Arc<AtomicBool>
         if !ticked.load(Ordering::Relaxed) {
             tracing::debug!(job = job.name, "the wall clock was set back; runs follow the steady clock until it has caught up");
             let job = job.clone();
-            program::spawn(async move { job.tick().await });
+            tokio::spawn(async move { job.tick().await });
         }
     }
 }
@@ -229,14 +229,14 @@ impl Scheduler {
         let inner = JobScheduler::new().await?;
         for (schedule, job) in &jobs {
             let ticked = Arc::new(AtomicBool::new(false));
-            program::spawn(keep_going(schedule.clone(), job.clone(), Arc::clone(&ticked)));
+            tokio::spawn(keep_going(schedule.clone(), job.clone(), Arc::clone(&ticked)));
             let job = job.clone();
             // The closure runs in the library's only loop, so it must neither block nor panic.
             let tick = move |_, _| -> Pin<Box<dyn Future<Output = ()> + Send>> {
                 ticked.store(true, Ordering::Relaxed);
                 let job = job.clone();
                 Box::pin(async move {
-                    program::spawn(async move { job.tick().await });
+                    tokio::spawn(async move { job.tick().await });
                 })
             };
             inner.add(Job::new_async(schedule.as_str(), tick)?).await?;
