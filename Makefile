@@ -117,7 +117,7 @@ sbom: ## write target/sbom.json: all dependencies in the CycloneDX format
 planted: ## remove single guards in a copy, and see that a test notices each: docs/testing.md
 	.ci/with-postgres .ci/plant
 
-mutants: ## run cargo-mutants over what decides about keys, for an hour or two (MUTANTS="jobs --re src/settle/policy.rs")
+mutants: ## run cargo-mutants over what decides about keys, for an hour or two (MUTANTS="jobs --re src/engine/settle/policy.rs")
 	@cargo mutants --version 2>/dev/null | grep -qx 'cargo-mutants $(CARGO_MUTANTS_VERSION)' || \
 		CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force cargo-mutants --version $(CARGO_MUTANTS_VERSION)
 	.ci/with-postgres .ci/mutants $(MUTANTS)

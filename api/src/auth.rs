@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use entity::api_token::{self, Principal, Role};
-use entity::api_token_use;
 use entity::database::Database;
-use jobs::boot_clock::{BootInstant, millis};
+use entity::tables::api_token::{self, Principal, Role};
+use entity::tables::api_token_use;
+use jobs::process::boot_clock::{BootInstant, millis};
 use moka::sync::Cache;
 use poem::Request;
 use poem::http::header;

@@ -5,11 +5,11 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use entity::api_token::Role;
+use entity::tables::api_token::Role;
 use jobs::config::{BookingArgs, DatabaseArgs, KeyArgs, Protocol, ScheduleArgs, account, duration, duration_or_zero};
 
+use crate::commands::webhooks::WebhookCommand;
 use crate::idempotency::key::KeySyntax;
-use crate::webhooks::WebhookCommand;
 
 /// Reservation API with safe retries: a POST with an Idempotency-Key books at most once
 #[derive(Debug, Parser)]

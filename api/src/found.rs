@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use entity::key::{Record, State};
-use entity::reservation::{self, Reservation};
-use jobs::representation::UnreadableRequest;
+use entity::tables::reservation::{self, Reservation};
+use jobs::engine::representation::UnreadableRequest;
 
 use crate::problem::{Code, Problem};
 use crate::state::Service;

@@ -2,7 +2,7 @@
 
 use entity::key::{KeyDigest, Operation, State};
 use entity::timestamp::Timestamp;
-use jobs::boot_clock::millis;
+use jobs::process::boot_clock::millis;
 use poem::web::Json;
 use poem::{IntoResponse, Request, Response, Result};
 use poem_openapi::param::Path;

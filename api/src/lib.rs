@@ -6,13 +6,14 @@
 
 pub mod auth;
 pub mod body;
+pub mod commands;
 pub mod config;
+pub mod console;
 pub mod entity_tag;
 pub mod found;
 pub mod idempotency;
 pub mod keys;
 pub mod metrics;
-pub mod octo;
 pub mod openapi;
 pub mod operator;
 pub mod problem;
@@ -24,5 +25,7 @@ pub mod serve;
 pub mod server;
 pub mod state;
 pub mod storage;
-pub mod tokens;
-pub mod webhooks;
+
+// The paths of earlier releases.
+#[doc(hidden)]
+pub use commands::{octo, tokens, webhooks};

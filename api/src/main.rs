@@ -3,9 +3,10 @@
 use std::error::Error;
 use std::process::ExitCode;
 
+use api::commands::webhooks::{self, WebhookCommand};
+use api::commands::{octo, tokens};
 use api::config::{Arguments, Command, OctoCommand, TokenCommand};
-use api::webhooks::{self, WebhookCommand};
-use api::{octo, openapi, serve, tokens};
+use api::{openapi, serve};
 use mimalloc::MiMalloc;
 use program::StopSignal;
 use program::terminal::{print_error, show};
@@ -23,7 +24,7 @@ async fn parse_and_run() -> ExitCode {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };
-    let _telemetry = match jobs::telemetry::start("api") {
+    let _telemetry = match jobs::process::telemetry::start("api") {
         Ok(telemetry) => telemetry,
         Err(error) => {
             print_error(error);

@@ -1,8 +1,8 @@
-//! Metrics of the HTTP side of this process. `jobs::metrics` writes all others.
+//! Metrics of the HTTP side of this process. `jobs::process::metrics` writes all others.
 
 use std::time::Duration;
 
-use jobs::metrics::Seconds;
+use jobs::process::metrics::Seconds;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;

@@ -15,10 +15,10 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 use crate::booking::http::HttpBookingSystem;
 use crate::booking::octo::{Items, OctoBookingSystem};
 use crate::booking::{BookingSystem, CheckError, HttpSettings};
-use crate::boot_clock::millis;
+use crate::engine::settle::SettleSettings;
+use crate::engine::settle::policy::{Capabilities, Timing};
+use crate::process::boot_clock::millis;
 use crate::scheduled::scheduler::check_schedule;
-use crate::settle::SettleSettings;
-use crate::settle::policy::{Capabilities, Timing};
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database")]

@@ -1,27 +1,23 @@
-//! Work that holds a lease on an idempotency key, and the jobs that run on a schedule.
+//! Everything that works on a key after its claim, for requests, for the scheduled jobs and for operators.
 //!
-//! - [`settle`] is the engine: it calls the booking system for one claimed key and stores the outcome. It lives here, not in `api`, because
-//!   the work must outlive the request: a caller may hang up and a process may die. A request only waits for the result.
-//! - [`scheduled`] runs the two cron jobs. One takes over keys whose worker is gone, the other deletes expired keys.
-//! - [`operator`] is the command-line tool `jobs keys`.
-//!
-//! This crate knows the booking system and the scheduler. It does not know who calls the API.
+//! - [`engine`] calls the booking system for one claimed key and stores the outcome. It lives here, not in `api`, because the work must
+//!   outlive the request: a caller may hang up and a process may die. A request only waits for the result.
+//! - [`booking`] has the adapters of booking systems.
+//! - [`scheduled`] runs three jobs: one takes over keys whose worker is gone, one deletes expired keys, and one delivers [`webhooks`].
+//! - [`operator`] is what `reservation-ctl` and the console can do.
+//! - [`process`] is what any of our processes needs, whatever it serves.
 
 pub mod booking;
-pub mod boot_clock;
 pub mod config;
-pub mod drain;
-pub mod health;
-pub mod listener;
-pub mod log_limiter;
-pub mod metrics;
-pub mod monitor;
+pub mod engine;
 pub mod operator;
-mod process;
-pub mod representation;
-mod retry;
+pub mod process;
 pub mod scheduled;
-pub mod settle;
-pub mod telemetry;
-mod text_file;
 pub mod webhooks;
+
+// The paths of earlier releases.
+#[doc(hidden)]
+pub use {
+    engine::{representation, settle},
+    process::{boot_clock, drain, health, listener, log_limiter, metrics, monitor, telemetry},
+};

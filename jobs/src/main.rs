@@ -9,18 +9,18 @@ use std::time::Duration;
 use clap::{Parser, Subcommand, ValueEnum};
 use entity::lifecycle::Keys;
 use jobs::config::{self, BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
-use jobs::drain::drain;
-use jobs::metrics::{Exposition, Metrics};
-use jobs::monitor::{self, Monitor};
+use jobs::engine::settle::Settler;
+use jobs::engine::settle::journal::Journal;
 use jobs::operator::Operator;
 use jobs::operator::cli::bookings::{self, BookingsCommand};
 use jobs::operator::cli::database::{self, DatabaseCommand};
 use jobs::operator::cli::keys::{self, KeysCommand};
 use jobs::operator::cli::person::{self, PersonCommand};
 use jobs::operator::cli::report::{self, Report};
+use jobs::process::drain::drain;
+use jobs::process::metrics::{Exposition, Metrics};
+use jobs::process::monitor::{self, Monitor};
 use jobs::scheduled::{self, Patience};
-use jobs::settle::Settler;
-use jobs::settle::journal::Journal;
 use program::StopSignal;
 use program::terminal::{print_error, say, show};
 use tokio_util::sync::CancellationToken;
@@ -85,7 +85,7 @@ async fn parse_and_run() -> ExitCode {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };
-    let _telemetry = match jobs::telemetry::start("jobs") {
+    let _telemetry = match jobs::process::telemetry::start("jobs") {
         Ok(telemetry) => telemetry,
         Err(error) => {
             print_error(error);
@@ -136,7 +136,7 @@ async fn run(arguments: Arguments) -> Result<ExitCode, Box<dyn Error>> {
     }
 
     let stop = CancellationToken::new();
-    let worker = jobs::telemetry::worker_id();
+    let worker = jobs::process::telemetry::worker_id();
     let grace = arguments.schedule.shutdown_grace;
     let cleanup = scheduled::cleanup_job(keys.clone(), arguments.keys.key_retention, worker.clone(), stop.clone());
     if arguments.once && arguments.job == Some(JobName::Cleanup) {

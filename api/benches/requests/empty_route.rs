@@ -1,6 +1,6 @@
 //! A route that does nothing, behind the project's own listener: what HTTP alone costs.
 
-use jobs::listener;
+use jobs::process::listener;
 use poem::{Route, handler, post};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;

@@ -9,7 +9,7 @@ use entity::key::Operation;
 const REQUESTS: u32 = 100_000;
 
 pub fn print() {
-    let (http, work, database) = (api::metrics::Metrics::default(), jobs::metrics::Metrics::default(), Statistics::default());
+    let (http, work, database) = (api::metrics::Metrics::default(), jobs::process::metrics::Metrics::default(), Statistics::default());
     let took = Duration::from_millis(5);
     let replay = || {
         http.replays_from_memory.inc();

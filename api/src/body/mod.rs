@@ -107,7 +107,7 @@ mod tests {
     use super::*;
     use crate::problem::{Code, language::Language};
     use crate::reservations::fields::Change;
-    use entity::reservation::Details;
+    use entity::tables::reservation::Details;
     use poem_openapi::ApiExtractor;
 
     async fn extract<T: StrictBody>(content_type: Option<&str>, body: &'static str) -> Result<T, poem::Error> {

@@ -12,7 +12,7 @@
 use std::time::{Duration, SystemTime};
 
 use entity::key::{Fingerprint, KeyDigest};
-use jobs::boot_clock::BootInstant;
+use jobs::process::boot_clock::BootInstant;
 use moka::sync::Cache;
 
 use super::response::Content;

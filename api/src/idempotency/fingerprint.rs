@@ -35,7 +35,7 @@ pub fn fingerprints(operation: Operation, path_id: Option<&str>, canonical_body:
 #[cfg(test)]
 mod tests {
     #![allow(clippy::unwrap_used, reason = "a test fails by panicking")]
-    use entity::reservation::Details;
+    use entity::tables::reservation::Details;
     use proptest::prelude::*;
     use serde_json::{Value, json};
 

@@ -9,10 +9,10 @@ use std::sync::Arc;
 
 use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::ClaimResult;
-use entity::reservation::Status;
-use jobs::boot_clock::BootInstant;
-use jobs::representation;
-use jobs::settle::{Outcome, counts};
+use entity::tables::reservation::Status;
+use jobs::engine::representation;
+use jobs::engine::settle::{Outcome, counts};
+use jobs::process::boot_clock::BootInstant;
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout};
 

@@ -3,8 +3,8 @@
 
 use entity::key::{Record, State};
 use entity::lifecycle::Precondition;
-use entity::reservation::{Reservation, Status};
-use jobs::representation;
+use entity::tables::reservation::{Reservation, Status};
+use jobs::engine::representation;
 
 use super::fingerprint;
 use super::problems::reservation_busy;

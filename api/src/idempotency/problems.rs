@@ -2,7 +2,7 @@
 
 use entity::key::{Operation, Record, State};
 use jobs::booking::{NoEffect, Refusal};
-use jobs::representation::location;
+use jobs::engine::representation::location;
 use serde_json::Value;
 
 use super::response::PREFERENCE_APPLIED;

@@ -1,7 +1,7 @@
 //! A valid request, with the digest of its key and its fingerprints.
 
 use entity::key::{Fingerprint, KeyDigest, Operation};
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 
 use super::fingerprint;
 use super::precondition::IfMatch;

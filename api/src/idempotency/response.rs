@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use entity::key::StoredResponse;
-use jobs::representation::PROBLEM_JSON;
+use jobs::engine::representation::PROBLEM_JSON;
 use poem::http::{HeaderName, HeaderValue, StatusCode, header};
 use poem::{Body, IntoResponse, Response};
 

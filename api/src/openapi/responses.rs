@@ -4,7 +4,7 @@
 
 use std::marker::PhantomData;
 
-use jobs::representation::JSON;
+use jobs::engine::representation::JSON;
 use poem::{IntoResponse, Response};
 use poem_openapi::ApiResponse;
 use poem_openapi::payload::{Json, Payload};

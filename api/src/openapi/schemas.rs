@@ -1,4 +1,4 @@
-//! How the OpenAPI document shows the response bodies. `jobs::representation` and [`crate::keys`] make the bytes.
+//! How the OpenAPI document shows the response bodies. `jobs::engine::representation` and [`crate::keys`] make the bytes.
 
 use chrono::{DateTime, Utc};
 use entity::key::KeyState;

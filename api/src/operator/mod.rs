@@ -1,16 +1,19 @@
-//! The operator API under `/operator`, and the console that uses it. The API shares `jobs::operator` with the command line.
+//! The operator API under `/operator`, which the console uses. It shares `jobs::operator` with the command line.
 //!
 //! The API has a document of its own, so that clients generated for callers do not contain it.
 
-pub mod console;
 mod schemas;
 mod webhooks;
+
+// The path of earlier releases.
+#[doc(hidden)]
+pub use crate::console;
 
 use std::sync::Arc;
 
 use entity::key::{KeyState, Record};
 use entity::lifecycle::KeyFilter;
-use entity::operator_action::OperatorAction;
+use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 use jobs::booking::{LookupResult, is_booking_id};
 use jobs::operator::booking_list::{self, ListFormat};
@@ -82,7 +85,7 @@ impl OperatorApi {
     async fn summary(&self, request: &Request) -> Result<Json<SummaryBody>> {
         let (service, _) = operator(request, &[])?;
         let (keys, db) = (service.keys.clone(), service.db().clone());
-        let read = async move { Ok((keys.backlog().await?, entity::job_run::all(&db).await?)) };
+        let read = async move { Ok((keys.backlog().await?, entity::tables::job_run::all(&db).await?)) };
         let (backlog, runs) = service.storage(read).await?;
         Ok(Json(SummaryBody::new(&backlog, runs)))
     }
@@ -127,7 +130,7 @@ impl OperatorApi {
             Found::Reservation(_) | Found::Journal(_) => found.reference().to_owned(),
         };
         let db = service.db().clone();
-        let reservation = service.storage(async move { entity::reservation::find_any(&db, &id).await }).await?;
+        let reservation = service.storage(async move { entity::tables::reservation::find_any(&db, &id).await }).await?;
         let history = service.operator.history(found.reference()).await.map_err(|error| storage_problem(&error))?;
         Ok(Json(KeyDetailBody::new(&found, reservation, history)))
     }

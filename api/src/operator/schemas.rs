@@ -1,9 +1,9 @@
 //! The JSON of the operator API.
 
-use entity::job_run::LastSuccess;
 use entity::key::{KeyState, Record, State};
 use entity::lifecycle::Backlog;
-use entity::reservation::{Reservation, Status};
+use entity::tables::job_run::LastSuccess;
+use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
 use jobs::operator::{Finding, Found, History, OperatorError};
 use poem_openapi::Object;

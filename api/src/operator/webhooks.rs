@@ -1,7 +1,7 @@
 //! The deliveries of webhooks, for the console.
 
+use entity::tables::webhook::{self, Again, Event, EventFilter};
 use entity::timestamp::Timestamp;
-use entity::webhook::{self, Again, Event, EventFilter};
 use poem::{Request, Result};
 use poem_openapi::param::{Path, Query};
 use poem_openapi::payload::Json;

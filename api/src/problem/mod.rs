@@ -7,7 +7,7 @@ pub mod page;
 mod schema;
 
 use jobs::booking::Reason;
-use jobs::representation;
+use jobs::engine::representation;
 use poem::{
     Response,
     error::ResponseError,

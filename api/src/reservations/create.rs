@@ -1,6 +1,6 @@
 //! `POST /reservations`.
 
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use poem::Request;
 
 use crate::auth::Caller;

@@ -5,7 +5,7 @@ mod create;
 pub mod fields;
 mod read;
 
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use poem::{Request, Result};
 use poem_openapi::param::Path;
 use poem_openapi::{Enum, OpenApi, Tags};

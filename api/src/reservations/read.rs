@@ -1,7 +1,7 @@
 //! `GET /reservations/{id}` and `GET /reservations`.
 
-use entity::reservation::{self, Status};
-use jobs::representation::{self, Representation};
+use entity::tables::reservation::{self, Status};
+use jobs::engine::representation::{self, Representation};
 use poem::http::{StatusCode, header};
 use poem::{Request, Response};
 

@@ -4,7 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use jobs::listener::ConnectionCutter;
+use jobs::process::listener::ConnectionCutter;
 use poem::http::{StatusCode, header};
 use poem::web::{Data, Path};
 use poem::{Body, Endpoint, EndpointExt, Error, IntoResponse, Request, Response, Result, Route, get, handler};

@@ -80,7 +80,7 @@ pub fn app(service: Arc<Service>, settings: AppSettings) -> impl Endpoint<Output
                 .around(admit_operators)
                 .around(move |operations, request| operator_memory.clone().limit(operations, request)),
         )
-        .nest("/console", operator::console::endpoint())
+        .nest("/console", crate::console::endpoint())
         // The operations are nested at the root, so they also get the requests for `/` itself.
         .nest_no_strip(
             "/",
@@ -114,7 +114,7 @@ fn known_paths() -> Vec<KnownPath> {
             KnownPath::new(&format!("{prefix}{}", path.path), methods)
         })
     });
-    let pages = PAGES.into_iter().map(str::to_owned).chain(operator::console::paths());
+    let pages = PAGES.into_iter().map(str::to_owned).chain(crate::console::paths());
     operations.chain(pages.map(|page| KnownPath::new(&page, ["GET"]))).collect()
 }
 

@@ -35,5 +35,5 @@ pub async fn ready(service: Data<&Arc<Service>>, stopping: Data<&Stopping>) -> R
 #[handler]
 pub async fn metrics(service: Data<&Arc<Service>>) -> Response {
     let text = service.exposition.text(|registry| service.metrics.register(registry)).await;
-    Response::builder().content_type(jobs::monitor::OPENMETRICS).body(text)
+    Response::builder().content_type(jobs::process::monitor::OPENMETRICS).body(text)
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use futures_util::FutureExt;
-use jobs::telemetry::{REQUEST_ID as CURRENT_REQUEST, TRACE, continue_trace, sends_spans};
+use jobs::process::telemetry::{REQUEST_ID as CURRENT_REQUEST, TRACE, continue_trace, sends_spans};
 use poem::http::uri::{PathAndQuery, Uri};
 use poem::http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use poem::{Endpoint, IntoResponse, Request, Response, Result};

@@ -1,7 +1,7 @@
 //! Responses of the booking system. The client must classify each one as in the table of `docs/contract.md`, section 5.
 
 use super::runner::{bytes, fuzz};
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use jobs::booking::http::HttpBookingSystem;
 use jobs::booking::{BookingSystem as _, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Refusal, SendResult, Unknown};
 use proptest::prelude::*;

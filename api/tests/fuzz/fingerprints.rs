@@ -6,7 +6,7 @@ use api::idempotency::fingerprint::{canonical, fingerprints};
 use api::reservations::fields::{Change, change, create};
 use chrono::{DateTime, FixedOffset, SecondsFormat};
 use entity::key::{Fingerprint, Operation};
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use proptest::prelude::*;
 use serde_json::json;

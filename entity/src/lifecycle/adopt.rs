@@ -2,10 +2,10 @@
 
 use super::Keys;
 use super::finalize::create;
-use crate::booking_reference;
 use crate::database::StoreError;
-use crate::operator_action::{OperatorAction, Subject};
-use crate::reservation::Reservation;
+use crate::tables::booking_reference;
+use crate::tables::operator_action::{OperatorAction, Subject};
+use crate::tables::reservation::Reservation;
 
 impl Keys {
     /// Stores the reservation and the audit row in one commit. Returns false if the reservation exists. `booked_as` is the reference under which the

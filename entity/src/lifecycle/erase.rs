@@ -8,8 +8,8 @@ use super::Keys;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{KeyDigest, StoredResponse};
-use crate::operator_action::{OperatorAction, Subject};
-use crate::reservation::Details;
+use crate::tables::operator_action::{OperatorAction, Subject};
+use crate::tables::reservation::Details;
 
 /// Whose data to erase.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -11,8 +11,8 @@ use super::{Keys, Lease, Transition};
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::{Event, Record, State, StoredResponse};
-use crate::operator_action::OperatorAction;
-use crate::reservation::{self, Reservation};
+use crate::tables::operator_action::OperatorAction;
+use crate::tables::reservation::{self, Reservation};
 
 /// What the response says about the reservation.
 #[derive(Debug, Clone, PartialEq)]

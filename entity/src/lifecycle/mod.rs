@@ -33,7 +33,7 @@ use sea_orm::{DbErr, QueryResult};
 use crate::database::group_commit::GroupCommit;
 use crate::database::{Database, StoreError};
 use crate::key::{KeyDigest, Record};
-use crate::reservation::Reservation;
+use crate::tables::reservation::Reservation;
 
 /// The idempotency keys of a database. Clones share their batches, so a process should make it only once.
 #[derive(Clone)]

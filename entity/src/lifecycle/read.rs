@@ -13,8 +13,8 @@ use crate::database::batch::{BatchSql, Kind};
 use crate::database::group_commit::Batched;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
-use crate::idempotency_key::{Column, Entity};
 use crate::key::{COLUMNS, KeyDigest, KeyState, Operation, Record};
+use crate::tables::idempotency_key::{Column, Entity};
 
 /// Selects keys for an operator.
 #[derive(Debug, Clone, Default)]

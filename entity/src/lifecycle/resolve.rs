@@ -6,7 +6,7 @@ use super::{Keys, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{Event, Record, StoredResponse};
-use crate::operator_action::OperatorAction;
+use crate::tables::operator_action::OperatorAction;
 
 statement!(
     RELEASE = Event::Release.as_str(),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, stolen};
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, Transition};
-use entity::reservation::{self, Filter, Reservation};
+use entity::tables::reservation::{self, Filter, Reservation};
 use futures_util::future::join_all;
 use sea_orm::{ConnectionTrait, DatabaseBackend, TransactionTrait};
 

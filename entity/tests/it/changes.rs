@@ -2,7 +2,7 @@
 
 use crate::support::{Fresh, LONG_MS, change_of, claim, confirmed, lease, response, to_version};
 use entity::lifecycle::{ClaimResult, Effect, Precondition, Transition};
-use entity::reservation::{self, Reservation, Status};
+use entity::tables::reservation::{self, Reservation, Status};
 
 crate::on_both_databases![
     a_reservation_has_one_unsettled_change_and_only_of_its_version,

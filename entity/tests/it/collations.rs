@@ -5,9 +5,9 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use entity::database::{Database, DatabaseSettings};
-use entity::job_run;
 use entity::lifecycle::{ClaimMode, ClaimResult, Keys, NewKey};
-use entity::reservation::{self, Filter};
+use entity::tables::job_run;
+use entity::tables::reservation::{self, Filter};
 use sea_orm::{ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait};
 
 use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response};

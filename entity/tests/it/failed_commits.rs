@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Transition};
-use entity::reservation;
+use entity::tables::reservation;
 use sea_orm::{ConnectionTrait, TransactionTrait};
 
 use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, stolen};

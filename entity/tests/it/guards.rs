@@ -9,11 +9,11 @@ use crate::support::{
     COMPLETED, Fresh, LONG_MS, booked, change_of, claim, confirmed, entry, lease, new_key, record, response, stolen, to_version, unknown,
     until_one_waits,
 };
-use entity::api_token::{self, Role};
-use entity::attempt_journal;
 use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, KeyFilter, NewKey, Precondition, Transition, Verdict};
-use entity::reservation::{self, Filter, Reservation, Status};
+use entity::tables::api_token::{self, Role};
+use entity::tables::attempt_journal;
+use entity::tables::reservation::{self, Filter, Reservation, Status};
 use sea_orm::{ConnectionTrait, DatabaseBackend, TransactionTrait};
 
 crate::on_both_databases![

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use crate::support::{
     FINGERPRINT, Fresh, LONG_MS, booked, change_of, claim, confirmed, entry, lease, new_key, response, stolen, to_version,
 };
-use entity::attempt_journal;
 use entity::key::{Event, Fingerprint, KeyState, State, next};
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, LeasedKey, NewKey, Origin, Transition};
-use entity::reservation::{self, Details, Filter};
+use entity::tables::attempt_journal;
+use entity::tables::reservation::{self, Details, Filter};
 use sea_orm::{ConnectionTrait, DatabaseBackend};
 use strum::VariantArray as _;
 

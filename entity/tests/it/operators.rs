@@ -1,12 +1,12 @@
 //! What an operator's commands must leave alone. `.ci/planted` removes these conditions one at a time.
 
 use crate::support::{COMPLETED, Fresh, LONG_MS, confirmed, details, entry, lease, new_key, record, response, unknown};
-use entity::attempt_journal::{self, BATCH};
-use entity::booking_reference;
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{Effect, NewKey, Person, Transition};
-use entity::operator_action::{self, OperatorAction};
-use entity::reservation::{self, Details, Reservation};
+use entity::tables::attempt_journal::{self, BATCH};
+use entity::tables::booking_reference;
+use entity::tables::operator_action::{self, OperatorAction};
+use entity::tables::reservation::{self, Details, Reservation};
 use sea_orm::ConnectionTrait;
 
 crate::on_both_databases![

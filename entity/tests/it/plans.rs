@@ -5,9 +5,9 @@ use std::time::Duration;
 use crate::support::{Fresh, LONG_MS, change_of, confirmed, entry, lease, new_key, response, to_version, unknown};
 use entity::key::KeyState;
 use entity::lifecycle::{Effect, KeyFilter, Precondition, Transition};
-use entity::operator_action::OperatorAction;
-use entity::reservation::{self, Filter, Reservation, Status};
-use entity::{attempt_journal, booking_reference};
+use entity::tables::operator_action::OperatorAction;
+use entity::tables::reservation::{self, Filter, Reservation, Status};
+use entity::tables::{attempt_journal, booking_reference};
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement};
 
 async fn value<T: sea_orm::TryGetable>(raw: &DatabaseConnection, sql: &str) -> T {

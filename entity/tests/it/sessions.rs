@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use crate::support::{Fresh, LONG_MS, booked, change_of, claim, confirmed, details, lease, new_key, response, to_version, until_one_waits};
-use entity::booking_reference;
 use entity::database::StoreError;
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Erased, NewKey, Person, Precondition, Transition};
-use entity::reservation::Reservation;
+use entity::tables::booking_reference;
+use entity::tables::reservation::Reservation;
 use migration::session::Sessions;
 use sea_orm::{ConnectionTrait, DatabaseBackend, Statement, TransactionTrait};
 

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use entity::attempt_journal;
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, StoredResponse};
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, Lease, LeasedKey, NewKey, Precondition};
-use entity::reservation::{self, Details, Reservation};
+use entity::tables::attempt_journal;
+use entity::tables::reservation::{self, Details, Reservation};
 use sea_orm::{ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait as _};
 use uuid::Uuid;
 

@@ -1,9 +1,9 @@
 //! The events of settled keys, and who sends them when.
 
 use entity::lifecycle::{Effect, NewKey, Precondition};
-use entity::operator_action::OperatorAction;
-use entity::reservation::Details;
-use entity::webhook::{self, Again, Event, EventFilter, Next};
+use entity::tables::operator_action::OperatorAction;
+use entity::tables::reservation::Details;
+use entity::tables::webhook::{self, Again, Event, EventFilter, Next};
 use migration::session::Sessions;
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
@@ -47,7 +47,7 @@ async fn every_settled_key_has_its_event(fresh: Fresh) {
     let Effect::Create(mut new) = booked(&created) else { unreachable!() };
     new.details.client_reference = Some("order \"17\"".into());
     keys.finalize(&created.lease, &response("x"), &Effect::Create(new), LONG_MS).await.unwrap();
-    let reservation = entity::reservation::find(&fresh.db, "local", &created.record.reservation_id).await.unwrap().unwrap();
+    let reservation = entity::tables::reservation::find(&fresh.db, "local", &created.record.reservation_id).await.unwrap().unwrap();
     let changed = lease(keys, &change_of(&reservation, "changed", to_version(1))).await;
     let mut after = reservation.clone();
     after.version = 2;

@@ -2,10 +2,10 @@
 //! revive one.
 //!
 //! One worker at a time has the lease. It may vanish between any two steps, and what it sent may take effect later. The production rules decide
-//! every step; the steps are written again here, after `jobs/src/settle/create.rs`.
+//! every step; the steps are written again here, after `jobs/src/engine/settle/create.rs`.
 
 use entity::lifecycle::Origin;
-use jobs::settle::policy::{Capabilities, Situation, Step, Timing, Trigger};
+use jobs::engine::settle::policy::{Capabilities, Situation, Step, Timing, Trigger};
 use stateright::{Checker, Model, Property};
 
 /// A send takes effect before this many ticks have passed, or never.

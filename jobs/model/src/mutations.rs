@@ -1,7 +1,7 @@
 //! Broken rules, to show that the model check can fail. [`Rules`] calls the production rules and breaks at most one.
 
 use entity::lifecycle::Origin;
-use jobs::settle::policy::{Capabilities, Situation, Step, Timing, Trigger};
+use jobs::engine::settle::policy::{Capabilities, Situation, Step, Timing, Trigger};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mutation {

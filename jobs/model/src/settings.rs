@@ -2,7 +2,7 @@
 //!
 //! Time passes in ticks of one second, the shortest pause between two rechecks.
 
-use jobs::settle::policy::{Capabilities, Timing};
+use jobs::engine::settle::policy::{Capabilities, Timing};
 
 use crate::mutations::Mutation;
 

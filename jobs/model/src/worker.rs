@@ -1,10 +1,10 @@
 //! A worker that creates a reservation, and the final check of the release job, one step at a time.
 //!
 //! The production rules make every decision, through `crate::mutations`. The steps that carry the decisions out are
-//! written again here, after `jobs/src/settle/attempt.rs` and `create.rs`.
+//! written again here, after `jobs/src/engine/settle/attempt.rs` and `create.rs`.
 
 use entity::lifecycle::Origin;
-use jobs::settle::policy::{Leave, Situation, Step, Trigger, backoff_ms};
+use jobs::engine::settle::policy::{Leave, Situation, Step, Trigger, backoff_ms};
 
 use crate::actions::Reply;
 use crate::booking;

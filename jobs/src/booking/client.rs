@@ -9,7 +9,7 @@ use reqwest::{Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
 use crate::booking::{NoEffect, SendResult, Unknown, content_coding};
-use crate::telemetry::{self, TRACE};
+use crate::process::telemetry::{self, TRACE};
 
 /// A longer response is unreadable, both before and after decoding.
 const RESPONSE_LIMIT_BYTES: usize = 1 << 20;

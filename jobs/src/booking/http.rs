@@ -1,7 +1,7 @@
 //! Our own protocol (contract, section 5). Every failure and every status becomes exactly one class.
 
 use async_trait::async_trait;
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use reqwest::{Method, RequestBuilder};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -11,7 +11,7 @@ mod refusal;
 pub mod shown;
 
 use async_trait::async_trait;
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 
 pub use client::{HttpSettings, SetUpError};
 pub use refusal::{Reason, Refusal};

@@ -1,6 +1,6 @@
 //! Compares a booking with a change: did the change take effect?
 
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde_json::{Map, Value};
 

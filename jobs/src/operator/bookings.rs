@@ -3,8 +3,8 @@
 use std::collections::HashSet;
 
 use entity::key::State;
-use entity::operator_action::OperatorAction;
-use entity::reservation::{self, Details, Reservation, Status};
+use entity::tables::operator_action::OperatorAction;
+use entity::tables::reservation::{self, Details, Reservation, Status};
 
 use super::{Operator, OperatorError};
 use crate::booking::LookupResult;

@@ -2,17 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use entity::api_token;
-use entity::attempt_journal;
 use entity::database::StoreError;
 use entity::key::{KeyDigest, KeyState, Operation, Record};
 use entity::lifecycle::KeyFilter;
-use entity::operator_action;
-use entity::reservation::{self, Reservation};
+use entity::tables::api_token;
+use entity::tables::attempt_journal;
+use entity::tables::operator_action;
+use entity::tables::reservation::{self, Reservation};
 use uuid::Uuid;
 
 use super::{Operator, OperatorError};
-use crate::representation;
+use crate::engine::representation;
 
 /// Identifies a key.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use entity::key::{KeyState, Operation, Record};
 use entity::lifecycle::KeyFilter;
-use entity::operator_action::OperatorAction;
+use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 use futures_util::{StreamExt as _, stream};
 

@@ -17,8 +17,8 @@ use entity::lifecycle::Keys;
 pub use find::{Found, History, KeyName};
 
 use crate::booking::BookingSystem;
-use crate::representation::UnreadableRequest;
-use crate::settle::{SettleSettings, Settler};
+use crate::engine::representation::UnreadableRequest;
+use crate::engine::settle::{SettleSettings, Settler};
 
 /// What the operator found out about an unknown key.
 #[derive(Debug, Clone, PartialEq, Eq)]

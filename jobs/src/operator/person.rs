@@ -3,12 +3,12 @@
 use std::collections::BTreeSet;
 
 use entity::lifecycle::{Erased, KeyFilter, Person};
-use entity::operator_action::OperatorAction;
-use entity::reservation::{self, Details};
+use entity::tables::operator_action::OperatorAction;
+use entity::tables::reservation::{self, Details};
 use unicode_normalization::UnicodeNormalization as _;
 
 use super::{Operator, OperatorError};
-use crate::representation;
+use crate::engine::representation;
 
 /// Text by which a reservation may still name a person: its `reserved_by` or its `note`.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -2,22 +2,22 @@
 
 use std::collections::BTreeMap;
 
-use entity::booking_reference;
-use entity::daily_count;
 use entity::database::StoreError;
 use entity::key::{KeyState, Operation, Record};
 use entity::lifecycle::{Effect, Transition};
-use entity::operator_action::OperatorAction;
-use entity::reservation::{self, Details, Reservation};
+use entity::tables::booking_reference;
+use entity::tables::daily_count;
+use entity::tables::operator_action::OperatorAction;
+use entity::tables::reservation::{self, Details, Reservation};
 
 use super::{Finding, Operator, OperatorError};
 use crate::booking::shown::{Change, Shown};
 use crate::booking::{Booking, LookupResult, Refusal};
-use crate::boot_clock::millis;
-use crate::representation;
-use crate::settle::booked;
-use crate::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
-use crate::settle::policy::Situation;
+use crate::engine::representation;
+use crate::engine::settle::booked;
+use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
+use crate::engine::settle::policy::Situation;
+use crate::process::boot_clock::millis;
 
 impl Operator {
     /// Asks the booking system for the booking of this reservation.

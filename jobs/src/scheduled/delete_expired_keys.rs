@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use entity::attempt_journal;
-use entity::booking_reference;
 use entity::database::StoreError;
 use entity::lifecycle::Keys;
-use entity::webhook;
+use entity::tables::attempt_journal;
+use entity::tables::booking_reference;
+use entity::tables::webhook;
 use tokio_util::sync::CancellationToken;
 
-use crate::boot_clock::{BootInstant, millis};
+use crate::process::boot_clock::{BootInstant, millis};
 
 /// Less than the minute between two runs, so that a job that stands still shows soon.
 pub const TIME_LIMIT: Duration = Duration::from_secs(50);

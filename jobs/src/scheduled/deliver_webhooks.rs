@@ -8,14 +8,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use entity::database::{Database, StoreError};
-use entity::webhook::{self, Event, Next, Webhook};
+use entity::tables::webhook::{self, Event, Next, Webhook};
 use tokio::sync::Semaphore;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-use crate::boot_clock::{BootInstant, millis};
-use crate::metrics::Metrics;
-use crate::retry::add_jitter_ms;
+use crate::engine::retry::add_jitter_ms;
+use crate::process::boot_clock::{BootInstant, millis};
+use crate::process::metrics::Metrics;
 use crate::webhooks::{Answer, CALL_TIMEOUT, Receiver, Verdict};
 
 /// Calls to one webhook at once. A receiver that hangs occupies only its own.

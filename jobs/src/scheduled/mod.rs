@@ -14,10 +14,10 @@ use entity::lifecycle::Keys;
 use tokio_cron_scheduler::JobSchedulerError;
 use tokio_util::sync::CancellationToken;
 
-use crate::boot_clock::millis;
 use crate::config::ScheduleArgs;
-use crate::metrics::Metrics;
-use crate::settle::Settler;
+use crate::engine::settle::Settler;
+use crate::process::boot_clock::millis;
+use crate::process::metrics::Metrics;
 use delete_expired_keys::DeleteExpiredKeys;
 use deliver_webhooks::DeliverWebhooks;
 use release_stale_leases::ReleaseStaleLeases;

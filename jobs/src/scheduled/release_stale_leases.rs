@@ -5,19 +5,19 @@
 
 use std::time::Duration;
 
-use entity::booking_reference;
 use entity::database::StoreError;
 use entity::key::Record;
 use entity::lifecycle::{LeasedKey, Transition};
+use entity::tables::booking_reference;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::booking::{LookupResult, SendResult, Unknown};
-use crate::boot_clock::{BootInstant, millis};
-use crate::representation;
-use crate::retry::add_jitter_ms;
-use crate::settle::policy::{Trigger, backoff_ms};
-use crate::settle::{Outcome, Settler, counts};
+use crate::engine::representation;
+use crate::engine::retry::add_jitter_ms;
+use crate::engine::settle::policy::{Trigger, backoff_ms};
+use crate::engine::settle::{Outcome, Settler, counts};
+use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
 const TAKE_AGAIN: Duration = Duration::from_secs(1);
@@ -175,7 +175,8 @@ impl ReleaseStaleLeases {
         let stored = match &looked {
             LookupResult::Found(booking) => match representation::stored_details(record) {
                 Ok(details) => {
-                    let (response, effect) = crate::settle::booked(&settler.settings().public_base, record, details, booking.clone());
+                    let (response, effect) =
+                        crate::engine::settle::booked(&settler.settings().public_base, record, details, booking.clone());
                     let found = keys.find_late(record, &response, &effect, retention_ms).await;
                     if matches!(found, Ok(Transition::Applied)) {
                         settler.counts().add(counts::BOOKINGS);

@@ -5,8 +5,8 @@ mod signature;
 
 use std::time::Duration;
 
+use entity::tables::webhook::{Event, Webhook};
 use entity::timestamp::Timestamp;
-use entity::webhook::{Event, Webhook};
 use reqwest::{
     Client,
     header::{CONTENT_TYPE, RETRY_AFTER},

@@ -1,10 +1,10 @@
 //! Tests in which a worker changes or cancels a reservation. It may send such a request again as often as it likes.
 
 use entity::key::State;
-use entity::reservation::Status;
+use entity::tables::reservation::Status;
 use jobs::booking::{NoEffect, Refusal};
-use jobs::settle::Outcome;
-use jobs::settle::policy::Trigger;
+use jobs::engine::settle::Outcome;
+use jobs::engine::settle::policy::Trigger;
 
 use super::booking::respond;
 use super::world::{BOTH, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, is_completed, start_worker};

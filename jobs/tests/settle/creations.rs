@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use entity::key::State;
 use jobs::booking::NoEffect;
-use jobs::metrics::Exposition;
-use jobs::settle::Outcome;
-use jobs::settle::policy::{Capabilities, Trigger};
+use jobs::engine::settle::Outcome;
+use jobs::engine::settle::policy::{Capabilities, Trigger};
+use jobs::process::metrics::Exposition;
 use sea_orm::ConnectionTrait as _;
 
 use super::booking::respond;

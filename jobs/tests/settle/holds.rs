@@ -5,17 +5,17 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use entity::booking_reference;
 use entity::key::State;
 use entity::lifecycle::LeasedKey;
-use entity::reservation::Details;
+use entity::tables::booking_reference;
+use entity::tables::reservation::Details;
 use jobs::booking::shown::Shown;
 use jobs::booking::{
     Booking, BookingSystem, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
 };
+use jobs::engine::settle::policy::Trigger;
+use jobs::engine::settle::{Outcome, Settler};
 use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
-use jobs::settle::policy::Trigger;
-use jobs::settle::{Outcome, Settler};
 use sea_orm::ConnectionTrait as _;
 use tokio_util::sync::CancellationToken;
 

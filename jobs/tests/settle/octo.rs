@@ -1,6 +1,6 @@
 //! The OCTO adapter against single responses, which decide what a worker does next. `api/tests/it` tests it against whole suppliers.
 
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use jobs::booking::octo::{Items, OctoBookingSystem};
 use jobs::booking::{BookingSystem as _, CheckError, Created, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown};

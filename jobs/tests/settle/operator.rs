@@ -2,11 +2,11 @@
 
 use entity::key::{Record, State};
 use entity::lifecycle::{Effect, LeasedKey};
-use entity::operator_action::OperatorAction;
-use entity::reservation::{Details, Reservation};
+use entity::tables::operator_action::OperatorAction;
+use entity::tables::reservation::{Details, Reservation};
+use jobs::engine::representation;
 use jobs::operator::booking_list::{self, ListFormat};
 use jobs::operator::{Finding, Found, KeyName, Operator, OperatorError};
-use jobs::representation;
 
 use super::world::{NEITHER, World, details, new_key};
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use entity::lifecycle::NewKey;
-use jobs::settle::Outcome;
-use jobs::settle::policy::Trigger;
+use jobs::engine::settle::Outcome;
+use jobs::engine::settle::policy::Trigger;
 use sea_orm::ConnectionTrait as _;
 
 use super::booking::respond;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use entity::key::State;
 use entity::lifecycle::LeasedKey;
+use jobs::engine::settle::Settler;
 use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
-use jobs::settle::Settler;
 use tokio_util::sync::CancellationToken;
 
 use super::booking::respond;

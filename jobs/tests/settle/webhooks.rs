@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use entity::webhook::{self, EventFilter};
-use jobs::metrics::Metrics;
+use entity::tables::webhook::{self, EventFilter};
+use jobs::process::metrics::Metrics;
 use jobs::scheduled::deliver_webhooks::{DeliverWebhooks, DeliveryReport};
 use tokio_util::sync::CancellationToken;
 

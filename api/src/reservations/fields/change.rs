@@ -1,6 +1,6 @@
 //! A change of a reservation, as a caller sends it.
 
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde::Serialize;
 

@@ -5,7 +5,7 @@ mod change;
 mod document;
 mod validate;
 
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use serde_json::Value;
 
 pub use self::change::Change;

@@ -1,6 +1,6 @@
 //! Reads and validates the fields of a create or change body. The limits are in section 3 of the contract.
 
-use entity::reservation::{Details, client_reference};
+use entity::tables::reservation::{Details, client_reference};
 use entity::timestamp::Timestamp;
 
 use super::Change;

@@ -8,7 +8,7 @@ use crate::database::batch::{ABSENT, Batch, BatchSql, Kind};
 use crate::database::sql::statement;
 use crate::key::{Event, StoredResponse};
 use crate::lifecycle::Lease;
-use crate::reservation::Reservation;
+use crate::tables::reservation::Reservation;
 
 /// A response that shares its statement with others: it belongs to a lease and changes no existing reservation.
 pub struct Completion {

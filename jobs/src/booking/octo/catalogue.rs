@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Days, FixedOffset, NaiveDate, TimeDelta, Utc};
 use chrono_tz::Tz;
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde::Deserialize;
 use serde_json::{Value, json};

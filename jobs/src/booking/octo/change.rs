@@ -1,7 +1,7 @@
 //! Changes a booking. Suppliers show an accepted change in their own way: they trim texts, and name the opening time instead of the visitor's. So
 //! only what is booked decides whether the change was made: the units and the availability.
 
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use reqwest::Method;
 use serde_json::{Value, json};
 

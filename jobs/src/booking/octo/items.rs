@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use chrono_tz::Tz;
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde::Deserialize;
 
 use super::messages::Booking;
 use super::time;
 use crate::booking::is_same_id;
-use crate::text_file;
+use crate::process::text_file;
 
 /// The items by their `item_code`.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -12,7 +12,7 @@ mod products;
 mod time;
 
 use async_trait::async_trait;
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use reqwest::header::HeaderMap;
 use reqwest::{Method, RequestBuilder};
@@ -27,7 +27,7 @@ use crate::booking::{
     Booking, BookingSystem, CheckError, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
     is_booking_id, is_same_id,
 };
-use crate::boot_clock::{BootInstant, millis};
+use crate::process::boot_clock::{BootInstant, millis};
 use catalogue::{Wanted, contact};
 use errors::{Unanswered, class, code, is_gone, read};
 use products::{CATALOGUE_VALID, Known};

@@ -14,7 +14,7 @@ use super::errors::{Unanswered, class, read};
 use super::messages::{self, Availability};
 use crate::booking::client::Reply;
 use crate::booking::{Reason, Refusal, SendResult, Unknown, is_same_id};
-use crate::boot_clock::{BootInstant, millis};
+use crate::process::boot_clock::{BootInstant, millis};
 
 /// A page of products may be longer than a booking.
 const PAGE_LIMIT_BYTES: usize = 8 << 20;

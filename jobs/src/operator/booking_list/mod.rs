@@ -11,7 +11,7 @@ use unicode_normalization::UnicodeNormalization as _;
 
 use super::bookings::{Listed, Standing, reference};
 use crate::booking::is_booking_id;
-use crate::text_file::{self, Undecodable};
+use crate::process::text_file::{self, Undecodable};
 use rows::plain;
 
 /// The status of a booking that stands. Any other may mean, in any language, that it does not.

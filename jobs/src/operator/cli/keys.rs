@@ -7,17 +7,17 @@ use std::time::Duration;
 use clap::Subcommand;
 use entity::key::{KeyState, Operation, Record, State};
 use entity::lifecycle::KeyFilter;
-use entity::reservation::{self, Details};
+use entity::tables::reservation::{self, Details};
 use entity::timestamp::Timestamp;
 use program::terminal::{print_error, printable};
 
 use super::many::{self, OneOrAll, Settle};
 use super::{Action, booking_id};
 use crate::booking::LookupResult;
-use crate::boot_clock::millis;
 use crate::config::{account, duration};
 use crate::operator::bookings::{self, Listed};
 use crate::operator::{Finding, Found, History, KeyName, Operator, OperatorError};
+use crate::process::boot_clock::millis;
 
 #[derive(Debug, Subcommand)]
 pub enum KeysCommand {

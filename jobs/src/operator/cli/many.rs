@@ -13,11 +13,11 @@ use program::terminal::printable;
 
 use super::keys::operation;
 use super::{Action, operator_name, read_list};
-use crate::boot_clock::millis;
 use crate::config::duration;
 use crate::operator::booking_list::ListFormat;
 use crate::operator::many::Decision;
 use crate::operator::{KeyName, Operator, OperatorError};
+use crate::process::boot_clock::millis;
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct OneOrAll {

@@ -10,7 +10,7 @@ pub mod report;
 use std::io::Read as _;
 use std::path::Path;
 
-use entity::operator_action::OperatorAction;
+use entity::tables::operator_action::OperatorAction;
 
 use super::booking_list::{self, BookingList, ListFormat};
 use crate::booking::is_booking_id;

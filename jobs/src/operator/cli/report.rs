@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::fmt::Write as _;
 use std::time::Duration;
 
-use entity::daily_count;
 use entity::database::StoreError;
+use entity::tables::daily_count;
 use entity::timestamp::Timestamp;
 use program::terminal::printable;
 
-use crate::boot_clock::millis;
 use crate::config::duration;
+use crate::engine::settle::counts;
 use crate::operator::Operator;
-use crate::settle::counts;
+use crate::process::boot_clock::millis;
 
 #[derive(Debug, clap::Args)]
 pub struct Report {

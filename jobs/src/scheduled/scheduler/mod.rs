@@ -16,13 +16,13 @@ use std::time::Duration;
 use croner::Cron;
 use croner::parser::{CronParser, Seconds};
 use entity::database::{Database, StoreError};
-use entity::job_run;
+use entity::tables::job_run;
 use futures_util::FutureExt;
 use tokio::sync::Mutex;
 use tokio_cron_scheduler::{Job, JobScheduler, JobSchedulerError};
 use tokio_util::sync::CancellationToken;
 
-use crate::boot_clock::BootInstant;
+use crate::process::boot_clock::BootInstant;
 use crate::scheduled::delete_expired_keys::DeleteExpiredKeys;
 use crate::scheduled::deliver_webhooks::DeliverWebhooks;
 use crate::scheduled::release_stale_leases::ReleaseStaleLeases;

@@ -3,18 +3,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use entity::attempt_journal::Entry;
 use entity::key::{Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
-use entity::reservation::Reservation;
+use entity::tables::attempt_journal::Entry;
+use entity::tables::reservation::Reservation;
 
 use super::heartbeat::LiveLease;
 use super::policy::{Leave, Situation, Timing, Trigger};
 use super::{Outcome, SettleSettings, Settler};
 use crate::booking::{NoEffect, Unknown};
-use crate::boot_clock::{BootInstant, millis};
-use crate::representation::UnreadableRequest;
-use crate::telemetry::REQUEST_ID;
+use crate::engine::representation::UnreadableRequest;
+use crate::process::boot_clock::{BootInstant, millis};
+use crate::process::telemetry::REQUEST_ID;
 
 pub(super) struct Attempt<'a> {
     pub(super) settler: &'a Settler,

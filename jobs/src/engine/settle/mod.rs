@@ -20,21 +20,21 @@ mod store;
 use std::sync::Arc;
 use std::time::Duration;
 
-use entity::booking_reference;
 use entity::database::StoreError;
 use entity::key::{Operation, Record, StoredResponse};
 use entity::lifecycle::{Keys, LeasedKey, Origin};
+use entity::tables::booking_reference;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument as _;
 use tracing::field::Empty;
 
 use crate::booking::{BookingSystem, NoEffect, Reason, Refusal};
-use crate::boot_clock::BootInstant;
-use crate::health::Health;
-use crate::log_limiter::LogLimiter;
-use crate::metrics::Metrics;
-use crate::representation;
-use crate::telemetry::{TRACE, link_trace};
+use crate::engine::representation;
+use crate::process::boot_clock::BootInstant;
+use crate::process::health::Health;
+use crate::process::log_limiter::LogLimiter;
+use crate::process::metrics::Metrics;
+use crate::process::telemetry::{TRACE, link_trace};
 use attempt::Attempt;
 use counts::Counts;
 use heartbeat::LiveLease;

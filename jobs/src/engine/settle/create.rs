@@ -3,17 +3,17 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 
-use entity::booking_reference;
 use entity::key::{Record, StoredResponse};
 use entity::lifecycle::Effect;
-use entity::reservation::{Details, Reservation};
+use entity::tables::booking_reference;
+use entity::tables::reservation::{Details, Reservation};
 
 use super::Outcome;
 use super::attempt::Attempt;
 use super::policy::{Situation, Step};
 use crate::booking::{Booking, Created, LookupResult, Refusal, SendResult};
-use crate::boot_clock::BootInstant;
-use crate::representation;
+use crate::engine::representation;
+use crate::process::boot_clock::BootInstant;
 
 impl Attempt<'_> {
     pub(super) async fn create(&mut self) -> Outcome {

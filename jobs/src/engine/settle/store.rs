@@ -13,9 +13,9 @@ use super::attempt::Attempt;
 use super::counts;
 use super::policy::{self, Situation};
 use crate::booking::{NoEffect, Refusal};
-use crate::boot_clock::{BootInstant, millis};
-use crate::representation;
-use crate::retry::add_jitter_ms;
+use crate::engine::representation;
+use crate::engine::retry::add_jitter_ms;
+use crate::process::boot_clock::{BootInstant, millis};
 
 impl Attempt<'_> {
     /// Stores the final response and what it says about the reservation. Callers see the response only after this commits.

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 
-use crate::boot_clock::BootInstant;
+use crate::process::boot_clock::BootInstant;
 
 /// When each kind was last logged, and how many lines were left out since.
 #[derive(Debug, Default)]

@@ -11,9 +11,9 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
-use crate::health::Health;
-use crate::listener::{self, Limits};
-use crate::metrics::Exposition;
+use crate::process::health::Health;
+use crate::process::listener::{self, Limits};
+use crate::process::metrics::Exposition;
 use crate::scheduled::Patience;
 
 /// The media type of `/metrics`.

@@ -25,7 +25,7 @@ use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt as _;
 use tracing_subscriber::{EnvFilter, Layer as _};
 
-use crate::process;
+use crate::process::resources;
 
 /// Target of the spans that go into traces. The log leaves them out, so without a collector they cost nothing. Only the span of a request, which has
 /// the level ERROR, is in both.
@@ -119,7 +119,7 @@ pub fn start(program: &'static str) -> Result<Telemetry, String> {
         Some(spans) => registry.with(log.with_filter(filter)).with(spans).try_init(),
         None => registry.with(log).with(filter).try_init(),
     };
-    process::prepare().map_err(|error| format!("cannot receive signals: {error}"))?;
+    resources::prepare().map_err(|error| format!("cannot receive signals: {error}"))?;
     Ok(Telemetry { traces, log: Some(guard) })
 }
 

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use entity::key::{Record, State, StoredResponse};
-use entity::reservation::{Details, Reservation, Status};
+use entity::tables::reservation::{Details, Reservation, Status};
 use entity::timestamp::Timestamp;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};

@@ -5,7 +5,7 @@
 use sea_orm_migration::prelude::*;
 use sea_orm_migration::sea_orm::DatabaseBackend;
 
-use crate::m20261220_000016_create_webhook::{SETTLED, write_events_on_postgres};
+use super::m20261220_000016_create_webhook::{SETTLED, write_events_on_postgres};
 
 #[derive(DeriveMigrationName)]
 pub struct Migration;

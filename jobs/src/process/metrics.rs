@@ -4,10 +4,10 @@ use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 
 use entity::database::StoreError;
-use entity::job_run::{self, LastSuccess};
 use entity::key::Operation;
 use entity::lifecycle::{Backlog, Keys};
-use entity::webhook;
+use entity::tables::job_run::{self, LastSuccess};
+use entity::tables::webhook;
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -17,8 +17,8 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 
-use crate::boot_clock::BootInstant;
-use crate::{process, telemetry};
+use crate::process::boot_clock::BootInstant;
+use crate::process::{resources, telemetry};
 
 /// A scrape answers within this time, whatever the database does.
 const READ_WITHIN: Duration = Duration::from_secs(1);
@@ -194,7 +194,7 @@ impl Exposition {
         registry.register("log_lines_dropped", "Lines of the log that were dropped because nobody read it", dropped);
 
         registry.register("build", "The version of this process", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
-        if let Some(usage) = process::usage() {
+        if let Some(usage) = resources::usage() {
             let cpu = Counter::<f64, std::sync::atomic::AtomicU64>::default();
             cpu.inc_by(usage.cpu_seconds);
             registry.register_with_unit("process_cpu", "Processor time of this process", Unit::Seconds, cpu);

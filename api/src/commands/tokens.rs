@@ -1,8 +1,8 @@
 //! `api token create|list|revoke`
 
-use entity::api_token;
-use entity::api_token_use;
 use entity::database::Database;
+use entity::tables::api_token;
+use entity::tables::api_token_use;
 use entity::timestamp::Timestamp;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;

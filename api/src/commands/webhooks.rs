@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use clap::Subcommand;
-use entity::api_token;
 use entity::database::{Database, StoreError};
+use entity::tables::api_token;
+use entity::tables::webhook::{self, Again, Event, EventFilter, Webhook};
 use entity::timestamp::Timestamp;
-use entity::webhook::{self, Again, Event, EventFilter, Webhook};
-use jobs::boot_clock::millis;
 use jobs::config::{account, duration};
+use jobs::process::boot_clock::millis;
 use jobs::webhooks::{self as sender, Receiver, Verdict};
 use program::terminal::printable;
 

@@ -5,8 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use entity::database::StoreError;
-use entity::job_run;
 use entity::lifecycle::Keys;
+use entity::tables::job_run;
 use serde::Serialize;
 use tokio::sync::Mutex;
 

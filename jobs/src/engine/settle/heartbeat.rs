@@ -7,7 +7,7 @@ use entity::lifecycle::{Keys, Lease, LeasedKey, Transition};
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use crate::boot_clock::{BootInstant, millis};
+use crate::process::boot_clock::{BootInstant, millis};
 
 /// The lease of a worker, as far as the worker knows.
 #[derive(Debug)]

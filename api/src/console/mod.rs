@@ -11,8 +11,8 @@ const POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self';
 const FILES: [(&str, &str, &str); 4] = [
     ("/console.css", "text/css; charset=utf-8", include_str!("console.css")),
     ("/console.js", "text/javascript; charset=utf-8", include_str!("console.js")),
-    ("/charts.js", "text/javascript; charset=utf-8", include_str!("console-charts.js")),
-    ("/texts.js", "text/javascript; charset=utf-8", include_str!("console-texts.js")),
+    ("/charts.js", "text/javascript; charset=utf-8", include_str!("charts.js")),
+    ("/texts.js", "text/javascript; charset=utf-8", include_str!("texts.js")),
 ];
 
 /// Paths of the page and its files.

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use entity::daily_count;
 use entity::database::Database;
 use entity::key::Operation;
+use entity::tables::daily_count;
 use tokio_util::sync::CancellationToken;
 
 use super::Outcome;

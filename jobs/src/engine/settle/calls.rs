@@ -1,11 +1,11 @@
 //! The calls of an attempt to the booking system. Each leaves an entry in the journal.
 
-use entity::reservation::Details;
+use entity::tables::reservation::Details;
 
 use super::attempt::Attempt;
 use super::journal::{CallEntry, lookup_entry, send_entry};
 use crate::booking::{Booking, Created, LeaseLasts, LookupResult, NewBooking, SendResult};
-use crate::boot_clock::BootInstant;
+use crate::process::boot_clock::BootInstant;
 
 impl Attempt<'_> {
     /// The reference under which the booking system knows the booking.

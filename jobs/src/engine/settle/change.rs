@@ -6,14 +6,14 @@ use std::sync::Arc;
 
 use entity::key::Operation;
 use entity::lifecycle::Effect;
-use entity::reservation::{self, Details, Reservation};
+use entity::tables::reservation::{self, Details, Reservation};
 
 use super::Outcome;
 use super::attempt::Attempt;
 use crate::booking::shown::Change;
 use crate::booking::{LookupResult, Refusal, SendResult, Unknown};
-use crate::boot_clock::BootInstant;
-use crate::representation;
+use crate::engine::representation;
+use crate::process::boot_clock::BootInstant;
 
 /// The values that a `PATCH` changes.
 struct Update {

@@ -5,16 +5,16 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use entity::attempt_journal::{self, BATCH, Entry};
 use entity::database::Database;
+use entity::tables::attempt_journal::{self, BATCH, Entry};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::booking::{LookupResult, NoEffect, SendResult, Unknown};
-use crate::boot_clock::BootInstant;
-use crate::settle::Outcome;
-use crate::settle::counts::Counts;
+use crate::engine::settle::Outcome;
+use crate::engine::settle::counts::Counts;
+use crate::process::boot_clock::BootInstant;
 
 /// At most this many entries wait to be written.
 const CAPACITY: usize = 10_000;

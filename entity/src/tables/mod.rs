@@ -1,0 +1,12 @@
+//! One file per table: its sea-orm entity, and the statements that read it or add rows.
+
+pub mod api_token;
+pub mod api_token_use;
+pub mod attempt_journal;
+pub mod booking_reference;
+pub mod daily_count;
+pub mod idempotency_key;
+pub mod job_run;
+pub mod operator_action;
+pub mod reservation;
+pub mod webhook;

@@ -1,0 +1,12 @@
+//! What any of our processes needs: connections, health, metrics, a log, a clock and a graceful stop.
+
+pub mod boot_clock;
+pub mod drain;
+pub mod health;
+pub mod listener;
+pub mod log_limiter;
+pub mod metrics;
+pub mod monitor;
+mod resources;
+pub mod telemetry;
+pub(crate) mod text_file;

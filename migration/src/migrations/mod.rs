@@ -1,0 +1,42 @@
+//! One file per change of the schema. Databases store the name of the file, so it never changes.
+
+use sea_orm_migration::MigrationTrait;
+
+mod m20261202_000001_create_idempotency_key;
+mod m20261202_000002_create_reservation;
+mod m20261202_000003_create_api_token;
+mod m20261202_000004_create_job_run;
+mod m20261202_000005_create_attempt_journal;
+mod m20261202_000006_create_operator_action;
+mod m20261202_000007_sort_text_by_its_bytes;
+mod m20261217_000008_create_booking_reference;
+mod m20261217_000009_add_trace;
+mod m20261217_000010_create_api_token_use;
+mod m20261220_000014_create_daily_count;
+mod m20261220_000015_add_client_reference;
+mod m20261220_000016_create_webhook;
+mod m20261220_000017_check_by_function;
+mod m20261220_000018_write_events_by_statement;
+mod m20261220_000019_index_cancelled_reservations;
+
+/// Oldest first.
+pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
+    vec![
+        Box::new(m20261202_000001_create_idempotency_key::Migration),
+        Box::new(m20261202_000002_create_reservation::Migration),
+        Box::new(m20261202_000003_create_api_token::Migration),
+        Box::new(m20261202_000004_create_job_run::Migration),
+        Box::new(m20261202_000005_create_attempt_journal::Migration),
+        Box::new(m20261202_000006_create_operator_action::Migration),
+        Box::new(m20261202_000007_sort_text_by_its_bytes::Migration),
+        Box::new(m20261217_000008_create_booking_reference::Migration),
+        Box::new(m20261217_000009_add_trace::Migration),
+        Box::new(m20261217_000010_create_api_token_use::Migration),
+        Box::new(m20261220_000014_create_daily_count::Migration),
+        Box::new(m20261220_000015_add_client_reference::Migration),
+        Box::new(m20261220_000016_create_webhook::Migration),
+        Box::new(m20261220_000017_check_by_function::Migration),
+        Box::new(m20261220_000018_write_events_by_statement::Migration),
+        Box::new(m20261220_000019_index_cancelled_reservations::Migration),
+    ]
+}
