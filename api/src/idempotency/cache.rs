@@ -7,7 +7,7 @@
 //! - Another account sends the same key: the account is part of the digest.
 //! - An operator resolves a key: that is possible only for `outcome_unknown` keys, which are never cached.
 //! - An operator erases a person's data: an entry is read again after a minute, so the old response is gone by then.
-//! - A backup is restored, or the SQLite file is replaced: then all processes must be restarted anyway (`docs/operations.md`).
+//! - A backup is restored, or the SQLite file is replaced: then all processes must be restarted anyway (`docs/backups.md`).
 
 use std::time::{Duration, SystemTime};
 

@@ -151,11 +151,11 @@ async fn a_misspelt_setting_stops_the_start(case: &Case) {
     case.api(&upstream).set("BOOKING_ULR", "x").set("RELEASE", "7").set("LISTEN_FDS", "1").start().await;
 }
 
-/// `--help` and the tables in `docs/operations.md` have the same settings and defaults.
+/// `--help` and the tables in `docs/settings.md` have the same settings and defaults.
 async fn help_lists_every_setting(case: &Case) {
     let help = case.program("api").arguments(["--help"]).run().await;
     help.expect_success();
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/operations.md")).unwrap();
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md")).unwrap();
     let name = |text: &str| text.chars().take_while(|c| c.is_ascii_uppercase() || *c == '_').collect::<String>();
     let mut rows: BTreeSet<String> = page.split("\n| `").map(name).collect();
     for setting in help.stdout.split("[env: ").skip(1) {
