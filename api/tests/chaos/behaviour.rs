@@ -50,6 +50,9 @@ impl Behaviour {
     pub const BEHIND_GATEWAY: Self =
         Self { name: "gateway 404 again", response: ResponseKind::Page(404), effect: Effect::None, ..Self::GOOD };
 
+    /// The workers are busy and the queue is full.
+    pub const QUEUE_FULL: Self = Self { name: "queue full, 429", response: ResponseKind::Status(429), effect: Effect::None, ..Self::GOOD };
+
     /// Whether the request took effect but the caller cannot know.
     pub fn loses_response(self) -> bool {
         self.effect == Effect::Now && self.response != ResponseKind::Truthful

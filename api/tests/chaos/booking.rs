@@ -9,6 +9,7 @@ use serde_json::json;
 use super::behaviour::{Behaviour, Effect, ResponseKind};
 use super::booking_request::BookingRequest;
 use super::bookings::{Booking, Memory, Response};
+use super::capacity::Capacity;
 use super::common::dice::Dice;
 use super::common::wire::{Unframed, Wire, response};
 use super::database::Database;
@@ -39,6 +40,7 @@ struct Inner {
     seed: u64,
     ledger: Arc<Ledger>,
     memory: Mutex<Memory>,
+    capacity: Mutex<Capacity>,
     /// The storm is over, so it responds normally.
     calm: AtomicBool,
     /// The number of effects that are still pending.
@@ -50,7 +52,12 @@ struct Inner {
 impl BookingSystem {
     pub fn new(mode: Mode, seed: u64, ledger: Arc<Ledger>, database: Arc<Database>) -> Self {
         let (memory, calm, pending_effects, traps) = (Mutex::default(), AtomicBool::default(), AtomicUsize::default(), Traps::default());
-        Self(Arc::new(Inner { mode, seed, ledger, memory, calm, pending_effects, traps, database }))
+        let capacity = Mutex::new(Capacity::roll(&mut Dice::of(seed, "capacity")));
+        Self(Arc::new(Inner { mode, seed, ledger, memory, capacity, calm, pending_effects, traps, database }))
+    }
+
+    pub fn describe_capacity(&self) -> String {
+        self.0.capacity.lock().unwrap().to_string()
     }
 
     pub fn traps(&self) -> &Traps {
@@ -128,8 +135,8 @@ impl BookingSystem {
         }
     }
 
-    /// Depends on the item and on the number of earlier requests for it, but not on time. So a seed gives the same
-    /// behaviour on a slow machine.
+    /// Depends on the item and on the number of earlier requests for it. So a seed gives the same behaviour on a slow
+    /// machine, unless the queue is full.
     fn behaviour(&self, request: &BookingRequest) -> Behaviour {
         let (what, times) = self.memory().count_request(request);
         // This fault may outlast the storm. It ends by itself.
@@ -146,7 +153,18 @@ impl BookingSystem {
         {
             return Behaviour::OUT_OF_ORDER;
         }
-        Behaviour::roll(&mut Dice::of(self.0.seed, &format!("{what} {times}")), &request.method)
+        let behaviour = Behaviour::roll(&mut Dice::of(self.0.seed, &format!("{what} {times}")), &request.method);
+        // `delay_until_forgotten` aims at a moment, which a queue would make it miss.
+        if self.memory().to_be_forgotten.contains(&request.reference) { behaviour } else { self.queue(behaviour) }
+    }
+
+    /// Adds the time in the queue and with a worker, or refuses the request.
+    fn queue(&self, behaviour: Behaviour) -> Behaviour {
+        let Some((waits, in_all)) = self.0.capacity.lock().unwrap().accept() else { return Behaviour::QUEUE_FULL };
+        if !waits.is_zero() {
+            self.0.ledger.count("checks", "calls that waited for a worker");
+        }
+        Behaviour { wait_ms: behaviour.wait_ms + in_all.as_millis() as u64, ..behaviour }
     }
 
     /// Records an arriving request. Returns the true response, whether the request will take effect, and, for a POST,

@@ -18,6 +18,7 @@ mod booking;
 mod booking_request;
 mod bookings;
 mod caller;
+mod capacity;
 #[path = "../common/mod.rs"]
 mod common;
 mod database;

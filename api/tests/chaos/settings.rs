@@ -10,9 +10,9 @@ pub const WITH_EMBEDDED_JOBS: &str = "api-1";
 pub const LEASE_MS: u64 = 1200;
 /// A pause lasts longer than a lease. Without deduplication, a process that is paused between its lease check and its
 /// send can book twice, if it sleeps until a 404 is believed. `docs/guarantees.md` lists this as a remaining risk, so
-/// no pause is that long. A pause, a delayed connection and a late booking system add up to 3500 ms (1700 + 800 + 1000
-/// ms, `behaviour::LATEST_MS`). `BOOKING_TIMEOUT` + `ABSENT_AFTER` are 5700 ms. The difference allows for a slow
-/// machine.
+/// no pause is that long. A pause, a delayed connection, the queue (`capacity.rs`) and a late effect
+/// (`behaviour::LATEST_MS`) add up to 4220 ms (1700 + 800 + 720 + 1000). `BOOKING_TIMEOUT` + `ABSENT_AFTER` are 5700 ms.
+/// The difference allows for a slow machine.
 pub const PAUSE_MS: (u64, u64) = (LEASE_MS + 100, 1700);
 pub const HOLD_MS: (u64, u64) = (100, 800);
 /// The connection of a process to its database is silent for longer than a lease, so everything arrives too late in

@@ -209,6 +209,7 @@ impl World {
             self.settled_after.get().map_or(f64::NAN, Duration::as_secs_f64),
             self.longest_stall_ms.load(Ordering::Relaxed),
         )];
+        lines.push(format!("  capacity: {}", self.booking.describe_capacity()));
         lines.extend(["faults", "checks", "responses", "booking system", "final states", "finalize retries"].map(counted));
         for violation in self.ledger.violations() {
             lines.push(format!("  VIOLATION {violation}"));
