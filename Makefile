@@ -26,7 +26,7 @@ help: ## list the targets
 build: ## build every binary
 	cargo build --workspace
 
-test: build tools ## run all tests and a short storm, on SQLite and on PostgreSQL, and Swagger UI in a browser (what is missing is installed on Debian)
+test: build tools ## run the server's tests and a short storm, on SQLite and on PostgreSQL, and the browser tests (what is missing is installed on Debian)
 	.ci/with-postgres bash -c 'cargo test --workspace && $(SHORT_STORM)'
 	timeout 10m .ci/browser
 
