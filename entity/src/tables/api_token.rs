@@ -50,15 +50,14 @@ impl Model {
     }
 
     fn matches(&self, fingerprint: &str) -> bool {
-        let sha256: String = self.token_sha256.iter().map(|byte| format!("{byte:02x}")).collect();
-        sha256.starts_with(&fingerprint.to_ascii_lowercase())
+        hex::encode(&self.token_sha256).starts_with(&fingerprint.to_ascii_lowercase())
     }
 }
 
 /// Names a token by its SHA-256 without revealing it.
 #[must_use]
 pub fn fingerprint(sha256: &[u8]) -> String {
-    sha256.iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+    hex::encode(sha256.get(..4).unwrap_or(sha256))
 }
 
 fn digest(token: &str) -> Vec<u8> {
