@@ -3,6 +3,9 @@
 use std::sync::OnceLock;
 
 use sea_orm::sea_query::ArrayType;
+use sea_orm::sqlx::Arguments as _;
+use sea_orm::sqlx::error::BoxDynError;
+use sea_orm::sqlx::postgres::PgArguments;
 use sea_orm::{DatabaseBackend, QueryResult, Statement, Value};
 
 use super::StoreError;
@@ -13,8 +16,7 @@ use super::sql::Sql;
 /// PostgreSQL takes one array per column, so the text does not depend on the number of rows and is prepared once. SQLite has no arrays;
 /// it takes a list of `VALUES`. Empty rows fill it up to a power of two, so that few texts have to be prepared.
 ///
-/// Arrays cannot hold NULL here (sea-orm's limit). An absent text is sent as `''` and an absent number as [`ABSENT`]; the statement turns
-/// them back with `NULLIF`.
+/// Every column but the first may be NULL.
 pub(crate) struct BatchSql<const COLUMNS: usize> {
     columns: [(&'static str, Kind); COLUMNS],
     statement: Sql,
@@ -131,4 +133,34 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
         let values = std::iter::repeat_n(values, text.matches(SEPARATOR).count() + 1).flatten();
         Statement::from_sql_and_values(backend, text, values)
     }
+}
+
+/// Encodes the arrays of a batch for PostgreSQL. sea-query's own encoder panics if an array contains NULL.
+pub(super) fn encode_arrays(columns: &[Value]) -> Result<PgArguments, BoxDynError> {
+    let mut arguments = PgArguments::default();
+    for column in columns {
+        match column {
+            Value::Array(ArrayType::BigInt, Some(values)) => arguments.add(elements(values, |value| match value {
+                Value::BigInt(number) => Some(*number),
+                _ => None,
+            })?),
+            Value::Array(ArrayType::String, Some(values)) => arguments.add(elements(values, |value| match value {
+                Value::String(text) => Some(text.as_deref()),
+                _ => None,
+            })?),
+            Value::Array(ArrayType::Bytes, Some(values)) => arguments.add(elements(values, |value| match value {
+                Value::Bytes(bytes) => Some(bytes.as_deref()),
+                _ => None,
+            })?),
+            _ => Err(WRONG_TYPE.into()),
+        }?;
+    }
+    Ok(arguments)
+}
+
+const WRONG_TYPE: &str = "a value of a batch does not have the type of its column";
+
+/// `read` returns `None` for a value of another type.
+fn elements<'a, T>(values: &'a [Value], read: impl Fn(&'a Value) -> Option<Option<T>>) -> Result<Vec<Option<T>>, &'static str> {
+    values.iter().map(|value| read(value).ok_or(WRONG_TYPE)).collect()
 }

@@ -11,14 +11,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::TryStreamExt as _;
+use sea_orm::sea_query::Values;
 use sea_orm::sqlx::{
-    self, AssertSqlSafe, ConnectOptions as _, Connection as _, Either, Execute, Executor as _, PgConnection, PgPool, Postgres, Row as _,
+    self, AssertSqlSafe, ConnectOptions as _, Connection as _, Either, Execute, Executor as _, IntoArguments, PgConnection, PgPool,
+    Postgres, Row as _,
 };
-use sea_orm::{DbErr, QueryResult, RuntimeErr, Statement};
+use sea_orm::{DbErr, QueryResult, RuntimeErr, Statement, Value};
 use sea_query_sqlx::SqlxValues;
 use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::batch;
 use super::outdated::Outdated;
 use super::ready::{Loan, Ready};
 
@@ -180,8 +183,11 @@ impl Server {
 impl Session {
     /// Runs a statement.
     pub(super) async fn run(&mut self, statement: &Statement) -> Result<Answer, DbErr> {
-        let values = SqlxValues(statement.values.clone().unwrap_or_else(|| sea_orm::sea_query::Values(Vec::new())));
-        self.ask(&statement.sql, sqlx::query_with(AssertSqlSafe(statement.sql.as_str()), values)).await
+        let arguments = match statement.values.as_ref().map_or(&[][..], |values| &values.0) {
+            arrays @ [Value::Array(..), ..] => batch::encode_arrays(arrays).map_err(|error| DbErr::Custom(error.to_string()))?,
+            values => IntoArguments::<Postgres>::into_arguments(SqlxValues(Values(values.to_vec()))),
+        };
+        self.ask(&statement.sql, sqlx::query_with(AssertSqlSafe(statement.sql.as_str()), arguments)).await
     }
 
     /// Begins a transaction with these settings.

@@ -6,7 +6,7 @@
 use sea_orm::entity::prelude::*;
 use sea_orm::{Condition, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use crate::database::batch::{ABSENT, BatchSql, Kind};
+use crate::database::batch::{BatchSql, Kind};
 use crate::database::sql::{ROW_ID, Sql, statement, ties};
 use crate::database::{Database, StoreError};
 use crate::key::KeyDigest;
@@ -75,8 +75,8 @@ statement!(WRITE as BatchSql<11>, {
     let template = format!(
         " INSERT INTO attempt_journal \
          (id, reference, attempt, what, result, status, duration_ms, at_ms, worker, request_id, unclaimed) {{with_id}} \
-         SELECT {ROW_ID} + tie, reference, attempt, what, result, NULLIF(status, {ABSENT}), duration_ms, {{now}} - ended_ms_ago, worker, \
-         NULLIF(request, ''), CASE WHEN length(unclaimed_digest) > 0 THEN unclaimed_digest END FROM batch"
+         SELECT {ROW_ID} + tie, reference, attempt, what, result, status, duration_ms, {{now}} - ended_ms_ago, worker, request, unclaimed_digest \
+         FROM batch"
     );
     BatchSql::new("write journal", columns, &template, &template)
 });
@@ -97,12 +97,12 @@ pub async fn write(db: &Database, worker: &str, entries: &[Entry]) -> Result<(),
                 entry.attempt.into(),
                 entry.what.into(),
                 entry.result.as_str().into(),
-                entry.status.map_or(ABSENT, i64::from).into(),
+                entry.status.map(i64::from).into(),
                 entry.duration_ms.into(),
                 entry.ended_ms_ago.into(),
                 worker.into(),
-                entry.request_id.clone().unwrap_or_default().into(),
-                entry.unclaimed.map_or_else(Vec::new, |digest| digest.as_bytes().to_vec()).into(),
+                entry.request_id.clone().into(),
+                entry.unclaimed.map(|digest| digest.as_bytes().to_vec()).into(),
             ]
         };
         ties().zip(entries.iter().take(BATCH)).map(row).collect()

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, stolen};
+use crate::support::{Fresh, LONG_MS, booked, entry, lease, new_key, response, stolen};
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, Transition};
+use entity::tables::attempt_journal::{self, Entry};
 use entity::tables::reservation::{self, Filter, Reservation};
 use futures_util::future::join_all;
 use sea_orm::{ConnectionTrait, DatabaseBackend, TransactionTrait};
@@ -19,6 +20,7 @@ crate::on_both_databases![
     claims_responses_and_renewals_may_arrive_together,
     a_caller_that_gives_up_does_not_stop_its_row,
     batches_of_two_processes_do_not_block_each_other,
+    a_batch_tells_null_from_empty,
 ];
 
 async fn claim_all(keys: &Keys, new: impl IntoIterator<Item = NewKey>) -> Vec<ClaimResult> {
@@ -256,4 +258,20 @@ async fn batches_of_two_processes_do_not_block_each_other(fresh: Fresh) {
         let leased = forward.iter().chain(&backward).filter(|claimed| matches!(claimed, ClaimResult::Leased(_))).count();
         assert_eq!(leased, names.len());
     }
+}
+
+/// On PostgreSQL, one row and several rows are sent in different ways.
+async fn a_batch_tells_null_from_empty(fresh: Fresh) {
+    let digest = new_key("k").digest;
+    let full = Entry { status: Some(0), request_id: Some(String::new()), unclaimed: Some(digest), ..entry("full", 0) };
+    let entries = [entry("null", 0), full];
+    for batch in [&entries[..1], &entries[1..], &entries[..]] {
+        attempt_journal::write(&fresh.db, "w", batch).await.unwrap();
+    }
+    let stored = async |reference| {
+        let entries = attempt_journal::of_reference(&fresh.db, reference, 10).await.unwrap();
+        entries.into_iter().map(|entry| (entry.status, entry.request_id, entry.unclaimed)).collect::<Vec<_>>()
+    };
+    assert_eq!(stored("null").await, vec![(None, None, None); 2]);
+    assert_eq!(stored("full").await, vec![(Some(0), Some(String::new()), Some(digest.as_bytes().to_vec())); 2]);
 }

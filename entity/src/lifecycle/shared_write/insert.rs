@@ -50,7 +50,7 @@ impl Insert {
                 new.reference.clone().into(),
                 new.lease_token.clone().into(),
                 new.lease_ms.into(),
-                new.trace.clone().unwrap_or_default().into(),
+                new.trace.clone().into(),
             ]
         };
         INSERT_CREATIONS.batch(backend, rows.iter().map(values).collect())
@@ -74,7 +74,7 @@ statement!(INSERT_CREATIONS as BatchSql<9>, {
             "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, \
              lease_token, lease_until_ms, state, attempt, created_at_ms, trace) \
              SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, \
-             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, NULLIF(new_trace, '') FROM batch WHERE true {order} \
+             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, new_trace FROM batch WHERE true {order} \
              ON CONFLICT DO NOTHING RETURNING {}",
             *COLUMNS
         )
