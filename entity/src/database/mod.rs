@@ -14,9 +14,9 @@ use crate::crash_point::{self, Moment};
 pub(crate) mod batch;
 mod error;
 pub(crate) mod group_commit;
+mod idle;
 mod open;
 mod outdated;
-mod ready;
 mod session;
 #[cfg(test)]
 pub(crate) mod snapshot;
@@ -30,12 +30,15 @@ pub use migration::MigrateError;
 pub use migration::connect::ConnectError;
 
 use batch::{Batch, BatchSql, WriteBatches};
-use outdated::{Outdated, Verdict};
-use session::{Answer, PATIENCE, Server};
+use outdated::{Outdated, SessionState};
+use session::{Output, Server};
 use sql::Sql;
 use statistics::Statistics;
 pub(crate) use transaction::Transaction;
-use writer::{Turn, Writer};
+use writer::{Writer, WriterGuard};
+
+/// Longest wait for the connections to PostgreSQL to close.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(4);
 
 /// How to reach the database.
 #[derive(Debug, Clone)]
@@ -64,10 +67,9 @@ enum Access {
 #[derive(Debug)]
 struct Inner {
     url: String,
-    backend: DatabaseBackend,
     /// On SQLite it only reads.
     pool: DatabaseConnection,
-    way: Way,
+    backend: Backend,
     statistics: Statistics,
     outdated: Outdated,
     sessions: Sessions,
@@ -76,7 +78,7 @@ struct Inner {
 
 /// Sends the statements that the pool does not.
 #[derive(Debug)]
-enum Way {
+enum Backend {
     Postgres(Arc<Server>),
     Sqlite(Writer),
 }
@@ -89,16 +91,15 @@ impl Database {
     pub async fn connect(settings: &DatabaseSettings) -> Result<Self, ConnectError> {
         let outdated = Outdated::default();
         let pool = open::pool(settings, &outdated).await?;
-        let way = if pool.get_database_backend() == DatabaseBackend::Postgres {
-            Way::Postgres(Server::new(pool.get_postgres_connection_pool().clone(), outdated.clone()))
+        let backend = if pool.get_database_backend() == DatabaseBackend::Postgres {
+            Backend::Postgres(Server::new(pool.get_postgres_connection_pool().clone(), outdated.clone()))
         } else {
-            Way::Sqlite(Writer::new(&settings.url, pool.get_sqlite_connection_pool(), settings.acquire_timeout))
+            Backend::Sqlite(Writer::new(&settings.url, pool.get_sqlite_connection_pool(), settings.acquire_timeout))
         };
         Ok(Self(Arc::new(Inner {
             url: settings.url.clone(),
-            backend: pool.get_database_backend(),
             pool,
-            way,
+            backend,
             statistics: Statistics::default(),
             outdated,
             sessions: Sessions::of(&settings.url),
@@ -135,12 +136,12 @@ impl Database {
     /// Open connections, and how many of them are idle.
     #[must_use]
     pub fn connections(&self) -> (u32, usize) {
-        match &self.0.way {
-            Way::Postgres(server) => {
+        match &self.0.backend {
+            Backend::Postgres(server) => {
                 let pool = self.0.pool.get_postgres_connection_pool();
-                (pool.size(), pool.num_idle() + server.ready())
+                (pool.size(), pool.num_idle() + server.idle_connections())
             }
-            Way::Sqlite(writer) => {
+            Backend::Sqlite(writer) => {
                 let (pool, (open, idle)) = (self.0.pool.get_sqlite_connection_pool(), writer.connections());
                 (pool.size() + open, pool.num_idle() + idle)
             }
@@ -151,13 +152,13 @@ impl Database {
     pub async fn close(self) {
         // The process is about to end, so nobody could act on an error.
         let close = self.0.pool.close_by_ref();
-        match &self.0.way {
-            Way::Postgres(server) => {
+        match &self.0.backend {
+            Backend::Postgres(server) => {
                 server.close();
                 // A connection may never answer.
-                let _ = tokio::time::timeout(PATIENCE * 2, close).await;
+                let _ = tokio::time::timeout(CLOSE_TIMEOUT, close).await;
             }
-            Way::Sqlite(writer) => {
+            Backend::Sqlite(writer) => {
                 let _ = close.await;
                 // The last connection needs its time to put the write-ahead log into the file.
                 writer.close().await;
@@ -171,16 +172,16 @@ impl Database {
     }
 
     pub(crate) fn backend(&self) -> DatabaseBackend {
-        self.0.backend
+        self.0.pool.get_database_backend()
     }
 
     pub(crate) fn is_postgres(&self) -> bool {
-        self.0.backend == DatabaseBackend::Postgres
+        self.backend() == DatabaseBackend::Postgres
     }
 
     /// The database's clock, in milliseconds since the Unix epoch.
     pub(crate) fn now(&self) -> Expr {
-        Expr::cust(sql::now(self.0.backend))
+        Expr::cust(sql::now(self.backend()))
     }
 
     /// `ms` milliseconds before the database's clock.
@@ -195,7 +196,7 @@ impl Database {
     }
 
     pub(crate) async fn read(&self, sql: &Sql, values: Vec<Value>) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(sql.name, Access::Read, &self.count(sql.with(self.0.backend, values))).await
+        self.query(sql.name, Access::Read, &self.count(sql.with(self.backend(), values))).await
     }
 
     pub(crate) async fn read_batch<const N: usize>(
@@ -203,12 +204,12 @@ impl Database {
         sql: &BatchSql<N>,
         rows: Vec<[Value; N]>,
     ) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(sql.name(), Access::Read, &self.count(sql.with(self.0.backend, rows))).await
+        self.query(sql.name(), Access::Read, &self.count(sql.with(self.backend(), rows))).await
     }
 
     /// Runs a query that sea-orm built for this call.
     pub(crate) async fn select(&self, name: &str, query: &SelectStatement) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(name, Access::Read, &self.count(self.0.backend.build(query))).await
+        self.query(name, Access::Read, &self.count(self.backend().build(query))).await
     }
 
     /// As [`Database::select`], with each row read into a `T`.
@@ -218,37 +219,37 @@ impl Database {
 
     /// Reads all rows, not just the first: SQLite returns the row of a `RETURNING` before it commits, and only the end tells whether it did.
     pub(crate) async fn write(&self, sql: &Sql, values: Vec<Value>) -> Result<Vec<QueryResult>, StoreError> {
-        self.query(sql.name, Access::Write, &self.count(sql.with(self.0.backend, values))).await
+        self.query(sql.name, Access::Write, &self.count(sql.with(self.backend(), values))).await
     }
 
     /// Returns the number of rows that changed.
     pub(crate) async fn execute(&self, sql: &Sql, values: Vec<Value>) -> Result<u64, StoreError> {
-        self.change(sql.name, &self.count(sql.with(self.0.backend, values))).await
+        self.change(sql.name, &self.count(sql.with(self.backend(), values))).await
     }
 
     /// Runs a statement that sea-orm built and that no request waits for. It is not counted.
     pub(crate) async fn execute_aside(&self, name: &str, statement: &impl StatementBuilder) -> Result<u64, StoreError> {
-        self.change(name, &self.0.backend.build(statement)).await
+        self.change(name, &self.backend().build(statement)).await
     }
 
     /// Writes a batch that no request waits for. It is not counted.
     pub(crate) async fn write_batch_aside<const N: usize>(&self, sql: &BatchSql<N>, rows: Vec<[Value; N]>) -> Result<(), StoreError> {
-        self.send_together(vec![sql.batch(self.0.backend, rows)]).await.map(|_| ())
+        self.send_together(vec![sql.batch(self.backend(), rows)]).await.map(|_| ())
     }
 
     /// Begins a transaction. On SQLite it takes the write lock at once: a transaction that reads first and writes later fails if another
     /// writer came in between.
     pub(crate) async fn begin(&self) -> Result<Transaction<'_>, StoreError> {
-        let inner = match &self.0.way {
-            Way::Postgres(server) => {
+        let inner = match &self.0.backend {
+            Backend::Postgres(server) => {
                 let mut session = server.session().await?;
                 session.begin(&open::settings_of_transaction(self.0.sessions)).await?;
                 transaction::Inner::Postgres(session.into())
             }
-            Way::Sqlite(writer) => {
-                let mut turn = writer.turn().await?;
-                turn.begin().await?;
-                transaction::Inner::Sqlite(turn.into())
+            Backend::Sqlite(writer) => {
+                let mut guard = writer.lock().await?;
+                guard.begin().await?;
+                transaction::Inner::Sqlite(guard.into())
             }
         };
         Ok(Transaction { database: self, inner })
@@ -261,10 +262,10 @@ impl Database {
 
     async fn query(&self, name: &str, access: Access, statement: &Statement) -> Result<Vec<QueryResult>, StoreError> {
         self.send(name, access, || async {
-            match (&self.0.way, access) {
-                (Way::Postgres(server), _) => Ok(self.ask(server, statement).await?.rows),
-                (Way::Sqlite(_), Access::Read) => self.0.pool.query_all_raw(statement.clone()).await,
-                (Way::Sqlite(writer), Access::Write) => Ok(writer.turn().await?.ask(statement).await?.rows),
+            match (&self.0.backend, access) {
+                (Backend::Postgres(server), _) => Ok(self.run_on_postgres(server, statement).await?.rows),
+                (Backend::Sqlite(_), Access::Read) => self.0.pool.query_all_raw(statement.clone()).await,
+                (Backend::Sqlite(writer), Access::Write) => Ok(writer.lock().await?.run(statement).await?.rows),
             }
         })
         .await
@@ -272,16 +273,16 @@ impl Database {
 
     async fn change(&self, name: &str, statement: &Statement) -> Result<u64, StoreError> {
         self.send(name, Access::Write, || async {
-            match &self.0.way {
-                Way::Postgres(server) => Ok(self.ask(server, statement).await?.changed),
-                Way::Sqlite(writer) => Ok(writer.turn().await?.ask(statement).await?.changed),
+            match &self.0.backend {
+                Backend::Postgres(server) => Ok(self.run_on_postgres(server, statement).await?.changed),
+                Backend::Sqlite(writer) => Ok(writer.lock().await?.run(statement).await?.changed),
             }
         })
         .await
     }
 
     async fn send_together(&self, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, StoreError> {
-        let Way::Sqlite(writer) = &self.0.way else {
+        let Backend::Sqlite(writer) = &self.0.backend else {
             let mut rows = Vec::new();
             for batch in batches {
                 rows.push(self.query(batch.name, Access::Write, &batch.statement).await?);
@@ -289,12 +290,12 @@ impl Database {
             return Ok(rows);
         };
         let began = Instant::now();
-        let done = async { write_together(&mut writer.turn().await?, batches).await }.await;
+        let done = async { write_together(&mut writer.lock().await?, batches).await }.await;
         self.0.statistics.statement_seconds.observe(began.elapsed().as_secs_f64());
         Ok(done?)
     }
 
-    async fn ask(&self, server: &Arc<Server>, statement: &Statement) -> Result<Answer, DbErr> {
+    async fn run_on_postgres(&self, server: &Arc<Server>, statement: &Statement) -> Result<Output, DbErr> {
         let mut session = server.session().await?;
         if self.0.sessions == Sessions::Own {
             return session.run(statement).await;
@@ -318,7 +319,7 @@ impl Database {
         let done = send().await;
         self.0.statistics.statement_seconds.observe(began.elapsed().as_secs_f64());
         let had_no_effect =
-            |error: &DbErr| self.0.outdated.judge(error) == Verdict::ReadOnly || (access == Access::Read && session::is_lost(error));
+            |error: &DbErr| self.0.outdated.judge(error) == SessionState::ReadOnly || (access == Access::Read && session::is_lost(error));
         match done {
             Err(error) if had_no_effect(&error) => {
                 let again = send().await;
@@ -331,7 +332,7 @@ impl Database {
 
 impl WriteBatches for Database {
     fn backend(&self) -> DatabaseBackend {
-        self.0.backend
+        Self::backend(self)
     }
 
     async fn write_batches(&self, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, StoreError> {
@@ -349,8 +350,8 @@ async fn with_crash_points<T>(names: &[&str], statement: impl Future<Output = Re
 }
 
 /// Runs batches on SQLite in one command.
-async fn write_together(turn: &mut Turn, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, DbErr> {
+async fn write_together(guard: &mut WriterGuard, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, DbErr> {
     let (names, statements): (Vec<_>, Vec<_>) = batches.into_iter().map(|Batch { name, statement }| (name, statement)).unzip();
-    let answers = with_crash_points(&names, turn.ask_together(statements)).await?;
+    let answers = with_crash_points(&names, guard.run_together(statements)).await?;
     Ok(answers.into_iter().map(|answer| answer.rows).collect())
 }

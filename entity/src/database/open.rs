@@ -5,9 +5,9 @@ use sea_orm::sqlx::{AssertSqlSafe, Connection as _, Executor as _};
 use sea_orm::{ConnectOptions, DatabaseConnection};
 use tokio::time::timeout;
 
+use super::idle::PING_IF_IDLE_FOR;
 use super::outdated::Outdated;
-use super::ready::PING_IF_IDLE_FOR;
-use super::session::PATIENCE;
+use super::session::PING_TIMEOUT;
 use super::{ConnectError, DatabaseSettings};
 
 /// Settings of every session of PostgreSQL.
@@ -73,7 +73,7 @@ pub(super) async fn pool(settings: &DatabaseSettings, outdated: &Outdated) -> Re
             if session.idle_for < PING_IF_IDLE_FOR {
                 return Ok(true);
             }
-            let pong = timeout(PATIENCE, connection.ping()).await;
+            let pong = timeout(PING_TIMEOUT, connection.ping()).await;
             if pong.is_err() {
                 outdated.note_loss();
             }

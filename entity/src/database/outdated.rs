@@ -13,7 +13,7 @@ pub(super) struct Outdated(Arc<Mutex<Option<Instant>>>);
 
 /// The state of a session after an error.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Verdict {
+pub(super) enum SessionState {
     Usable,
     /// The session cannot be used again. It is unknown whether the statement took effect.
     Lost,
@@ -23,12 +23,12 @@ pub(super) enum Verdict {
 
 impl Outdated {
     /// Judges a session by the error of its statement. The pool then closes an unusable session and all older ones.
-    pub(super) fn judge(&self, error: &DbErr) -> Verdict {
-        let verdict = Verdict::after(error);
-        if verdict != Verdict::Usable {
+    pub(super) fn judge(&self, error: &DbErr) -> SessionState {
+        let state = SessionState::after(error);
+        if state != SessionState::Usable {
             self.note_loss();
         }
-        verdict
+        state
     }
 
     /// A session was lost just now.
@@ -42,7 +42,7 @@ impl Outdated {
     }
 }
 
-impl Verdict {
+impl SessionState {
     /// Only statements say something about their session. Errors of opening a connection do not.
     fn after(error: &DbErr) -> Self {
         let (DbErr::Exec(RuntimeErr::SqlxError(error)) | DbErr::Query(RuntimeErr::SqlxError(error))) = error else {
@@ -68,7 +68,7 @@ mod tests {
         let outdated = Outdated::default();
         assert!(!outdated.includes(Duration::from_secs(3600)));
         let failed_to_open = |error| DbErr::Conn(RuntimeErr::SqlxError(Arc::new(error)));
-        assert_eq!(outdated.judge(&failed_to_open(sqlx::Error::PoolTimedOut)), Verdict::Usable);
+        assert_eq!(outdated.judge(&failed_to_open(sqlx::Error::PoolTimedOut)), SessionState::Usable);
         assert!(!outdated.includes(Duration::from_secs(3600)));
         *outdated.0.lock().unwrap() = Some(Instant::now());
         assert!(outdated.includes(Duration::from_secs(3600)));

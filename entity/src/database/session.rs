@@ -22,11 +22,14 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::batch;
+use super::idle::{IdleConnections, PooledConnection};
 use super::outdated::Outdated;
-use super::ready::{Loan, Ready};
 
-/// After this time without a response, the connection is doubted. It is longer than a batch waits for locks.
-pub(super) const PATIENCE: Duration = Duration::from_secs(2);
+/// A connection that does not answer a ping within this time is closed.
+pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// After this time without a response, the server is probed. It is longer than a batch waits for locks.
+const PROBE_DELAY: Duration = Duration::from_secs(2);
 
 /// After so many questions in a row without a clear answer, the connection is given up.
 const DOUBTS: u32 = 3;
@@ -40,7 +43,7 @@ const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity WHE
 #[derive(Debug)]
 pub(super) struct Server {
     pool: PgPool,
-    ready: Ready,
+    idle: IdleConnections,
     outdated: Outdated,
     long_statements: Mutex<Option<LongStatements>>,
 }
@@ -56,7 +59,7 @@ struct LongStatements {
 
 /// What a statement returned.
 #[derive(Debug, Default)]
-pub(super) struct Answer {
+pub(super) struct Output {
     pub(super) rows: Vec<QueryResult>,
     pub(super) changed: u64,
 }
@@ -66,71 +69,71 @@ pub(super) struct Answer {
 pub(super) struct Session {
     server: Arc<Server>,
     /// `None` after a response was lost.
-    loan: Option<Loan>,
+    connection: Option<PooledConnection>,
     in_transaction: bool,
     /// The last response was an error, perhaps of the connection itself.
     has_failed: bool,
 }
 
 /// A connection that owes us a response. Dropping it closes it, without a word to the other side.
-struct Busy(Option<Loan>);
+struct Busy(Option<PooledConnection>);
 
 impl Drop for Busy {
     fn drop(&mut self) {
-        if let Some(loan) = self.0.take() {
-            loan.close();
+        if let Some(connection) = self.0.take() {
+            connection.close();
         }
     }
 }
 
 impl Server {
     pub(super) fn new(pool: PgPool, outdated: Outdated) -> Arc<Self> {
-        Arc::new(Self { pool, ready: Ready::default(), outdated, long_statements: Mutex::default() })
+        Arc::new(Self { pool, idle: IdleConnections::default(), outdated, long_statements: Mutex::default() })
     }
 
     pub(super) async fn session(self: &Arc<Self>) -> Result<Session, DbErr> {
-        self.give_back(self.ready.take_quiet());
-        let loan = match self.ready.take(&self.outdated) {
-            Ok(loan) => loan,
+        self.give_back(self.idle.take_quiet());
+        let connection = match self.idle.take(&self.outdated) {
+            Ok(connection) => connection,
             Err(_waiting) => {
                 let since = Instant::now();
                 // On the heap, like the question below, because these futures are large.
                 let lent = Box::pin(self.pool.acquire()).await;
-                Loan::new(lent.map_err(|error| DbErr::Conn(RuntimeErr::SqlxError(error.into())))?, since)
+                PooledConnection::new(lent.map_err(|error| DbErr::Conn(RuntimeErr::SqlxError(error.into())))?, since)
             }
         };
-        Ok(Session { server: Arc::clone(self), loan: Some(loan), in_transaction: false, has_failed: false })
+        Ok(Session { server: Arc::clone(self), connection: Some(connection), in_transaction: false, has_failed: false })
     }
 
     /// Connections that wait for their next statement, beside those in the pool.
-    pub(super) fn ready(&self) -> usize {
-        self.ready.len()
+    pub(super) fn idle_connections(&self) -> usize {
+        self.idle.len()
     }
 
     /// From now on every connection goes back to the pool, which is about to close.
     pub(super) fn close(self: &Arc<Self>) {
-        self.give_back(self.ready.close());
+        self.give_back(self.idle.close());
     }
 
-    fn give_back(self: &Arc<Self>, loans: Vec<Loan>) {
-        for loan in loans {
-            self.return_to_pool(loan, false);
+    fn give_back(self: &Arc<Self>, connections: Vec<PooledConnection>) {
+        for connection in connections {
+            self.return_to_pool(connection, false);
         }
     }
 
-    /// The pool first waits for a sign of life, which may never come.
-    fn return_to_pool(self: &Arc<Self>, loan: Loan, in_transaction: bool) {
-        let (server, mut busy) = (Arc::clone(self), Busy(Some(loan)));
+    /// The pool first pings the connection, and the response may never come.
+    fn return_to_pool(self: &Arc<Self>, connection: PooledConnection, in_transaction: bool) {
+        let (server, mut busy) = (Arc::clone(self), Busy(Some(connection)));
         tokio::spawn(async move {
-            let returned = timeout(PATIENCE, async {
-                if let Some(loan) = busy.0.as_mut().filter(|_| in_transaction)
-                    && answer(&mut loan.connection, sqlx::raw_sql("ROLLBACK")).await.is_err()
+            let returned = timeout(PING_TIMEOUT, async {
+                if let Some(connection) = busy.0.as_mut().filter(|_| in_transaction)
+                    && fetch(&mut connection.inner, sqlx::raw_sql("ROLLBACK")).await.is_err()
                 {
                     return;
                 }
-                if let Some(mut loan) = busy.0.take() {
+                if let Some(mut connection) = busy.0.take() {
                     // Not in the documentation of sqlx, but it is what dropping the connection does, without a limit.
-                    loan.connection.return_to_pool().await;
+                    connection.inner.return_to_pool().await;
                 }
             });
             if returned.await.is_err() {
@@ -143,7 +146,7 @@ impl Server {
     async fn loses(&self, statement: &str) {
         let mut doubts = 0;
         while doubts < DOUBTS {
-            sleep(PATIENCE).await;
+            sleep(PROBE_DELAY).await;
             doubts = match self.works_on(statement).await {
                 Some(true) => 0,
                 Some(false) => return,
@@ -156,12 +159,12 @@ impl Server {
     async fn works_on(&self, statement: &str) -> Option<bool> {
         // Many statements may wait at once; one of them asks for all.
         let mut asked = self.long_statements.lock().await;
-        let said = match asked.take().filter(|said| said.at.elapsed() < PATIENCE / 2) {
+        let said = match asked.take().filter(|said| said.at.elapsed() < PROBE_DELAY / 2) {
             Some(said) => said,
             None => {
                 let began = Instant::now();
-                let texts = timeout(PATIENCE, Box::pin(self.ask_for_long_statements())).await.ok().and_then(Result::ok);
-                let is_prompt = texts.is_some() && began.elapsed() < PATIENCE / 4;
+                let texts = timeout(PROBE_DELAY, Box::pin(self.ask_for_long_statements())).await.ok().and_then(Result::ok);
+                let is_prompt = texts.is_some() && began.elapsed() < PROBE_DELAY / 4;
                 LongStatements { at: Instant::now(), texts: texts.unwrap_or_default(), is_prompt }
             }
         };
@@ -182,48 +185,48 @@ impl Server {
 
 impl Session {
     /// Runs a statement.
-    pub(super) async fn run(&mut self, statement: &Statement) -> Result<Answer, DbErr> {
+    pub(super) async fn run(&mut self, statement: &Statement) -> Result<Output, DbErr> {
         let arguments = match statement.values.as_ref().map_or(&[][..], |values| &values.0) {
             arrays @ [Value::Array(..), ..] => batch::encode_arrays(arrays).map_err(|error| DbErr::Custom(error.to_string()))?,
             values => IntoArguments::<Postgres>::into_arguments(SqlxValues(Values(values.to_vec()))),
         };
-        self.ask(&statement.sql, sqlx::query_with(AssertSqlSafe(statement.sql.as_str()), arguments)).await
+        self.send(&statement.sql, sqlx::query_with(AssertSqlSafe(statement.sql.as_str()), arguments)).await
     }
 
     /// Begins a transaction with these settings.
     pub(super) async fn begin(&mut self, settings: &str) -> Result<(), DbErr> {
         self.in_transaction = true;
         let begin = format!("BEGIN; {settings}");
-        self.ask(&begin, sqlx::raw_sql(AssertSqlSafe(begin.as_str()))).await.map(|_| ())
+        self.send(&begin, sqlx::raw_sql(AssertSqlSafe(begin.as_str()))).await.map(|_| ())
     }
 
     /// Ends the transaction. Until this returns, it is unknown whether it was committed.
     pub(super) async fn end(&mut self, how: &'static str) -> Result<(), DbErr> {
-        self.ask(how, sqlx::raw_sql(how)).await?;
+        self.send(how, sqlx::raw_sql(how)).await?;
         self.in_transaction = false;
         Ok(())
     }
 
-    async fn ask<'q>(&mut self, text: &str, query: impl Execute<'q, Postgres> + 'q) -> Result<Answer, DbErr> {
-        let mut busy = Busy(self.loan.take());
-        let Some(Loan { connection, .. }) = &mut busy.0 else { return Err(lost()) };
+    async fn send<'q>(&mut self, text: &str, query: impl Execute<'q, Postgres> + 'q) -> Result<Output, DbErr> {
+        let mut busy = Busy(self.connection.take());
+        let Some(PooledConnection { inner: connection, .. }) = &mut busy.0 else { return Err(lost()) };
         let answer = tokio::select! {
             biased;
-            answer = answer(connection, query) => answer,
+            answer = fetch(connection, query) => answer,
             () = self.server.loses(text) => {
                 self.server.outdated.note_loss();
                 tracing::warn!("a connection to the database is silent, so it is closed");
                 return Err(lost());
             }
         };
-        self.loan = busy.0.take();
+        self.connection = busy.0.take();
         self.has_failed = answer.is_err();
         answer.map_err(|error| DbErr::Query(RuntimeErr::SqlxError(error.into())))
     }
 }
 
-async fn answer<'q>(connection: &mut PgConnection, query: impl Execute<'q, Postgres> + 'q) -> Result<Answer, sqlx::Error> {
-    let mut answer = Answer::default();
+async fn fetch<'q>(connection: &mut PgConnection, query: impl Execute<'q, Postgres> + 'q) -> Result<Output, sqlx::Error> {
+    let mut answer = Output::default();
     let mut parts = connection.fetch_many(query);
     while let Some(part) = parts.try_next().await? {
         match part {
@@ -247,9 +250,9 @@ pub(super) fn is_lost(error: &DbErr) -> bool {
 
 impl Drop for Session {
     fn drop(&mut self) {
-        match self.loan.take() {
-            Some(loan) if self.in_transaction || self.has_failed => self.server.return_to_pool(loan, self.in_transaction),
-            Some(loan) => self.server.give_back(self.server.ready.keep(loan)),
+        match self.connection.take() {
+            Some(connection) if self.in_transaction || self.has_failed => self.server.return_to_pool(connection, self.in_transaction),
+            Some(connection) => self.server.give_back(self.server.idle.keep(connection)),
             None => {}
         }
     }
@@ -263,7 +266,7 @@ mod tests {
     use sea_orm::sqlx::postgres::PgPoolOptions;
 
     use super::*;
-    use crate::database::ready::PING_IF_IDLE_FOR;
+    use crate::database::idle::PING_IF_IDLE_FOR;
 
     /// The network may have forgotten it.
     #[tokio::test]
@@ -284,7 +287,7 @@ mod tests {
         assert_eq!(seen, [1, 1, 2]);
     }
 
-    /// The pool asks a quiet connection for a sign of life. Meanwhile a failover may become known, and the server of before still answers.
+    /// The pool pings a quiet connection. Meanwhile a failover may become known, and the server of before still answers.
     #[tokio::test]
     async fn a_connection_that_was_checked_before_a_loss_is_not_kept() {
         let (url, outdated) = (std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"), Outdated::default());

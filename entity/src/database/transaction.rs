@@ -4,9 +4,9 @@ use sea_orm::{DatabaseBackend, DbErr, QueryResult, Statement, StatementBuilder, 
 use tokio::sync::Mutex;
 
 use super::batch::{Batch, WriteBatches};
-use super::session::{Answer, Session};
+use super::session::{Output, Session};
 use super::sql::Sql;
-use super::writer::Turn;
+use super::writer::WriterGuard;
 use super::{Database, StoreError, with_crash_points, write_together};
 
 /// A short transaction. If it is dropped without [`Transaction::commit`], the database rolls it back.
@@ -16,7 +16,7 @@ pub(crate) struct Transaction<'a> {
 }
 
 pub(super) enum Inner {
-    Sqlite(Mutex<Turn>),
+    Sqlite(Mutex<WriterGuard>),
     Postgres(Mutex<Session>),
 }
 
@@ -40,7 +40,7 @@ impl Transaction<'_> {
         let database = self.database;
         let end = async {
             match self.inner {
-                Inner::Sqlite(turn) => turn.into_inner().end("COMMIT").await,
+                Inner::Sqlite(guard) => guard.into_inner().end("COMMIT").await,
                 Inner::Postgres(session) => session.into_inner().end("COMMIT").await,
             }
         };
@@ -50,19 +50,19 @@ impl Transaction<'_> {
     pub(crate) async fn rollback(self) -> Result<(), StoreError> {
         let end = async {
             match self.inner {
-                Inner::Sqlite(turn) => turn.into_inner().end("ROLLBACK").await,
+                Inner::Sqlite(guard) => guard.into_inner().end("ROLLBACK").await,
                 Inner::Postgres(session) => session.into_inner().end("ROLLBACK").await,
             }
         };
         Ok(with_crash_points(&["rollback"], end).await?)
     }
 
-    async fn run(&self, name: &str, statement: &Statement) -> Result<Answer, StoreError> {
+    async fn run(&self, name: &str, statement: &Statement) -> Result<Output, StoreError> {
         self.database.statistics().statements.inc();
         let answer = async {
             match &self.inner {
                 Inner::Postgres(session) => session.lock().await.run(statement).await,
-                Inner::Sqlite(turn) => turn.lock().await.ask(statement).await,
+                Inner::Sqlite(guard) => guard.lock().await.run(statement).await,
             }
         };
         self.database.judged(with_crash_points(&[name], answer).await)
@@ -82,9 +82,9 @@ impl WriteBatches for Transaction<'_> {
                     rows.push(self.run(batch.name, &batch.statement).await?.rows);
                 }
             }
-            Inner::Sqlite(turn) => {
+            Inner::Sqlite(guard) => {
                 self.database.statistics().statements.inc_by(batches.len() as u64);
-                rows = self.database.judged(write_together(&mut *turn.lock().await, batches).await)?;
+                rows = self.database.judged(write_together(&mut *guard.lock().await, batches).await)?;
             }
         }
         Ok(rows)

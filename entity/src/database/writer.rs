@@ -1,6 +1,6 @@
 //! The one connection that writes to a SQLite file.
 //!
-//! Each command to SQLite goes to a thread of its own, and the pool of sqlx asks a connection for a sign of life after each use. That takes longer than
+//! Each command to SQLite goes to a thread of its own, and the pool of sqlx pings a connection after each use. That takes longer than
 //! many statements. So this connection stays open, and the statements of a batch go to it in one command.
 
 use std::path::PathBuf;
@@ -17,14 +17,14 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 use tokio::time::timeout;
 
 use super::batch::SEPARATOR;
-use super::session::Answer;
+use super::session::Output;
 
 #[derive(Debug)]
 pub(super) struct Writer {
     file: PathBuf,
     /// Knows how to open a connection.
     pool: SqlitePool,
-    patience: Duration,
+    acquire_timeout: Duration,
     /// `None` after an error, which may have left a transaction open. A connection that is closed rolls back.
     connection: Arc<Mutex<Option<Open>>>,
 }
@@ -38,23 +38,23 @@ struct Open {
 
 /// The right to write. While one exists, nobody else of this process writes.
 #[derive(Debug)]
-pub(super) struct Turn {
+pub(super) struct WriterGuard {
     connection: OwnedMutexGuard<Option<Open>>,
     in_transaction: bool,
 }
 
 impl Writer {
     /// Works until the pool is closed.
-    pub(super) fn new(url: &str, pool: &SqlitePool, patience: Duration) -> Self {
-        Self { file: sqlite_file(url).unwrap_or_default(), pool: pool.clone(), patience, connection: Arc::default() }
+    pub(super) fn new(url: &str, pool: &SqlitePool, acquire_timeout: Duration) -> Self {
+        Self { file: sqlite_file(url).unwrap_or_default(), pool: pool.clone(), acquire_timeout, connection: Arc::default() }
     }
 
-    pub(super) async fn turn(&self) -> Result<Turn, DbErr> {
-        let turn = timeout(self.patience, self.wait_for_turn()).await.unwrap_or(Err(sqlx::Error::PoolTimedOut));
-        turn.map_err(|error| failed(DbErr::Conn, error))
+    pub(super) async fn lock(&self) -> Result<WriterGuard, DbErr> {
+        let guard = timeout(self.acquire_timeout, self.wait_for_lock()).await.unwrap_or(Err(sqlx::Error::PoolTimedOut));
+        guard.map_err(|error| failed(DbErr::Conn, error))
     }
 
-    async fn wait_for_turn(&self) -> Result<Turn, sqlx::Error> {
+    async fn wait_for_lock(&self) -> Result<WriterGuard, sqlx::Error> {
         let mut connection = Arc::clone(&self.connection).lock_owned().await;
         if self.pool.is_closed() {
             return Err(sqlx::Error::PoolClosed);
@@ -67,7 +67,7 @@ impl Writer {
             *connection = None;
             *connection = Some(Open { connection: self.pool.connect_options().connect().await?, file });
         }
-        Ok(Turn { connection, in_transaction: false })
+        Ok(WriterGuard { connection, in_transaction: false })
     }
 
     /// As [`super::Database::connections`].
@@ -84,48 +84,48 @@ impl Writer {
     }
 }
 
-impl Turn {
+impl WriterGuard {
     pub(super) async fn begin(&mut self) -> Result<(), DbErr> {
         self.in_transaction = true;
-        self.run("BEGIN IMMEDIATE".into(), Values(Vec::new())).await.map(|_| ())
+        self.send("BEGIN IMMEDIATE".into(), Values(Vec::new())).await.map(|_| ())
     }
 
     /// `how`: `COMMIT` or `ROLLBACK`.
     pub(super) async fn end(mut self, how: &str) -> Result<(), DbErr> {
-        self.run(how.into(), Values(Vec::new())).await?;
+        self.send(how.into(), Values(Vec::new())).await?;
         self.in_transaction = false;
         Ok(())
     }
 
     /// Runs a statement.
-    pub(super) async fn ask(&mut self, statement: &Statement) -> Result<Answer, DbErr> {
+    pub(super) async fn run(&mut self, statement: &Statement) -> Result<Output, DbErr> {
         let values = statement.values.clone().unwrap_or_else(|| Values(Vec::new()));
-        Ok(self.run(statement.sql.clone(), values).await?.into_iter().next().unwrap_or_default())
+        Ok(self.send(statement.sql.clone(), values).await?.into_iter().next().unwrap_or_default())
     }
 
     /// Runs statements in one command and, unless a transaction is open, commits them together. Their values have no numbers.
-    pub(super) async fn ask_together(&mut self, statements: Vec<Statement>) -> Result<Vec<Answer>, DbErr> {
+    pub(super) async fn run_together(&mut self, statements: Vec<Statement>) -> Result<Vec<Output>, DbErr> {
         let (texts, values): (Vec<_>, Vec<_>) = statements.into_iter().map(|Statement { sql, values, .. }| (sql, values)).unzip();
         let (text, values) =
             (texts.join(&SEPARATOR.to_string()), Values(values.into_iter().flatten().flat_map(|values| values.0).collect()));
         if self.in_transaction || !text.contains(SEPARATOR) {
-            return self.run(text, values).await;
+            return self.send(text, values).await;
         }
-        let mut answers = self.run(format!("BEGIN IMMEDIATE;{text};COMMIT"), values).await?;
+        let mut answers = self.send(format!("BEGIN IMMEDIATE;{text};COMMIT"), values).await?;
         answers.remove(0);
         Ok(answers)
     }
 
-    async fn run(&mut self, text: String, values: Values) -> Result<Vec<Answer>, DbErr> {
+    async fn send(&mut self, text: String, values: Values) -> Result<Vec<Output>, DbErr> {
         let count = text.matches(SEPARATOR).count() + 1;
         // If this future is dropped, so is the connection.
         let Some(mut open) = self.connection.take() else { return Err(DbErr::Custom("the transaction has failed".into())) };
-        let (mut answers, mut answer) = (Vec::new(), Answer::default());
+        let (mut answers, mut answer) = (Vec::new(), Output::default());
         let mut parts = open.connection.fetch_many(sqlx::query_with(AssertSqlSafe(text), SqlxValues(values)));
         loop {
             match parts.try_next().await {
                 Ok(Some(Either::Right(row))) => answer.rows.push(row.into()),
-                Ok(Some(Either::Left(done))) => answers.push(Answer { changed: done.rows_affected(), ..std::mem::take(&mut answer) }),
+                Ok(Some(Either::Left(done))) => answers.push(Output { changed: done.rows_affected(), ..std::mem::take(&mut answer) }),
                 Ok(None) => break,
                 Err(error) => {
                     drop(parts);
@@ -145,7 +145,7 @@ impl Turn {
     }
 }
 
-impl Drop for Turn {
+impl Drop for WriterGuard {
     fn drop(&mut self) {
         if self.in_transaction {
             self.connection.take();
@@ -205,8 +205,8 @@ mod tests {
         let db = database(&folder, Duration::from_secs(10)).await;
         let writer = Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
         let twice = vec![insert().with(db.backend(), vec![]); 2];
-        assert!(writer.turn().await.unwrap().ask_together(twice.clone()).await.is_err());
-        assert_eq!(writer.turn().await.unwrap().ask(&twice[0]).await.unwrap().changed, 1);
+        assert!(writer.lock().await.unwrap().run_together(twice.clone()).await.is_err());
+        assert_eq!(writer.lock().await.unwrap().run(&twice[0]).await.unwrap().changed, 1);
     }
 
     /// Otherwise a `COMMIT` that was never answered would count.
@@ -216,7 +216,7 @@ mod tests {
         let db = database(&folder, Duration::from_secs(10)).await;
         let writer = Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
         for (text, is_whole) in [("SELECT 1; SELECT 2", true), ("SELECT 1; -- nothing follows", false)] {
-            assert_eq!(writer.turn().await.unwrap().run(text.into(), Values(Vec::new())).await.is_ok(), is_whole, "{text}");
+            assert_eq!(writer.lock().await.unwrap().send(text.into(), Values(Vec::new())).await.is_ok(), is_whole, "{text}");
         }
     }
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sea_orm::{DbErr, Value};
 
 use super::fragments::{NEW_ATTEMPT, SAME_ATTEMPT};
-use super::new_key::{NewKey, Precondition, Verdict};
+use super::new_key::{CommitDecision, NewKey, Precondition};
 use super::shared_write::{Insert, SharedWrite};
 use super::{Keys, Lease, LeasedKey, Origin};
 use crate::database::StoreError;
@@ -52,14 +52,19 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: the claim may or may not be stored. Claim again with the same token to find out.
     pub async fn claim(&self, new: &Arc<NewKey>, mode: ClaimMode) -> Result<ClaimResult, StoreError> {
-        self.claim_unless_refused(new, mode, &Verdict::default()).await
+        self.claim_unless_refused(new, mode, &CommitDecision::default()).await
     }
 
-    /// As [`Keys::claim`], but a claim whose caller was refused does not commit. [`Verdict::new`] names an exception.
+    /// As [`Keys::claim`], but a claim whose caller was refused does not commit. [`CommitDecision::new`] names an exception.
     ///
     /// # Errors
     /// As [`Keys::claim`].
-    pub async fn claim_unless_refused(&self, new: &Arc<NewKey>, mode: ClaimMode, verdict: &Verdict) -> Result<ClaimResult, StoreError> {
+    pub async fn claim_unless_refused(
+        &self,
+        new: &Arc<NewKey>,
+        mode: ClaimMode,
+        verdict: &CommitDecision,
+    ) -> Result<ClaimResult, StoreError> {
         let insert = mode == ClaimMode::Insert;
         for _ in 0..TRIES {
             if verdict.is_refused() {
@@ -108,7 +113,7 @@ impl Keys {
 
     /// Inserts the key and returns its record, or a record that was there before. `None` proves nothing: there may be such a record, or the
     /// precondition does not hold.
-    async fn insert(&self, new: &Arc<NewKey>, verdict: &Verdict) -> Result<Option<Record>, StoreError> {
+    async fn insert(&self, new: &Arc<NewKey>, verdict: &CommitDecision) -> Result<Option<Record>, StoreError> {
         let Some(precondition) = &new.precondition else {
             let insert = Insert { new: Arc::clone(new), verdict: verdict.clone() };
             return Ok(self.write_shared(SharedWrite::Claim(insert)).await?.record());
@@ -139,7 +144,7 @@ impl Keys {
     }
 
     /// Takes a released key, or one whose lease has lapsed. `None`: somebody else was faster.
-    async fn take_seen(&self, new: &NewKey, event: Event, seen: &Record, verdict: &Verdict) -> Result<Option<Record>, StoreError> {
+    async fn take_seen(&self, new: &NewKey, event: Event, seen: &Record, verdict: &CommitDecision) -> Result<Option<Record>, StoreError> {
         let sql = if event == Event::TakeOver { &TAKE_LAPSED } else { &TAKE_RELEASED };
         let values = vec![seen.reference.clone().into(), seen.attempt.into(), new.lease_token.clone().into(), new.lease_ms.into()];
         self.take_key(sql, values, verdict).await
@@ -147,7 +152,7 @@ impl Keys {
 
     /// Takes a key in a transaction. The statement may wait for a lock until long after the caller was refused. Then it must not commit, even if
     /// this process is gone by then: the release job would carry it out.
-    async fn take_key(&self, sql: &Sql, values: Vec<Value>, verdict: &Verdict) -> Result<Option<Record>, StoreError> {
+    async fn take_key(&self, sql: &Sql, values: Vec<Value>, verdict: &CommitDecision) -> Result<Option<Record>, StoreError> {
         let tx = self.db.begin().await?;
         let taken = tx.query(sql, values).await?.first().map(Record::read).transpose()?;
         if taken.is_some() && verdict.may_commit() {

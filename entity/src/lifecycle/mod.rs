@@ -25,7 +25,7 @@ use std::sync::Arc;
 pub use claim::{ClaimMode, ClaimResult};
 pub use erase::{Erased, Person};
 pub use finalize::Effect;
-pub use new_key::{NewKey, Precondition, Verdict};
+pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use read::{Backlog, KeyFilter};
 
 use sea_orm::{DbErr, QueryResult};
@@ -120,3 +120,7 @@ impl Transition {
         if rows == 0 { Self::NotApplied } else { Self::Applied }
     }
 }
+
+/// The name of earlier releases.
+#[doc(hidden)]
+pub type Verdict = CommitDecision;

@@ -48,13 +48,13 @@ pub enum Precondition {
 
 /// Decides once whether a claim commits or its caller is told that nothing was sent. Clones share the decision.
 #[derive(Debug, Clone, Default)]
-pub struct Verdict {
+pub struct CommitDecision {
     commits: Arc<OnceLock<bool>>,
     pub(super) is_asked_by_batches: bool,
 }
 
-impl Verdict {
-    /// New keys without a precondition share their commit with others. If `is_asked_by_batches`, they obey the verdict too, which on PostgreSQL
+impl CommitDecision {
+    /// New keys without a precondition share their commit with others. If `is_asked_by_batches`, they obey the decision too, which on PostgreSQL
     /// costs two more round trips. Otherwise a refused one may commit all the same, and must be unclaimed.
     #[must_use]
     pub fn new(is_asked_by_batches: bool) -> Self {

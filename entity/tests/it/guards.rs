@@ -10,7 +10,7 @@ use crate::support::{
     until_one_waits,
 };
 use entity::key::{KeyState, Operation, Record, State};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, KeyFilter, NewKey, Precondition, Transition, Verdict};
+use entity::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Effect, KeyFilter, NewKey, Precondition, Transition};
 use entity::tables::api_token::{self, Role};
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Filter, Reservation, Status};
@@ -150,7 +150,7 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: Fresh) {
     released(&fresh, "released").await;
     for new in [change_of(&before, "c", to_version(1)), new_key("lapsed"), new_key("released"), new_key("new")] {
         let found = async || keys.find(&new.digest).await.unwrap().map(|record| (record.state, record.attempt));
-        let (before, verdict) = (found().await, Verdict::new(true));
+        let (before, verdict) = (found().await, CommitDecision::new(true));
         let other = fresh.raw.begin().await.unwrap();
         other.execute_unprepared(block_writes(&fresh)).await.unwrap();
         let claiming = {
@@ -165,7 +165,7 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: Fresh) {
         assert!(!matches!(claimed, Ok(ClaimResult::Leased(_))), "{claimed:?}");
         assert_eq!(found().await, before);
 
-        let verdict = Verdict::new(true);
+        let verdict = CommitDecision::new(true);
         let claimed = keys.claim_unless_refused(&Arc::new(new.clone()), ClaimMode::Insert, &verdict).await.unwrap();
         assert!(matches!(claimed, ClaimResult::Leased(_)) && !verdict.refuse(), "{claimed:?}");
     }

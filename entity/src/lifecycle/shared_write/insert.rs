@@ -8,13 +8,13 @@ use crate::database::batch::{Batch, BatchSql, Kind};
 use crate::database::sql::statement;
 use crate::database::{StoreError, Transaction};
 use crate::key::{COLUMNS, Event, Record};
-use crate::lifecycle::new_key::{NewKey, Verdict};
+use crate::lifecycle::new_key::{CommitDecision, NewKey};
 use crate::lifecycle::outcomes::UNCLAIM;
 
 /// The claim of a creation. It has no precondition, so it shares its statement with others.
 pub struct Insert {
     pub new: Arc<NewKey>,
-    pub verdict: Verdict,
+    pub verdict: CommitDecision,
 }
 
 impl Insert {
