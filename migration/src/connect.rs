@@ -11,10 +11,10 @@ use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteConnectOptions;
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _};
 use sea_orm_migration::sea_orm::{ConnectOptions, Database, DatabaseConnection, DbErr, RuntimeErr};
 
-use crate::server;
 use crate::session::Sessions;
 pub use crate::sqlite_files::{Identity as FileIdentity, identity};
 use crate::sqlite_files::{OpenedFile, unusable};
+use crate::{postgres_url, server};
 
 /// Why a database was not opened. The messages never contain the URL, because it may contain a password.
 #[derive(Debug, thiserror::Error)]
@@ -54,28 +54,6 @@ pub enum ConnectError {
     },
 }
 
-/// The parameters that a PostgreSQL URL may have.
-const POSTGRES_PARAMETERS: [&str; 18] = [
-    "application_name",
-    "dbname",
-    "host",
-    "hostaddr",
-    "options",
-    "password",
-    "port",
-    "ssl-ca",
-    "ssl-cert",
-    "ssl-key",
-    "ssl-mode",
-    "ssl-root-cert",
-    "sslcert",
-    "sslkey",
-    "sslmode",
-    "sslrootcert",
-    "statement-cache-capacity",
-    "user",
-];
-
 /// Size in bytes to which SQLite truncates its write-ahead log when it starts the log again. A long read lets the log
 /// grow, and without this limit it would keep that size. Without long reads, a checkpoint every 1000 pages of 4 KiB
 /// keeps it about this large.
@@ -98,6 +76,22 @@ pub fn missing_file(url: &str) -> Option<PathBuf> {
         Ok(Place::Sqlite(file)) if !file.exists() => Some(file),
         Ok(_) | Err(_) => None,
     }
+}
+
+/// Returns the options for [`open`], with a URL that sqlx understands.
+///
+/// # Errors
+/// The URL is wrong. The message says how, and contains no password.
+pub fn options(url: &str) -> Result<ConnectOptions, ConnectError> {
+    Ok(ConnectOptions::new(if is_postgres(url) { postgres_url::for_sqlx(url).map_err(ConnectError::Url)? } else { url.into() }))
+}
+
+/// Returns the options of one connection to PostgreSQL. Each call reads the password file (`PGPASSFILE`) anew.
+///
+/// # Errors
+/// As [`options`].
+pub fn postgres_options(url: &str) -> Result<PgConnectOptions, ConnectError> {
+    options(url)?.get_url().parse().map(plain).map_err(|error| unreadable(url, &error))
 }
 
 /// Opens a pool. It waits up to `timeout` if the server does not listen yet, and for as long as another process has
@@ -178,13 +172,8 @@ pub fn sqlite_file(database_url: &str) -> Option<PathBuf> {
 
 impl Place {
     pub(crate) fn of(url: &str) -> Result<Self, ConnectError> {
-        if url.starts_with("postgres://") || url.starts_with("postgresql://") {
-            // sqlx ignores an unknown parameter and logs its value, which may be a misspelled password.
-            if let Some(unknown) = parameter_names(url).find(|name| !POSTGRES_PARAMETERS.contains(name) && !name.starts_with("options[")) {
-                return Err(ConnectError::Url(format!("its parameter {unknown} is unknown")));
-            }
-            let options = url.parse::<PgConnectOptions>().map_err(|error| unreadable(url, &error))?;
-            return Ok(Self::Postgres(Box::new(plain(options))));
+        if is_postgres(url) {
+            return Ok(Self::Postgres(Box::new(postgres_options(url)?)));
         }
         if !url.starts_with("sqlite:") {
             return Err(ConnectError::Scheme);
@@ -229,9 +218,8 @@ fn plain(options: PgConnectOptions) -> PgConnectOptions {
     options.extra_float_digits(None).disable_statement_logging()
 }
 
-fn parameter_names(url: &str) -> impl Iterator<Item = &str> {
-    let query = url.split_once('?').map_or("", |(_, query)| query);
-    query.split('&').filter(|p| !p.is_empty()).map(|p| p.split('=').next().unwrap_or(p))
+fn is_postgres(url: &str) -> bool {
+    url.starts_with("postgres://") || url.starts_with("postgresql://")
 }
 
 /// Uses the message of sqlx only if it repeats no part of the URL, because that part may be a password.
@@ -322,6 +310,14 @@ mod tests {
     }
 
     #[test]
+    fn addresses_as_providers_print_them_are_read() {
+        let options = postgres_options("postgresql://a%3Fb:c%23d@[::1]:6432/x?connect_timeout=10&channel_binding=prefer").unwrap();
+        assert_eq!((options.get_username(), options.get_host(), options.get_port()), ("a?b", "::1", 6432));
+        assert_eq!(server::address(&options), "[::1]:6432");
+        assert_eq!(postgres_options("postgres://localhost/x?user=app@server").unwrap().get_username(), "app@server");
+    }
+
+    #[test]
     fn an_error_names_the_reason_and_never_the_password() {
         for (url, reason) in [
             ("", "must begin with"),
@@ -329,6 +325,16 @@ mod tests {
             ("postgres://user:s3cret@localhost:port/x", "cannot be read"),
             ("postgres://user:s3cret@localhost/x?sslmode=s3cret", "cannot be read"),
             ("postgres://user@localhost/x?sslmode=require&pasword=s3cret", "pasword is unknown"),
+            ("postgres://user:a?s3cret@localhost/x", "? as %3F"),
+            ("postgres://user:1?s3cret=a@localhost/x", "? as %3F"),
+            ("postgres://user:a@b?s3cret@localhost/x", "? as %3F"),
+            ("postgres://user:s3cret#a@localhost/x", "# as %23"),
+            ("postgres://user:s3cret/a@localhost/x", "/ as %2F"),
+            ("postgres://user:1/s3cret@localhost", "/ as %2F"),
+            ("postgres://user:a@s3cret/b@localhost/x", "/ as %2F"),
+            ("postgres://user@localhost/x?password=a&s3cret", "& as %26"),
+            ("postgres://user:s3cret@localhost/x?channel_binding=require", "remove channel_binding and set sslmode=verify-full"),
+            ("postgres://user:s3cret@localhost/x?sslmode=require&sslrootcert=system", "needs sslmode=verify-full"),
             ("postgres://user@one:5432,two:5432/x", "cannot be read"),
             ("postgres://user@localhost/x?target_session_attrs=read-write", "target_session_attrs is unknown"),
             ("sqlite::memory:", "in-memory"),

@@ -17,6 +17,7 @@ use crate::session::Sessions;
 pub mod backup;
 pub mod connect;
 mod migrations;
+mod postgres_url;
 mod server;
 pub mod session;
 mod sqlite_files;
@@ -139,7 +140,8 @@ async fn applied(db: &impl ConnectionTrait) -> Result<BTreeSet<String>, DbErr> {
     let backend = db.get_database_backend();
     let ask = async |sql: &str| db.query_all_raw(Statement::from_string(backend, sql)).await;
     let table = match backend {
-        DatabaseBackend::Postgres => "SELECT 1 WHERE to_regclass('seaql_migrations') IS NOT NULL",
+        // Another application may have such a table in a later schema of the search path.
+        DatabaseBackend::Postgres => "SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'seaql_migrations'",
         _ => "SELECT 1 FROM sqlite_master WHERE name = 'seaql_migrations'",
     };
     if ask(table).await?.is_empty() {

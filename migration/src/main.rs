@@ -5,7 +5,6 @@ use migration::session::Sessions;
 use migration::start::Start;
 use program::StopSignal;
 use program::terminal::{print_error, say};
-use sea_orm_migration::sea_orm::ConnectOptions;
 use std::error::Error;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -54,7 +53,7 @@ async fn run(arguments: Arguments) -> Result<(), Box<dyn Error>> {
     let mut stop = StopSignal::receive()?;
     let mut start = Start { database_url: &arguments.database_url, stop: &mut stop };
     let sessions = Sessions::of(&arguments.database_url);
-    let mut options = ConnectOptions::new(arguments.database_url.clone());
+    let mut options = migration::connect::options(&arguments.database_url)?;
     options.max_connections(1);
     let db = start.step("the database", migration::connect::open(options, arguments.database_acquire_timeout)).await?;
     if matches!(arguments.command, Command::Up) {

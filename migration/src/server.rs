@@ -10,6 +10,14 @@ use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as 
 use crate::connect::{ConnectError, message};
 use crate::session::Sessions;
 
+/// The migrations use `CREATE OR REPLACE TRIGGER`.
+const OLDEST_VERSION: i32 = 14;
+
+/// The major version, the encoding, the schema in which new tables are made, and the schema in which our statements would find their tables.
+const DESCRIBE: &str = "SELECT current_setting('server_version_num')::int / 10000, current_setting('server_encoding'), current_schema()::text, \
+     (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace WHERE pg_class.oid = to_regclass('idempotency_key') \
+      AND EXISTS (SELECT FROM pg_class AS own WHERE own.relnamespace = pg_namespace.oid AND own.relname = 'seaql_migrations'))";
+
 pub(crate) async fn check(options: &PgConnectOptions, sessions: Sessions, backoff: ExponentialBuilder) -> Result<(), ConnectError> {
     let unreachable = |error: sqlx::Error| ConnectError::Unreachable { place: address(options), reason: message(&error) };
     // All connections may be in use for a moment.
@@ -20,14 +28,29 @@ pub(crate) async fn check(options: &PgConnectOptions, sessions: Sessions, backof
 }
 
 pub(crate) fn address(options: &PgConnectOptions) -> String {
-    format!("{}:{}", options.get_host(), options.get_port())
+    let (host, port) = (options.get_host(), options.get_port());
+    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
 /// Uses no prepared statements, because behind a pooler the next statement may run in another session.
 async fn find_problem(one: &mut PgConnection, options: &PgConnectOptions, sessions: Sessions) -> Result<Option<ConnectError>, sqlx::Error> {
-    let encoding: String = sqlx::raw_sql("SHOW server_encoding").fetch_one(&mut *one).await?.try_get(0)?;
+    let unsuitable = |reason| Ok(Some(ConnectError::Unreachable { place: address(options), reason }));
+    let server = sqlx::raw_sql(DESCRIBE).fetch_one(&mut *one).await?;
+    let (version, encoding): (i32, String) = (server.try_get(0)?, server.try_get(1)?);
+    if version < OLDEST_VERSION {
+        return unsuitable(format!("it runs PostgreSQL {version}, but this service needs {OLDEST_VERSION} or later"));
+    }
     if encoding != "UTF8" {
         return Ok(Some(ConnectError::Encoding(encoding)));
+    }
+    // Those tables may be another deployment's, or ours from before somebody made the first schema. New, empty ones would book every key again.
+    if let (Some(first), Some(found)) = (server.try_get::<Option<String>, _>(2)?, server.try_get::<Option<String>, _>(3)?)
+        && first != found
+    {
+        return unsuitable(format!(
+            "the search path begins with the schema {first}, but the tables of this service are in {found}: \
+             set search_path to {found} to use them, or to {first} alone to begin with empty ones"
+        ));
     }
     match sqlx::raw_sql("BEGIN").execute(&mut *one).await {
         Err(error) if message(&error).contains("statement pooling") => return Ok(Some(ConnectError::StatementMode)),

@@ -69,15 +69,15 @@ pub async fn find_blocker(database_url: &str) -> Option<String> {
     match Place::of(database_url).ok()? {
         Place::Sqlite(file) => sqlite_blocker(&file),
         Place::Postgres(options) => {
-            let (host, port) = (options.get_host().to_owned(), options.get_port());
+            let address = crate::server::address(&options);
             match timeout(QUERY_TIMEOUT, options.connect()).await {
-                Err(_elapsed) => Some(format!("{host}:{port} does not respond")),
-                Ok(Err(error)) => Some(format!("{host}:{port}: {}", message(&error))),
+                Err(_elapsed) => Some(format!("{address} does not respond")),
+                Ok(Err(error)) => Some(format!("{address}: {}", message(&error))),
                 Ok(Ok(mut session)) => {
                     let holders = timeout(QUERY_TIMEOUT * 2, lock_holders(&mut session)).await;
                     let _ = timeout(QUERY_TIMEOUT, session.close()).await;
                     match holders {
-                        Err(_elapsed) => Some(format!("{host}:{port} does not respond")),
+                        Err(_elapsed) => Some(format!("{address} does not respond")),
                         Ok(holders) => holders.ok().filter(|holders| !holders.is_empty()).map(|holders| holders.join("; ")),
                     }
                 }

@@ -81,6 +81,7 @@ mod operator_restore;
 mod other_side;
 mod panics;
 mod pooler;
+mod postgres_addresses;
 mod prefer;
 mod reads;
 mod refusals;
