@@ -1,7 +1,6 @@
 //! Checks at the start of a program whether a PostgreSQL server, or the connection pooler in front of it, is suitable.
 
 use std::collections::HashSet;
-use std::time::Duration;
 
 use backon::{ExponentialBuilder, Retryable};
 use sea_orm_migration::sea_orm::sqlx::postgres::{PgConnectOptions, PgConnection};
@@ -67,10 +66,12 @@ async fn find_problem(one: &mut PgConnection, options: &PgConnectOptions, sessio
 /// the first try usually shows it. If the transaction of another client comes between, a later try does.
 async fn is_shared(one: &mut PgConnection, options: &PgConnectOptions) -> Result<bool, sqlx::Error> {
     const TRIES: usize = 8;
-    const TIMEOUT: Duration = Duration::from_secs(1);
-    let connected = tokio::time::timeout(TIMEOUT, options.connect()).await;
-    // Without a second connection, nothing is shared.
-    let Ok(Ok(mut other)) = connected else { return Ok(false) };
+    const TOO_MANY_CONNECTIONS: &str = "53300";
+    let mut other = match options.connect().await {
+        // PostgreSQL itself counts the second connection, so it would have had a session of its own.
+        Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(TOO_MANY_CONNECTIONS) => return Ok(false),
+        connected => connected?,
+    };
     let mut seen = HashSet::new();
     let mut shared = false;
     for _ in 0..TRIES {

@@ -32,20 +32,20 @@ async fn bookings_go_on_after_the_network_forgets_all_connections(case: &Case) {
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// Each of the open ones may fail once.
+/// A proxy closes all its connections. The first read notices it, and is sent again.
 async fn a_broken_connection_is_not_used_again(case: &Case) {
-    const CONNECTIONS: usize = 4;
     let upstream = case.upstream().await;
     let link = case.database.link().await;
-    let service = case.api(&upstream).set("DATABASE_POOL", "4").start().await;
+    let service = case.api(&upstream).start().await;
     let made = service.post(&case.key(), &case.body()).await;
     made.expect_created();
-    for _ in 0..5 {
+    let id = made.id();
+    for _ in 0..3 {
+        // These reads fill the pool.
+        together((0..40).map(|_| service.reservation(&id))).await;
         link.cut();
-        let mut failures = 0;
-        while service.reservation(&made.id()).await.status != 200 {
-            failures += 1;
-            assert!(failures <= CONNECTIONS, "a broken connection is used again and again");
+        for _ in 0..20 {
+            assert_eq!(service.reservation(&id).await.status, 200);
         }
     }
 }

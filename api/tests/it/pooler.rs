@@ -1,5 +1,6 @@
 //! The service behind PgBouncer.
 
+use super::common::proxy::{Disturbance, Proxy};
 use super::support::pgbouncer::PgBouncer;
 use super::support::prelude::*;
 use sea_orm::ConnectionTrait as _;
@@ -9,6 +10,7 @@ tests!(postgres [
     three_processes_share_a_pooler_in_transaction_mode,
     other_clients_of_a_shared_session_keep_their_settings,
     an_unsupported_pooler_mode_is_refused_by_name,
+    a_pooler_that_is_slow_to_connect_is_noticed,
 ]);
 
 /// This parameter allows transaction mode.
@@ -102,4 +104,16 @@ async fn an_unsupported_pooler_mode_is_refused_by_name(case: &Case) {
         }
     }
     assert_eq!(case.database.number("SELECT count(*) AS n FROM pg_tables WHERE schemaname = 'public'").await, 0);
+}
+
+/// Each round trip takes more than a second.
+async fn a_pooler_that_is_slow_to_connect_is_noticed(case: &Case) {
+    let pooler = PgBouncer::start(case.database.server(), "transaction", 4).await;
+    let url = pooler.url(case.database.name(), "");
+    let address = url.split(['@', '/']).nth(3).unwrap();
+    let proxy = Proxy::to(address.into()).await;
+    proxy.set(Disturbance::Slow(550));
+    let url = url.replace(address, &format!("127.0.0.1:{}", proxy.port()));
+    let ended = case.program("migration").set("DATABASE_URL", url).arguments(["status"]).run().await;
+    assert!(ended.status == Some(1) && ended.stderr.contains("transaction mode"), "{ended:?}");
 }

@@ -188,6 +188,9 @@ impl<R: Batched> GroupCommit<R> {
                 }
             }
             Err(error) => {
+                if let [row] = &rows[..] {
+                    self.note_single(row, error.is_refusal());
+                }
                 for result in results {
                     let _ = result.send(Err(error.clone()));
                 }
@@ -195,17 +198,26 @@ impl<R: Batched> GroupCommit<R> {
         }
     }
 
+    /// Remembers whether the database refused a statement with only this row.
+    fn note_single(&self, row: &R, is_refused: bool) {
+        let alone = &mut self.queue().alone;
+        if !is_refused {
+            alone.remove(row.digest());
+            return;
+        }
+        // Most of these keys never come again. One that does delays one more batch.
+        if alone.len() >= MAX_WAITING {
+            alone.clear();
+        }
+        alone.insert(*row.digest());
+    }
+
     /// Sends a row in a task of its own, so that it delays no other.
     fn send_alone(&self, db: &Database, Entry { row, result, .. }: Entry<R>) {
         let (group, db) = (self.clone(), db.clone());
         tokio::spawn(async move {
             let output = R::commit(&db, std::slice::from_ref(&row)).await;
-            let digest = *row.digest();
-            if output.as_ref().is_err_and(StoreError::is_refusal) {
-                group.queue().alone.insert(digest);
-            } else {
-                group.queue().alone.remove(&digest);
-            }
+            group.note_single(&row, output.as_ref().is_err_and(StoreError::is_refusal));
             let _ = result.send(output.and_then(|rows| rows.into_iter().next().ok_or_else(StoreError::no_result)));
         });
     }
@@ -299,6 +311,17 @@ mod tests {
             assert_eq!(outcome.await.unwrap().is_ok(), then == Then::Succeed);
         }
         assert!(group.queue().alone.is_empty());
+    }
+
+    #[tokio::test]
+    async fn a_row_that_failed_in_a_batch_of_one_is_sent_alone_again() {
+        let folder = tempfile::tempdir().unwrap();
+        let (db, group) = (database(&folder).await, GroupCommit::new(1));
+        assert!(group.commit(&db, row("bad", Then::BeRefused)).await.is_err());
+        // No further sender can begin, so a row for a batch would have to wait.
+        group.queue().max_senders = 0;
+        let _outcome = group.hand_over(&db, row("bad", Then::BeRefused));
+        assert!(group.queue().waiting.is_empty());
     }
 
     #[tokio::test]

@@ -17,6 +17,7 @@ pub(crate) mod group_commit;
 mod idle;
 mod open;
 mod outdated;
+mod probe;
 mod session;
 #[cfg(test)]
 pub(crate) mod snapshot;
@@ -71,7 +72,6 @@ struct Inner {
     pool: DatabaseConnection,
     backend: Backend,
     statistics: Statistics,
-    outdated: Outdated,
     sessions: Sessions,
     acquire_timeout: Duration,
 }
@@ -92,7 +92,7 @@ impl Database {
         let outdated = Outdated::default();
         let pool = open::pool(settings, &outdated).await?;
         let backend = if pool.get_database_backend() == DatabaseBackend::Postgres {
-            Backend::Postgres(Server::new(pool.get_postgres_connection_pool().clone(), outdated.clone()))
+            Backend::Postgres(Server::new(&settings.url, pool.get_postgres_connection_pool().clone(), outdated))
         } else {
             Backend::Sqlite(Writer::new(&settings.url, pool.get_sqlite_connection_pool(), settings.acquire_timeout))
         };
@@ -101,7 +101,6 @@ impl Database {
             pool,
             backend,
             statistics: Statistics::default(),
-            outdated,
             sessions: Sessions::of(&settings.url),
             acquire_timeout: settings.acquire_timeout,
         })))
@@ -306,7 +305,7 @@ impl Database {
         Ok(answer)
     }
 
-    /// Sends a statement again if it certainly had no effect: a read whose response was lost, or a write that a read-only session refused. After a
+    /// Sends a statement again if it certainly had no effect: a read whose connection was lost, or a write that a read-only session refused. After a
     /// failover the address may lead to the new primary, while old sessions still lead to the old one. Callers need not notice.
     async fn send<T, F>(&self, name: &str, access: Access, statement: impl Fn() -> F) -> Result<T, StoreError>
     where
@@ -318,14 +317,10 @@ impl Database {
         let began = Instant::now();
         let done = send().await;
         self.0.statistics.statement_seconds.observe(began.elapsed().as_secs_f64());
-        let had_no_effect =
-            |error: &DbErr| self.0.outdated.judge(error) == SessionState::ReadOnly || (access == Access::Read && session::is_lost(error));
-        match done {
-            Err(error) if had_no_effect(&error) => {
-                let again = send().await;
-                Ok(again.inspect_err(|error| _ = self.0.outdated.judge(error))?)
-            }
-            done => Ok(done?),
+        match done.as_ref().map_err(SessionState::after) {
+            Err(SessionState::ReadOnly) => Ok(send().await?),
+            Err(SessionState::Lost) if access == Access::Read => Ok(send().await?),
+            _ => Ok(done?),
         }
     }
 }

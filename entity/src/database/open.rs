@@ -1,8 +1,8 @@
 //! Opens a pool, and says how its sessions work.
 
 use migration::session::Sessions;
+use sea_orm::DatabaseConnection;
 use sea_orm::sqlx::{AssertSqlSafe, Connection as _, Executor as _};
-use sea_orm::{ConnectOptions, DatabaseConnection};
 use tokio::time::timeout;
 
 use super::idle::PING_IF_IDLE_FOR;
@@ -48,7 +48,7 @@ pub(super) fn settings_of_transaction(sessions: Sessions) -> String {
 }
 
 pub(super) async fn pool(settings: &DatabaseSettings, outdated: &Outdated) -> Result<DatabaseConnection, ConnectError> {
-    let mut options = ConnectOptions::new(settings.url.clone());
+    let mut options = migration::connect::options(&settings.url)?;
     options.max_connections(settings.pool);
     if settings.url.starts_with("sqlite:") {
         options.test_before_acquire_if_idle_for(PING_IF_IDLE_FOR);

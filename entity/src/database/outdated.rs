@@ -22,15 +22,6 @@ pub(super) enum SessionState {
 }
 
 impl Outdated {
-    /// Judges a session by the error of its statement. The pool then closes an unusable session and all older ones.
-    pub(super) fn judge(&self, error: &DbErr) -> SessionState {
-        let state = SessionState::after(error);
-        if state != SessionState::Usable {
-            self.note_loss();
-        }
-        state
-    }
-
     /// A session was lost just now.
     pub(super) fn note_loss(&self) {
         *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(Instant::now());
@@ -44,10 +35,14 @@ impl Outdated {
 
 impl SessionState {
     /// Only statements say something about their session. Errors of opening a connection do not.
-    fn after(error: &DbErr) -> Self {
+    pub(super) fn after(error: &DbErr) -> Self {
         let (DbErr::Exec(RuntimeErr::SqlxError(error)) | DbErr::Query(RuntimeErr::SqlxError(error))) = error else {
             return Self::Usable;
         };
+        // A proxy that restarts closes all its connections at once.
+        if matches!(**error, sqlx::Error::Io(_) | sqlx::Error::Tls(_) | sqlx::Error::Protocol(_)) {
+            return Self::Lost;
+        }
         // SQLite's codes are short numbers and match none of these.
         match error.as_database_error().and_then(sqlx::error::DatabaseError::code).as_deref() {
             Some("25006") => Self::ReadOnly,
@@ -67,10 +62,7 @@ mod tests {
     fn sessions_older_than_a_lost_one_are_outdated() {
         let outdated = Outdated::default();
         assert!(!outdated.includes(Duration::from_secs(3600)));
-        let failed_to_open = |error| DbErr::Conn(RuntimeErr::SqlxError(Arc::new(error)));
-        assert_eq!(outdated.judge(&failed_to_open(sqlx::Error::PoolTimedOut)), SessionState::Usable);
-        assert!(!outdated.includes(Duration::from_secs(3600)));
-        *outdated.0.lock().unwrap() = Some(Instant::now());
+        outdated.note_loss();
         assert!(outdated.includes(Duration::from_secs(3600)));
         assert!(!outdated.includes(Duration::ZERO));
     }

@@ -1,60 +1,39 @@
-//! A connection to PostgreSQL that nobody waits on for ever.
-//!
-//! A firewall, an address translator or a failover can forget an open connection without a word. Then nothing arrives any more, not even an
-//! error, and the operating system may need a quarter of an hour to notice. sqlx cannot set a keepalive, and a proxy in between would answer it.
-//! So whoever waits too long asks the server over a new connection whether it still works on the statement. If it does not, the response is lost.
+//! A connection to PostgreSQL for one statement or one transaction. No statement waits forever: see [`Probe`].
 //!
 //! A connection whose response nobody awaits is closed at once: it never returns to the pool, and nothing waits for its end. So unlike those of
 //! sqlx, these futures may be dropped at any time.
 
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::TryStreamExt as _;
 use sea_orm::sea_query::Values;
-use sea_orm::sqlx::{
-    self, AssertSqlSafe, ConnectOptions as _, Connection as _, Either, Execute, Executor as _, IntoArguments, PgConnection, PgPool,
-    Postgres, Row as _,
-};
+use sea_orm::sqlx::pool::PoolConnection;
+use sea_orm::sqlx::postgres::PgConnectOptions;
+use sea_orm::sqlx::{self, AssertSqlSafe, Either, Execute, Executor as _, IntoArguments, PgConnection, PgPool, Postgres};
 use sea_orm::{DbErr, QueryResult, RuntimeErr, Statement, Value};
 use sea_query_sqlx::SqlxValues;
-use tokio::sync::Mutex;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, timeout};
 
 use super::batch;
 use super::idle::{IdleConnections, PooledConnection};
-use super::outdated::Outdated;
+use super::outdated::{Outdated, SessionState};
+use super::probe::Probe;
 
 /// A connection that does not answer a ping within this time is closed.
 pub(super) const PING_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// After this time without a response, the server is probed. It is longer than a batch waits for locks.
-const PROBE_DELAY: Duration = Duration::from_secs(2);
-
-/// After so many questions in a row without a clear answer, the connection is given up.
-const DOUBTS: u32 = 3;
-
-/// The long statements of the database, by their first characters. A statement that is still running there must be left alone: if its commit waits
-/// for a standby, it goes on after we hang up, and one more session for each try would use up `max_connections`.
-const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' \
-     AND pid <> pg_backend_pid() AND clock_timestamp() - query_start > interval '1 second'";
+const WRONG_PASSWORD: &str = "28P01";
 
 /// The server, as all sessions of a pool see it.
 #[derive(Debug)]
 pub(super) struct Server {
+    url: String,
     pool: PgPool,
     idle: IdleConnections,
     outdated: Outdated,
-    long_statements: Mutex<Option<LongStatements>>,
-}
-
-/// What the server said when it was last asked.
-#[derive(Debug)]
-struct LongStatements {
-    at: Instant,
-    texts: Vec<String>,
-    /// It answered promptly. Otherwise it or this machine may have too much to do, and then a silent connection proves nothing.
-    is_prompt: bool,
+    probe: Probe,
 }
 
 /// What a statement returned.
@@ -68,11 +47,9 @@ pub(super) struct Output {
 #[derive(Debug)]
 pub(super) struct Session {
     server: Arc<Server>,
-    /// `None` after a response was lost.
+    /// `None` after it was lost.
     connection: Option<PooledConnection>,
     in_transaction: bool,
-    /// The last response was an error, perhaps of the connection itself.
-    has_failed: bool,
 }
 
 /// A connection that owes us a response. Dropping it closes it, without a word to the other side.
@@ -87,8 +64,8 @@ impl Drop for Busy {
 }
 
 impl Server {
-    pub(super) fn new(pool: PgPool, outdated: Outdated) -> Arc<Self> {
-        Arc::new(Self { pool, idle: IdleConnections::default(), outdated, long_statements: Mutex::default() })
+    pub(super) fn new(url: &str, pool: PgPool, outdated: Outdated) -> Arc<Self> {
+        Arc::new(Self { url: url.into(), pool, idle: IdleConnections::default(), outdated, probe: Probe::new(url) })
     }
 
     pub(super) async fn session(self: &Arc<Self>) -> Result<Session, DbErr> {
@@ -97,12 +74,12 @@ impl Server {
             Ok(connection) => connection,
             Err(_waiting) => {
                 let since = Instant::now();
-                // On the heap, like the question below, because these futures are large.
-                let lent = Box::pin(self.pool.acquire()).await;
+                // On the heap, because this future is large.
+                let lent = Box::pin(self.acquire()).await;
                 PooledConnection::new(lent.map_err(|error| DbErr::Conn(RuntimeErr::SqlxError(error.into())))?, since)
             }
         };
-        Ok(Session { server: Arc::clone(self), connection: Some(connection), in_transaction: false, has_failed: false })
+        Ok(Session { server: Arc::clone(self), connection: Some(connection), in_transaction: false })
     }
 
     /// Connections that wait for their next statement, beside those in the pool.
@@ -132,7 +109,7 @@ impl Server {
                     return;
                 }
                 if let Some(mut connection) = busy.0.take() {
-                    // Not in the documentation of sqlx, but it is what dropping the connection does, without a limit.
+                    // sqlx hides this method from its documentation. Dropping the connection calls it too, but without a timeout.
                     connection.inner.return_to_pool().await;
                 }
             });
@@ -142,45 +119,21 @@ impl Server {
         });
     }
 
-    /// Returns once a response to this statement can no longer be expected.
-    async fn loses(&self, statement: &str) {
-        let mut doubts = 0;
-        while doubts < DOUBTS {
-            sleep(PROBE_DELAY).await;
-            doubts = match self.works_on(statement).await {
-                Some(true) => 0,
-                Some(false) => return,
-                None => doubts + 1,
+    /// Takes a connection from the pool. If the server refuses the password, it may have been rotated in the password file.
+    async fn acquire(&self) -> Result<PoolConnection<Postgres>, sqlx::Error> {
+        match self.pool.acquire().await {
+            Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(WRONG_PASSWORD) => {
+                self.pool.set_connect_options(connect_options(&self.url)?);
+                self.pool.acquire().await
             }
+            acquired => acquired,
         }
     }
+}
 
-    /// `None`: that cannot be said now.
-    async fn works_on(&self, statement: &str) -> Option<bool> {
-        // Many statements may wait at once; one of them asks for all.
-        let mut asked = self.long_statements.lock().await;
-        let said = match asked.take().filter(|said| said.at.elapsed() < PROBE_DELAY / 2) {
-            Some(said) => said,
-            None => {
-                let began = Instant::now();
-                let texts = timeout(PROBE_DELAY, Box::pin(self.ask_for_long_statements())).await.ok().and_then(Result::ok);
-                let is_prompt = texts.is_some() && began.elapsed() < PROBE_DELAY / 4;
-                LongStatements { at: Instant::now(), texts: texts.unwrap_or_default(), is_prompt }
-            }
-        };
-        let LongStatements { texts, is_prompt, .. } = asked.insert(said);
-        let works = texts.iter().any(|text| !text.is_empty() && statement.starts_with(text.as_str()));
-        (works || *is_prompt).then_some(works)
-    }
-
-    /// Opens a connection of its own, because all those of the pool may be waiting.
-    async fn ask_for_long_statements(&self) -> Result<Vec<String>, sqlx::Error> {
-        let mut connection = self.pool.connect_options().connect().await?;
-        // This is not a prepared statement, because a pooler may run each statement in another session.
-        let rows = sqlx::raw_sql(LONG_STATEMENTS).fetch_all(&mut connection).await?;
-        connection.close().await?;
-        rows.iter().map(|row| Ok(row.try_get::<Option<String>, _>(0)?.unwrap_or_default())).collect()
-    }
+/// Reads the password file anew.
+pub(super) fn connect_options(url: &str) -> Result<PgConnectOptions, sqlx::Error> {
+    migration::connect::postgres_options(url).map_err(|error| sqlx::Error::Configuration(error.into()))
 }
 
 impl Session {
@@ -209,19 +162,22 @@ impl Session {
 
     async fn send<'q>(&mut self, text: &str, query: impl Execute<'q, Postgres> + 'q) -> Result<Output, DbErr> {
         let mut busy = Busy(self.connection.take());
-        let Some(PooledConnection { inner: connection, .. }) = &mut busy.0 else { return Err(lost()) };
-        let answer = tokio::select! {
+        let Some(PooledConnection { inner: connection, .. }) = &mut busy.0 else { return Err(failed(silent())) };
+        let output = tokio::select! {
             biased;
-            answer = fetch(connection, query) => answer,
-            () = self.server.loses(text) => {
-                self.server.outdated.note_loss();
+            output = fetch(connection, query) => output,
+            () = self.server.probe.until_lost(text) => {
                 tracing::warn!("a connection to the database is silent, so it is closed");
-                return Err(lost());
+                Err(silent())
             }
         };
-        self.connection = busy.0.take();
-        self.has_failed = answer.is_err();
-        answer.map_err(|error| DbErr::Query(RuntimeErr::SqlxError(error.into())))
+        let output = output.map_err(failed);
+        if output.as_ref().is_err_and(|error| SessionState::after(error) != SessionState::Usable) {
+            self.server.outdated.note_loss();
+        } else {
+            self.connection = busy.0.take();
+        }
+        output
     }
 }
 
@@ -237,21 +193,19 @@ async fn fetch<'q>(connection: &mut PgConnection, query: impl Execute<'q, Postgr
     Ok(answer)
 }
 
-const LOST: &str = "the connection to the database no longer carries anything";
-
-fn lost() -> DbErr {
-    DbErr::Custom(LOST.into())
+/// The statement may have taken effect.
+fn silent() -> sqlx::Error {
+    io::Error::new(io::ErrorKind::TimedOut, "the connection to the database no longer carries anything").into()
 }
 
-/// Whether the response was lost. The statement may have taken effect.
-pub(super) fn is_lost(error: &DbErr) -> bool {
-    matches!(error, DbErr::Custom(text) if text == LOST)
+fn failed(error: sqlx::Error) -> DbErr {
+    DbErr::Query(RuntimeErr::SqlxError(error.into()))
 }
 
 impl Drop for Session {
     fn drop(&mut self) {
         match self.connection.take() {
-            Some(connection) if self.in_transaction || self.has_failed => self.server.return_to_pool(connection, self.in_transaction),
+            Some(connection) if self.in_transaction => self.server.return_to_pool(connection, true),
             Some(connection) => self.server.give_back(self.server.idle.keep(connection)),
             None => {}
         }
@@ -262,11 +216,73 @@ impl Drop for Session {
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
+    use futures_util::future::join_all;
     use sea_orm::DatabaseBackend;
     use sea_orm::sqlx::postgres::PgPoolOptions;
+    use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+    use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
+    use tokio::net::{TcpListener, TcpStream};
+    use tokio::sync::watch;
+    use tokio::time::sleep;
 
     use super::*;
     use crate::database::idle::PING_IF_IDLE_FOR;
+
+    /// The server of the tests behind a proxy that delays each piece of data by the current value of `delay`.
+    async fn distant_server(delay: watch::Receiver<Duration>) -> Arc<Server> {
+        async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: watch::Receiver<Duration>) -> io::Result<()> {
+            let mut piece = vec![0; 65536];
+            while let length @ 1.. = from.read(&mut piece).await? {
+                let delay = *delay.borrow();
+                sleep(delay).await;
+                to.write_all(&piece[..length]).await?;
+            }
+            Ok(())
+        }
+        let url = std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server");
+        let (options, proxy) = (connect_options(&url).unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let separator = if url.contains('?') { '&' } else { '?' };
+        let url = format!("{url}{separator}sslmode=disable&host=127.0.0.1&port={}", proxy.local_addr().unwrap().port());
+        tokio::spawn(async move {
+            while let Ok((client, _)) = proxy.accept().await {
+                let server = TcpStream::connect((options.get_host(), options.get_port())).await.unwrap();
+                let ((from_client, to_client), (from_server, to_server)) = (client.into_split(), server.into_split());
+                tokio::spawn(forward(from_client, to_server, delay.clone()));
+                tokio::spawn(forward(from_server, to_client, delay.clone()));
+            }
+        });
+        Server::new(&url, PgPoolOptions::new().max_connections(30).connect(&url).await.unwrap(), Outdated::default())
+    }
+
+    /// Statements share probes, so the last probe may be from a moment at which a statement had only just begun.
+    #[tokio::test]
+    async fn slow_statements_on_a_distant_server_are_awaited() {
+        let server = &distant_server(watch::channel(Duration::from_millis(40)).1).await;
+        let slow = async |number: u32| {
+            let mut session = server.session().await?;
+            sleep(Duration::from_millis(80) * number).await;
+            session.run(&Statement::from_string(DatabaseBackend::Postgres, format!("SELECT pg_sleep(2.5) AS distant_{number}_"))).await
+        };
+        for output in join_all((0..25).map(slow)).await {
+            output.unwrap();
+        }
+    }
+
+    /// Otherwise it would keep its place in the pool until the operating system gives up.
+    #[tokio::test]
+    async fn a_connection_that_is_silent_on_its_way_back_leaves_the_pool() {
+        let (delay, delayed) = watch::channel(Duration::ZERO);
+        let server = distant_server(delayed).await;
+        drop(server.session().await.unwrap());
+        delay.send_replace(Duration::from_secs(3600));
+        server.close();
+        let left = async {
+            while server.pool.size() > 0 {
+                sleep(Duration::from_millis(50)).await;
+            }
+        };
+        timeout(Duration::from_secs(60), left).await.expect("the connection is closed");
+    }
 
     /// The network may have forgotten it.
     #[tokio::test]
@@ -277,7 +293,7 @@ mod tests {
             counted.fetch_add(1, Ordering::SeqCst);
             Box::pin(async { Ok(true) })
         });
-        let server = Server::new(options.connect(&url).await.unwrap(), Outdated::default());
+        let server = Server::new(&url, options.connect(&url).await.unwrap(), Outdated::default());
         let mut seen = Vec::new();
         for pause in [Duration::ZERO, Duration::ZERO, PING_IF_IDLE_FOR] {
             sleep(pause).await;
@@ -301,7 +317,7 @@ mod tests {
             })
         });
         let pool = options.connect(&url).await.unwrap();
-        let server = Server::new(pool, outdated);
+        let server = Server::new(&url, pool, outdated);
         let process = async || {
             let own = Statement::from_string(DatabaseBackend::Postgres, "SELECT pg_backend_pid() AS pid");
             let answer = server.session().await.unwrap().run(&own).await.unwrap();

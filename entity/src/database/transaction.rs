@@ -1,6 +1,6 @@
 //! Short transactions.
 
-use sea_orm::{DatabaseBackend, DbErr, QueryResult, Statement, StatementBuilder, Value};
+use sea_orm::{DatabaseBackend, QueryResult, Statement, StatementBuilder, Value};
 use tokio::sync::Mutex;
 
 use super::batch::{Batch, WriteBatches};
@@ -37,14 +37,13 @@ impl Transaction<'_> {
     }
 
     pub(crate) async fn commit(self) -> Result<(), StoreError> {
-        let database = self.database;
         let end = async {
             match self.inner {
                 Inner::Sqlite(guard) => guard.into_inner().end("COMMIT").await,
                 Inner::Postgres(session) => session.into_inner().end("COMMIT").await,
             }
         };
-        database.judged(with_crash_points(&["commit"], end).await)
+        Ok(with_crash_points(&["commit"], end).await?)
     }
 
     pub(crate) async fn rollback(self) -> Result<(), StoreError> {
@@ -65,7 +64,7 @@ impl Transaction<'_> {
                 Inner::Sqlite(guard) => guard.lock().await.run(statement).await,
             }
         };
-        self.database.judged(with_crash_points(&[name], answer).await)
+        Ok(with_crash_points(&[name], answer).await?)
     }
 }
 
@@ -84,15 +83,9 @@ impl WriteBatches for Transaction<'_> {
             }
             Inner::Sqlite(guard) => {
                 self.database.statistics().statements.inc_by(batches.len() as u64);
-                rows = self.database.judged(write_together(&mut *guard.lock().await, batches).await)?;
+                rows = write_together(&mut *guard.lock().await, batches).await?;
             }
         }
         Ok(rows)
-    }
-}
-
-impl Database {
-    fn judged<T>(&self, done: Result<T, DbErr>) -> Result<T, StoreError> {
-        Ok(done.inspect_err(|error| _ = self.0.outdated.judge(error))?)
     }
 }
