@@ -5,7 +5,7 @@
 
 use std::fs::{File, Permissions};
 use std::io;
-use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _, chown};
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -64,7 +64,14 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
         sqlx::query("VACUUM INTO $1").bind(path).execute(&mut source).await?;
         source.close().await
     };
-    copy.await.map_err(|error| BackupError::Damaged(database.clone(), connect::message(&error)))?;
+    copy.await.map_err(|error| {
+        let reason = connect::message(&error);
+        if is_failed_write(&error) {
+            at(io::Error::other(format!("it cannot be written ({reason}); is there room for it? The database is unchanged")))
+        } else {
+            BackupError::Damaged(database.clone(), reason)
+        }
+    })?;
     check(part.path()).await.map_err(|reason| BackupError::Damaged(database, reason))?;
     part.as_file().sync_all().map_err(at)?;
     part.persist_noclobber(to).map_err(|error| at(error.error))?;
@@ -95,9 +102,15 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
     let part = tempfile::Builder::new().prefix(".restore-").tempdir_in(folder).map_err(at(folder))?;
     let new = part.path().join("new.db");
     // A copy of the files of a database that was running has its newest commits in the log.
-    for suffix in ["", "-wal"].into_iter().filter(|suffix| beside(from, suffix).exists()) {
-        let (from, to) = (beside(from, suffix), beside(&new, suffix));
-        let copied = tokio::task::spawn_blocking(move || std::fs::copy(from, to)).await;
+    let backup = behind_links(from);
+    for suffix in ["", "-wal"].into_iter().filter(|suffix| beside(&backup, suffix).exists()) {
+        let from = beside(&backup, suffix);
+        let (mut source, to) = (File::open(&from).map_err(at(&from))?, beside(&new, suffix));
+        // Only the bytes are copied, because a backup may be read-only.
+        let copied = tokio::task::spawn_blocking(move || {
+            io::copy(&mut source, &mut File::options().write(true).create_new(true).mode(0o600).open(to)?)
+        });
+        let copied = copied.await;
         copied.map_err(io::Error::other).flatten().map_err(at(folder))?;
     }
     without_log(&new).await.map_err(|error| BackupError::Damaged(from.to_owned(), connect::message(&error)))?;
@@ -139,9 +152,22 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
 
 fn sqlite_file(database_url: &str) -> Result<PathBuf, BackupError> {
     match Place::of(database_url)? {
-        Place::Sqlite(file) => Ok(file),
+        Place::Sqlite(file) => Ok(behind_links(&file)),
         Place::Postgres(_) => Err(BackupError::Postgres),
     }
+}
+
+/// Follows symbolic links, also to a file that is missing. SQLite keeps its log beside that file, and a rename would replace the link itself.
+fn behind_links(file: &Path) -> PathBuf {
+    // As many as Linux follows.
+    const MAX_LINKS: usize = 40;
+    let target = |link: &PathBuf| std::fs::read_link(link).ok().map(|target| folder(link).join(target));
+    std::iter::successors(Some(file.to_owned()), target).take(MAX_LINKS).last().unwrap_or_default()
+}
+
+/// SQLITE_FULL, SQLITE_IOERR_WRITE and SQLITE_IOERR_FSYNC. A backup writes only to its new file.
+fn is_failed_write(error: &sqlx::Error) -> bool {
+    matches!(error.as_database_error().and_then(|error| error.code()).as_deref(), Some("13" | "778" | "1034"))
 }
 
 fn folder(file: &Path) -> &Path {

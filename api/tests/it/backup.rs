@@ -2,11 +2,15 @@
 
 use super::support::prelude::*;
 use sea_orm::ConnectionTrait as _;
-use std::path::Path;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
 
 tests!(sqlite [
     a_backup_under_load_is_restored_after_a_crash,
     a_restore_refuses_what_would_lose_data,
+    a_restore_keeps_a_symbolic_link,
+    a_read_only_backup_is_restored,
+    a_backup_without_room_names_its_own_file,
 ] postgres [
     postgresql_has_its_own_tools,
 ]);
@@ -98,6 +102,53 @@ async fn a_restore_refuses_what_would_lose_data(case: &Case) {
     }
     service.restart().await;
     service.post(&key, &body).await.expect_replay_of(&made);
+}
+
+/// Returns a backup that has no row in `job_run`. The database has one.
+async fn older_backup(case: &Case) -> PathBuf {
+    case.program("migration").arguments(["up"]).run().await.expect_success();
+    let file = case.folder().join("backup.db");
+    run(case, "backup", &file).await.expect_success();
+    case.database.execute("INSERT INTO job_run (job, last_success_ms, worker) VALUES ('later', 1, 'w')").await;
+    file
+}
+
+/// The database is on another disk, which may also have lost it.
+async fn a_restore_keeps_a_symbolic_link(case: &Case) {
+    let backup = older_backup(case).await;
+    let (link, target) = (case.folder().join("reservations.db"), case.folder().join("disk/real.db"));
+    std::fs::create_dir(case.folder().join("disk")).unwrap();
+    std::fs::rename(&link, &target).unwrap();
+    std::os::unix::fs::symlink("disk/real.db", &link).unwrap();
+    for _ in ["it is there", "it is lost"] {
+        run(case, "restore", &backup).await.expect_success();
+        assert!(link.is_symlink());
+        assert_eq!(case.database.number("SELECT count(*) AS n FROM job_run").await, 0);
+        std::fs::remove_file(&target).unwrap();
+    }
+}
+
+/// The backup is a copy of the file, so SQLite has to change its journal mode.
+async fn a_read_only_backup_is_restored(case: &Case) {
+    let backup = older_backup(case).await;
+    std::fs::copy(case.folder().join("reservations.db"), &backup).unwrap();
+    case.database.execute("DELETE FROM job_run").await;
+    std::fs::set_permissions(&backup, std::fs::Permissions::from_mode(0o400)).unwrap();
+    // Root ignores file permissions, so drop its capabilities.
+    let without_root_rights = "if [ \"$(id -u)\" = 0 ]; then exec setpriv --inh-caps=-all --bounding-set=-all \"$@\"; else exec \"$@\"; fi";
+    let restore = case.program("jobs").arguments(["database", "restore", backup.to_str().unwrap()]);
+    restore.wrapped_by(without_root_rights).run().await.expect_success();
+    assert_eq!(case.database.number("SELECT count(*) AS n FROM job_run").await, 1);
+}
+
+async fn a_backup_without_room_names_its_own_file(case: &Case) {
+    case.program("migration").arguments(["up"]).run().await.expect_success();
+    let file = case.folder().join("backup.db");
+    let backup = case.program("jobs").arguments(["database", "backup", file.to_str().unwrap()]);
+    let ended = backup.wrapped_by("trap '' XFSZ; ulimit -f 80; exec \"$@\"").run().await;
+    let message = &ended.expect_refusal().stderr;
+    assert!(message.contains("backup.db: it cannot be written") && !message.contains("reservations.db"), "{ended:?}");
+    assert!(!file.exists());
 }
 
 async fn postgresql_has_its_own_tools(case: &Case) {
