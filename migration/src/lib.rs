@@ -16,6 +16,7 @@ use crate::session::Sessions;
 
 pub mod backup;
 pub mod connect;
+mod event_trigger;
 mod migrations;
 mod postgres_url;
 mod server;
@@ -79,7 +80,7 @@ fn silent() -> MigrateError {
     DbErr::Conn(RuntimeErr::Internal("the server does not respond".into())).into()
 }
 
-/// Whether the schema is complete and this role may use it.
+/// Whether the schema is complete and this role may use it. A complete schema is repaired if a restore has left out a trigger.
 async fn is_ready(db: &DatabaseConnection, sessions: Sessions) -> Result<bool, MigrateError> {
     let tx = sessions.begin(db).await?;
     if db.get_database_backend() == DatabaseBackend::Postgres {
@@ -89,8 +90,9 @@ async fn is_ready(db: &DatabaseConnection, sessions: Sessions) -> Result<bool, M
     let complete = is_complete(&tx).await?;
     if complete {
         can_write(&tx, "UPDATE idempotency_key SET attempt = attempt WHERE false").await.map_err(|error| may_not_use(db, error))?;
+        event_trigger::repair(&tx).await.map_err(|error| may_not_use(db, error))?;
     }
-    tx.rollback().await?;
+    tx.commit().await?;
     Ok(complete)
 }
 
@@ -116,6 +118,9 @@ async fn apply(db: &DatabaseConnection, sessions: Sessions, steps: Option<u32>) 
         tx.execute_raw(Statement::from_sql_and_values(DatabaseBackend::Postgres, lock, [ADVISORY_LOCK.into()])).await?;
     }
     Migrator::up(&tx, steps).await?;
+    if steps.is_none() {
+        event_trigger::repair(&tx).await?;
+    }
     can_write(&tx, "UPDATE seaql_migrations SET version = version WHERE false").await?;
     tx.commit().await
 }

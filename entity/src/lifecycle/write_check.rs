@@ -15,6 +15,15 @@ statement!(
      lease_token, lease_until_ms, state, attempt, created_at_ms) \
      VALUES ($1, 'write-check', 'createReservation', 0, $1, $2, $3, $3, $3, {{now}}, 'in_progress', 1, {{now}})"
 );
+// The key gets an account that has a webhook, so that the trigger writes an event.
+statement!(
+    COMPLETE = "complete write check",
+    "UPDATE idempotency_key SET account = coalesce((SELECT min(account) FROM webhook WHERE disabled_at_ms IS NULL), account), \
+     state = 'completed', lease_until_ms = NULL, answer_status = 204, answer_body = digest, completed_at_ms = {{now}}, \
+     expires_at_ms = {{now}} WHERE digest = $1"
+);
+statement!(SAVE = "save write check", "SAVEPOINT claimed");
+statement!(UNDO = "undo write check", "ROLLBACK TO claimed");
 statement!(DELETE = "delete write check", "DELETE FROM idempotency_key WHERE digest = $1");
 statement!(
     INSERT_RESERVATION = "insert reservation for write check",
@@ -35,8 +44,8 @@ impl Keys {
         self.queues.claims.is_stuck()
     }
 
-    /// Inserts a key and a reservation and deletes them again in the same transaction, then commits. That takes the same rights and the same
-    /// space as a booking, and no other process ever sees the rows.
+    /// Inserts a key and a reservation, completes the key, and removes all of it again in the same transaction, then commits. That takes the same
+    /// rights, triggers and space as a booking, and no other process ever sees the rows.
     ///
     /// # Errors
     /// [`StoreError`]: a claim or its outcome could not be stored, either.
@@ -51,6 +60,9 @@ impl Keys {
         let tx = self.db.begin().await?;
         tx.execute(&INSERT, vec![digest.clone(), filling.into(), id.clone().into()]).await?;
         tx.execute(&INSERT_RESERVATION, vec![id.clone().into(), note.into()]).await?;
+        tx.execute(&SAVE, vec![]).await?;
+        tx.execute(&COMPLETE, vec![digest.clone()]).await?;
+        tx.execute(&UNDO, vec![]).await?;
         tx.execute(&DELETE_RESERVATION, vec![id.into()]).await?;
         tx.execute(&DELETE, vec![digest]).await?;
         tx.commit().await

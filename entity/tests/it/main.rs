@@ -12,4 +12,5 @@ mod operators;
 mod plans;
 mod sessions;
 mod support;
+mod triggers;
 mod webhooks;
