@@ -144,8 +144,8 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
             "SELECT id FROM reservation WHERE account = 'nobody' COLLATE \"C\" AND id < 'z' COLLATE \"C\" ORDER BY id COLLATE \"C\" DESC LIMIT 9",
             "reservation_account_c_idx",
         ),
-        ("SELECT account FROM reservation WHERE id = 'x'", "reservation_id_hash_idx"),
-        ("SELECT account FROM idempotency_key WHERE reference = 'x'", "idempotency_key_reference_hash_idx"),
+        ("SELECT account FROM reservation WHERE id COLLATE \"C\" = 'x'", "reservation_id_c_idx"),
+        ("SELECT account FROM idempotency_key WHERE reference COLLATE \"C\" = 'x'", "idempotency_key_reference_c_idx"),
     ] {
         let plan = names(&as_the_service, &format!("EXPLAIN {sql}")).await.join("\n");
         assert!(plan.contains(index) && !plan.contains("Sort"), "{plan}");

@@ -64,7 +64,7 @@ async fn a_list_reads_only_what_it_returns() {
     assert!(read < 50, "{read} entries of indexes");
 }
 
-/// With ten million keys, one scan takes seconds. The release before needs the hash indexes, but this one does not, so that the next one can drop them.
+/// With ten million keys, one scan takes seconds.
 #[tokio::test]
 async fn no_request_reads_a_whole_table() {
     let url = Fresh::postgres_database().await;
@@ -72,8 +72,7 @@ async fn no_request_reads_a_whole_table() {
     let by_the_migrations = scans(&url).await;
 
     let fresh = Fresh::connect(url.clone(), None).await;
-    let hash_indexes = "DROP INDEX idempotency_key_reference_hash_idx, idempotency_key_change_hash_idx, reservation_id_hash_idx";
-    fresh.raw.execute_unprepared(hash_indexes).await.unwrap();
+    assert_eq!(value::<i64>(&fresh.raw, "SELECT count(*) FROM pg_indexes WHERE indexdef LIKE '%USING hash%'").await, 0);
     let before = confirmed(&fresh).await;
     let change = lease(&fresh.keys, &change_of(&before, "c", to_version(1))).await;
     let keys = &fresh.keys;
