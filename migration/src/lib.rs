@@ -30,6 +30,16 @@ pub use program::{arguments, terminal};
 /// An arbitrary number. Every process of this service must use the same one.
 const ADVISORY_LOCK: i64 = 0x7265_7365_7276_6501;
 
+/// Locks the tables that grow against a vacuum. Requests do not queue behind this lock, so it may wait longer than `deadlock_timeout`, after which
+/// PostgreSQL cancels an autovacuum. The stronger locks of a migration wait only briefly, and would fail until the vacuum is over.
+const KEEP_VACUUM_AWAY: &str = "DO $$ DECLARE name text; BEGIN
+    FOR name IN SELECT tablename FROM pg_tables WHERE schemaname = current_schema() AND tablename IN
+        ('attempt_journal', 'booking_reference', 'idempotency_key', 'reservation', 'webhook_event') ORDER BY tablename
+    LOOP
+        EXECUTE format('LOCK TABLE %I IN SHARE UPDATE EXCLUSIVE MODE', name);
+    END LOOP;
+END $$";
+
 /// All migrations, oldest first.
 pub struct Migrator;
 
@@ -116,6 +126,7 @@ async fn apply(db: &DatabaseConnection, sessions: Sessions, steps: Option<u32>) 
         tx.execute_unprepared("SET LOCAL idle_in_transaction_session_timeout = '60s'").await?;
         let lock = "SELECT pg_advisory_xact_lock($1)";
         tx.execute_raw(Statement::from_sql_and_values(DatabaseBackend::Postgres, lock, [ADVISORY_LOCK.into()])).await?;
+        tx.execute_unprepared(KEEP_VACUUM_AWAY).await?;
     }
     Migrator::up(&tx, steps).await?;
     if steps.is_none() {
@@ -133,7 +144,7 @@ async fn can_write(db: &impl ConnectionTrait, statement: &str) -> Result<(), DbE
 /// Whether every migration of this release is applied. This needs neither the lock nor any right except to read.
 /// Migrations that another process is applying are not visible yet.
 ///
-/// The schema may have migrations of the next release too. They only add to it, so that a process of this release can
+/// The schema may have migrations of the next release too. They remove nothing that this release needs, so that it can
 /// start again in the middle of an upgrade, or after it to go back.
 async fn is_complete(db: &impl ConnectionTrait) -> Result<bool, MigrateError> {
     let applied = applied(db).await.map_err(|error| may_not_use(db, error))?;

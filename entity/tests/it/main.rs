@@ -13,4 +13,5 @@ mod plans;
 mod sessions;
 mod support;
 mod triggers;
+mod upgrades;
 mod webhooks;

@@ -153,7 +153,7 @@ async fn a_migration_waits_for_the_keys_before_it_locks_the_reservations() {
     request.execute_unprepared("LOCK TABLE idempotency_key IN ROW EXCLUSIVE MODE").await.unwrap();
     let upgrading = tokio::spawn(async move { migration::up(&upgrade, Sessions::Own).await });
     let waits = "SELECT EXISTS (SELECT 1 FROM pg_locks AS held WHERE held.pid = waits.pid AND held.granted \
-         AND held.relation = 'reservation'::regclass) AS holds FROM pg_locks AS waits \
+         AND held.relation = 'reservation'::regclass AND held.mode <> 'ShareUpdateExclusiveLock') AS holds FROM pg_locks AS waits \
          WHERE NOT waits.granted AND waits.relation = 'idempotency_key'::regclass";
     let holds = async {
         loop {
