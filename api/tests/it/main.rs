@@ -72,6 +72,7 @@ mod key_syntax;
 mod leases;
 mod limits;
 mod monitoring;
+mod move_account;
 mod named_tests;
 mod octo;
 mod operator;
