@@ -2,15 +2,18 @@
 //!
 //! The files in `released` were written by the programs of these releases: `api` with `BOOKING_IDEMPOTENT=false`, `BOOKING_LOOKUP=false` and
 //! `KEY_RETENTION=3600d` served one request under each key below and was killed during the last one; `jobs keys release` released one key. Then
-//! `sqlite3 .dump` and `pg_dump --inserts` saved what was there.
+//! `sqlite3 .dump` and `pg_dump --inserts` saved what was there. From 0.3.0 on, the account also got a webhook, and then booked with a
+//! `client_reference`. No job sent that event.
 
 use super::support::Engine;
 use super::support::prelude::*;
+use super::support::receiver::{Receiver, Then};
 use sea_orm::ConnectionTrait as _;
 
 tests!(both [
     a_database_of_release_0_1_opens_whole,
     a_database_of_release_0_2_opens_whole,
+    a_database_of_release_0_3_opens_whole,
 ]);
 
 /// The token of the account `acme` in each of these databases.
@@ -27,16 +30,36 @@ const KEYS: [(&str, &str, &str); 6] = [
 ];
 
 async fn a_database_of_release_0_1_opens_whole(case: &Case) {
-    opens_whole(case, include_str!("released/0.1.0.sqlite.sql"), include_str!("released/0.1.0.postgres.sql")).await;
+    opens_whole(case, "0.1.0").await;
 }
 
 async fn a_database_of_release_0_2_opens_whole(case: &Case) {
-    opens_whole(case, include_str!("released/0.2.0.sqlite.sql"), include_str!("released/0.2.0.postgres.sql")).await;
+    opens_whole(case, "0.2.0").await;
 }
 
-async fn opens_whole(case: &Case, sqlite: &str, postgres: &str) {
+async fn a_database_of_release_0_3_opens_whole(case: &Case) {
+    let (upstream, service) = opens_whole(case, "0.3.0").await;
+    let ordered = service.get("/reservations?client_reference=order-17").header("Authorization", TOKEN).await.json();
+    assert_eq!((ordered["items"].as_array().unwrap().len(), &ordered["items"][0]["item_code"]), (1, &json!("ROOM-103")), "{ordered}");
+
+    // The stored event and a new one reach the webhook, signed with the stored secret.
+    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    receiver.verify_with(&case.database.texts("SELECT secret AS name FROM webhook").await[0]);
+    case.database.execute(&format!("UPDATE webhook SET url = '{}'", receiver.url())).await;
+    let body = changed(&case.body(), json!({"client_reference": "order-18"}));
+    service.post(&case.key(), &body).header("Authorization", TOKEN).await.expect_created();
+    case.jobs(&upstream).arguments(["--once", "--job", "webhooks"]).run().await.expect_success();
+    let events: Vec<_> = receiver.accepted().into_iter().map(|(_, event)| event.to_string()).collect();
+    assert_eq!((events.len(), receiver.forged()), (2, 0), "{events:?}");
+    for order in ["order-17", "order-18"] {
+        assert!(events.iter().any(|event| event.contains(order) && event.contains("reservation.confirmed")), "{events:?}");
+    }
+}
+
+async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
+    let dump = format!("{}/tests/it/released/{release}.{}.sql", env!("CARGO_MANIFEST_DIR"), case.engine.name());
     let database = case.database.connect_like_the_service().await;
-    database.execute_unprepared(if case.engine == Engine::Sqlite { sqlite } else { postgres }).await.unwrap();
+    database.execute_unprepared(&std::fs::read_to_string(dump).unwrap()).await.unwrap();
     database.close().await.unwrap();
     let written = case.database.columns().await;
     let rows = case.database.rows_of(&written).await;
@@ -68,4 +91,5 @@ async fn opens_whole(case: &Case, sqlite: &str, postgres: &str) {
     assert!(shown.contains(&(&json!("ROOM-102"), &json!("cancelled"), &json!(1))), "{list}");
     assert_eq!(service.get("/reservations").await.status, 401);
     assert_eq!(upstream.request_count(), 0);
+    (upstream, service)
 }
