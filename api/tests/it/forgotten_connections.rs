@@ -95,7 +95,7 @@ async fn a_service_whose_claims_wait_is_not_ready(case: &Case) {
 async fn a_start_ends_if_the_network_forgets_its_connection(case: &Case) {
     let upstream = case.upstream().await;
     // The server is checked first, then its schema.
-    for (question, complaint) in [("server_encoding", "it does not respond"), ("seaql_migrations", "the server does not respond")] {
+    for (question, complaint) in [("server_encoding", "it does not respond"), ("pg_tables", "the server does not respond")] {
         let forget = move |is_request: bool, piece: &[u8]| {
             let is_check = is_request && piece.windows(question.len()).any(|text| text == question.as_bytes());
             if is_check { Verdict::Keep } else { Verdict::Pass }
