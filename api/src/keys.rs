@@ -1,23 +1,21 @@
 //! The operations on idempotency keys: read the state of a key, and read the policy of the server.
 
-use entity::key::{KeyDigest, Operation, State};
+use entity::key::{KeyDigest, State};
 use entity::timestamp::Timestamp;
 use jobs::process::boot_clock::millis;
-use poem::web::Json;
-use poem::{IntoResponse, Request, Response, Result};
+use poem::{Request, Result};
 use poem_openapi::param::Path;
-use poem_openapi::types::ToJSON as _;
+use poem_openapi::payload::Json;
+use poem_openapi::types::ParseFromParameter as _;
 use poem_openapi::{OpenApi, Tags};
-use serde_json::json;
 
 use crate::auth::Caller;
 use crate::idempotency::fingerprint;
 use crate::idempotency::key::{self, KeySyntax};
-use crate::openapi::parameters::QueryParameter;
-use crate::openapi::responses::{Documented, documented};
+use crate::openapi::parameters::{Query, QueryValue};
 use crate::openapi::schemas::{FingerprintPolicyBody, IdempotencyKeyBody, IdempotencyPolicyBody, OperationBody};
 use crate::problem::{Code, Problem};
-use crate::query::{QueryParameters, invalid};
+use crate::query::QueryParameters;
 use crate::state::Service;
 
 pub struct KeysApi;
@@ -41,10 +39,9 @@ impl KeysApi {
         /// The key, decoded and without quotes.
         key: Path<String>,
         /// The operation that the key was used for; `createReservation` if absent.
-        #[oai(name = "operation")]
-        _operation: QueryParameter<OperationBody>,
-    ) -> Result<Documented<IdempotencyKeyBody>> {
-        documented(get(request, &caller, &key.0).await)
+        operation: Query<OperationBody>,
+    ) -> Result<Json<IdempotencyKeyBody>> {
+        Ok(Json(get(request, &caller, &key.0, operation.0.unwrap_or(OperationBody::CreateReservation)).await?))
     }
 
     /// Read how this server treats keys
@@ -52,53 +49,51 @@ impl KeysApi {
     /// Shows which keys the server accepts, what a key is valid for, how long responses are kept, and how two requests
     /// are compared. This operation needs no token.
     #[oai(path = "/idempotency-policy", method = "get", operation_id = "getIdempotencyPolicy")]
-    async fn policy(&self, request: &Request) -> Result<Documented<IdempotencyPolicyBody>> {
-        documented(policy(request))
+    async fn policy(&self, request: &Request) -> Result<Json<IdempotencyPolicyBody>> {
+        Ok(Json(policy(request)?))
     }
 }
 
-async fn get(request: &Request, caller: &Caller, key: &str) -> Result<Response, Problem> {
-    let query = QueryParameters::read(request, &["operation"])?;
+impl QueryValue for OperationBody {
+    type Schema = Self;
+
+    fn read(text: &str) -> Result<Self, String> {
+        Self::parse_from_parameter(text).map_err(|_| "must be `createReservation` or `changeReservation`".into())
+    }
+}
+
+async fn get(request: &Request, caller: &Caller, key: &str, operation: OperationBody) -> Result<IdempotencyKeyBody, Problem> {
+    QueryParameters::read(request, &["operation"])?;
     let service = Service::of(request)?;
-    let operation = match query.get("operation") {
-        None => Operation::Create,
-        // Callers send no key with a cancellation.
-        Some(name) => name
-            .parse()
-            .ok()
-            .filter(|o| *o != Operation::Cancel)
-            .ok_or_else(|| invalid("operation", "must be `createReservation` or `changeReservation`"))?,
-    };
     let not_found = || Problem::new(Code::NotFound, "This key was never used for this operation, or it has expired.");
     let key = key::from_path(key).map_err(|()| not_found())?;
-    let record = service.find(&KeyDigest::of(caller.account(), operation, key.as_str())).await?;
+    let record = service.find(&KeyDigest::of(caller.account(), operation.into(), key.as_str())).await?;
     let record = record.filter(|r| !r.is_expired()).ok_or_else(not_found)?;
     let (completed_at_ms, expires_at_ms) = match record.state {
         State::Completed { completed_at_ms, expires_at_ms, .. } => (Some(completed_at_ms), Some(expires_at_ms)),
         State::Released { expires_at_ms, .. } => (None, expires_at_ms),
         State::InProgress { .. } | State::OutcomeUnknown { .. } => (None, None),
     };
-    // `IdempotencyKeyBody` would write times with `+00:00`, and callers get them with `Z`.
-    let body = json!({
-        "key": key.as_str(),
-        "operation": operation.as_str(),
-        "state": record.key_state().as_str(),
-        "attempt": record.attempt,
-        "reservation_id": record.reservation_id,
-        "lease_remaining_ms": record.lease_left_ms(),
-        "created_at": Timestamp::from_millis(record.created_at_ms),
-        "completed_at": completed_at_ms.map(Timestamp::from_millis),
-        "expires_at": expires_at_ms.map(Timestamp::from_millis),
-    });
-    Ok(Json(body).into_response())
+    let time = |ms| Timestamp::from_millis(ms).into();
+    Ok(IdempotencyKeyBody {
+        key: key.as_str().to_owned(),
+        operation,
+        state: record.key_state().into(),
+        attempt: record.attempt,
+        lease_remaining_ms: record.lease_left_ms(),
+        created_at: time(record.created_at_ms),
+        completed_at: completed_at_ms.map(time),
+        expires_at: expires_at_ms.map(time),
+        reservation_id: record.reservation_id,
+    })
 }
 
-fn policy(request: &Request) -> Result<Response, Problem> {
+fn policy(request: &Request) -> Result<IdempotencyPolicyBody, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let settings = service.settler.settings();
     let texts = |texts: &[&str]| texts.iter().map(|text| (*text).to_owned()).collect();
-    let body = IdempotencyPolicyBody {
+    Ok(IdempotencyPolicyBody {
         header: "Idempotency-Key".into(),
         key_syntax: match service.key_syntax {
             KeySyntax::Lenient => "lenient".into(),
@@ -116,6 +111,5 @@ fn policy(request: &Request) -> Result<Response, Problem> {
             members: texts(&["version", "method", "route", "path_parameters", "body"]),
         },
         client_reference: Some(true),
-    };
-    Ok(Json(body.to_json()).into_response())
+    })
 }

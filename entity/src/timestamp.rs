@@ -45,10 +45,15 @@ impl Timestamp {
     }
 }
 
+impl From<Timestamp> for DateTime<Utc> {
+    fn from(time: Timestamp) -> Self {
+        Self::from_timestamp_micros(time.0).unwrap_or_default()
+    }
+}
+
 impl std::fmt::Display for Timestamp {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let utc: DateTime<Utc> = DateTime::from_timestamp_micros(self.0).unwrap_or_default();
-        f.write_str(&utc.to_rfc3339_opts(SecondsFormat::AutoSi, true))
+        f.write_str(&DateTime::<Utc>::from(*self).to_rfc3339_opts(SecondsFormat::AutoSi, true))
     }
 }
 

@@ -56,11 +56,13 @@ fn correct_schemas(schemas: &mut Value) {
         schemas[schema]["additionalProperties"] = json!(false);
     }
     schemas["ChangeReservation"]["minProperties"] = json!(1);
-    // Responses have every member, except an absent reference of the caller. The generator leaves out of `required` those that may be null.
+    // A member that may be null is always there, but the generator leaves it out of `required`.
     for schema in ["Reservation", "ReservationList", "IdempotencyKey"] {
         let schema = &mut schemas[schema];
-        let members = schema["properties"].as_object().into_iter().flat_map(|members| members.keys());
-        schema["required"] = members.filter(|name| *name != "client_reference").cloned().collect();
+        let required = schema["required"].as_array().cloned().unwrap_or_default();
+        let members = schema["properties"].as_object().into_iter().flatten();
+        let present = members.filter(|(name, member)| member["nullable"] == true || required.contains(&json!(name)));
+        schema["required"] = present.map(|(name, _)| name.clone()).collect();
     }
 }
 

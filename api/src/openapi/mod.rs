@@ -4,6 +4,7 @@ pub mod document;
 mod examples;
 pub mod operator;
 pub mod parameters;
+mod released;
 pub mod responses;
 pub mod schemas;
 pub mod swagger_ui;

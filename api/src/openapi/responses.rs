@@ -1,19 +1,21 @@
 //! The responses of each operation in the OpenAPI document.
 //!
-//! Handlers send stored bytes. So poem-openapi derives only the schema of the body, and this module adds the rest.
+//! poem-openapi derives the schema of a success from the type that the handler returns. This module adds statuses, headers and problems.
 
-use std::marker::PhantomData;
-
-use jobs::engine::representation::JSON;
+use jobs::engine::representation::{JSON, Representation, ReservationBody};
+use poem::http::{StatusCode, header};
 use poem::{IntoResponse, Response};
 use poem_openapi::ApiResponse;
 use poem_openapi::payload::{Json, Payload};
 use poem_openapi::registry::{MetaResponses, Registry};
 use poem_openapi::types::{ToJSON, Type};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::operations;
-use crate::problem::{MEDIA_TYPE, Problem, ProblemBody};
+use super::parameters::EntityTags;
+use crate::idempotency::response::KeyedResponse;
+use crate::problem::{MEDIA_TYPE, ProblemBody};
 
 /// Status and description of a response. The description of a problem names its codes in backticks; `examples` adds their examples.
 type Row = (u16, &'static str);
@@ -93,27 +95,40 @@ const OPERATIONS: [(&str, &[Row]); 7] = [
 ];
 const UNCHANGED: Row = (304, "The representation still has an entity tag from `If-None-Match`.");
 
-/// A response whose body is a `T`, if it has one.
-pub struct Documented<T>(Response, PhantomData<T>);
-
-/// Gives the result of a handler the type that the document needs.
-pub fn documented<T>(result: Result<impl IntoResponse, Problem>) -> poem::Result<Documented<T>> {
-    Ok(Documented(result?.into_response(), PhantomData))
+/// The response to a read: the body with its entity tag, or 304 if the caller already has these bytes.
+pub struct Tagged<T> {
+    pub body: T,
+    pub if_none_match: EntityTags,
 }
 
-impl<T: Type> IntoResponse for Documented<T> {
+impl<T: Serialize + Send> IntoResponse for Tagged<T> {
     fn into_response(self) -> Response {
-        self.0
+        let Representation { body, etag } = Representation::of(&self.body);
+        let response = Response::builder().header(header::ETAG, &etag).header(header::CACHE_CONTROL, "private, no-cache");
+        // A malformed `If-None-Match` is ignored: the worst that can happen is an unnecessary body.
+        let known = self.if_none_match.ok().flatten().is_some_and(|condition| condition.matches_weak(&etag));
+        if known { response.status(StatusCode::NOT_MODIFIED).finish() } else { response.content_type(JSON).body(body) }
     }
 }
 
-impl<T: ToJSON> ApiResponse for Documented<T> {
+impl<T: ToJSON> ApiResponse for Tagged<T> {
     fn meta() -> MetaResponses {
         Json::<T>::meta()
     }
 
     fn register(registry: &mut Registry) {
         T::register(registry);
+    }
+}
+
+/// Its stored bytes were written from a [`ReservationBody`], unless it is a refusal.
+impl ApiResponse for KeyedResponse {
+    fn meta() -> MetaResponses {
+        Json::<ReservationBody>::meta()
+    }
+
+    fn register(registry: &mut Registry) {
+        ReservationBody::register(registry);
     }
 }
 
@@ -195,3 +210,6 @@ fn headers(status: u16, with_key: bool, with_tag: bool) -> [(&'static str, &'sta
         ("WWW-Authenticate", "string", "`Bearer`.", status == 401),
     ]
 }
+
+#[doc(hidden)]
+pub use super::released::{Documented, documented};

@@ -1,70 +1,11 @@
-//! How the OpenAPI document shows the response bodies. `jobs::engine::representation` and [`crate::keys`] make the bytes.
+//! The bodies of responses. Those of reservations are defined in `jobs`, because workers store them.
 
 use chrono::{DateTime, Utc};
-use entity::key::KeyState;
+use entity::key::{KeyState, Operation};
+pub use jobs::engine::representation::{ReservationBody, ReservationListBody, ShownStatus as ReservationStatus};
 use poem_openapi::{Enum, Object};
-
-/// State of a reservation.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Enum)]
-#[oai(rename = "ReservationStatus", rename_all = "lowercase")]
-pub enum ReservationStatus {
-    /// Requested; the outcome is not known yet.
-    Pending,
-    /// Booked. The reservation is kept permanently.
-    Confirmed,
-    /// Finally refused by the booking system. The reservation can be read as long as its key exists.
-    Rejected,
-    /// Not booked. The same request may run again with its key.
-    Released,
-    /// Cancelled. The reservation is kept permanently.
-    Cancelled,
-}
-
-/// A reservation.
-#[derive(Debug, Clone, Object)]
-#[oai(rename = "Reservation")]
-pub struct ReservationBody {
-    /// UUIDv7. The booking system knows the booking by the same id.
-    #[oai(validator(min_length = 36, max_length = 36))]
-    pub id: String,
-    /// State of the reservation.
-    pub status: ReservationStatus,
-    /// Code of the reserved item.
-    pub item_code: String,
-    /// Number of items.
-    pub quantity: i32,
-    /// Name of the person or company that reserves.
-    pub reserved_by: String,
-    /// Start of the period, in UTC.
-    #[oai(nullable)]
-    pub starts_at: Option<DateTime<Utc>>,
-    /// End of the period, in UTC.
-    #[oai(nullable)]
-    pub ends_at: Option<DateTime<Utc>>,
-    /// Free text.
-    #[oai(nullable)]
-    pub note: Option<String>,
-    /// The caller's own reference. Absent if the request had none.
-    pub client_reference: Option<String>,
-    /// Id that the booking system gave the booking; null until it is booked.
-    #[oai(nullable)]
-    pub booking_id: Option<String>,
-    /// When its key was claimed.
-    pub created_at: DateTime<Utc>,
-    /// When it last changed.
-    pub updated_at: DateTime<Utc>,
-}
-
-/// One page of reservations, newest first.
-#[derive(Debug, Clone, Object)]
-#[oai(rename = "ReservationList")]
-pub struct ReservationListBody {
-    /// The reservations of this page.
-    pub items: Vec<ReservationBody>,
-    /// Send it as `cursor` to get the next page; null on the last page.
-    #[oai(nullable)]
-    pub next_cursor: Option<String>,
-}
+use serde::Serialize;
+use serde_json::Value;
 
 /// State of an idempotency key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Enum)]
@@ -91,6 +32,17 @@ impl From<KeyStateBody> for KeyState {
     }
 }
 
+impl From<KeyState> for KeyStateBody {
+    fn from(state: KeyState) -> Self {
+        match state {
+            KeyState::InProgress => Self::InProgress,
+            KeyState::Completed => Self::Completed,
+            KeyState::Released => Self::Released,
+            KeyState::OutcomeUnknown => Self::OutcomeUnknown,
+        }
+    }
+}
+
 /// An operation that needs an idempotency key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Enum)]
 #[oai(rename = "KeyedOperation", rename_all = "camelCase")]
@@ -99,6 +51,15 @@ pub enum OperationBody {
     CreateReservation,
     /// `PATCH /reservations/{id}`.
     ChangeReservation,
+}
+
+impl From<OperationBody> for Operation {
+    fn from(operation: OperationBody) -> Self {
+        match operation {
+            OperationBody::CreateReservation => Self::Create,
+            OperationBody::ChangeReservation => Self::Change,
+        }
+    }
 }
 
 /// An idempotency key of the caller's account.
@@ -119,13 +80,19 @@ pub struct IdempotencyKeyBody {
     #[oai(nullable)]
     pub lease_remaining_ms: Option<i64>,
     /// When the key was claimed.
+    #[oai(serialize_with = "with_z")]
     pub created_at: DateTime<Utc>,
     /// When the response was stored; null before.
-    #[oai(nullable)]
+    #[oai(nullable, serialize_with = "with_z")]
     pub completed_at: Option<DateTime<Utc>>,
     /// When the key expires; null until it is completed or finally released.
-    #[oai(nullable)]
+    #[oai(nullable, serialize_with = "with_z")]
     pub expires_at: Option<DateTime<Utc>>,
+}
+
+/// poem-openapi would end a time with `+00:00`, and the contract says `Z`.
+fn with_z(time: &impl Serialize) -> Option<Value> {
+    serde_json::to_value(time).ok()
 }
 
 /// How this server treats idempotency keys.

@@ -13,9 +13,15 @@ use crate::problem::Problem;
 use crate::query::QueryParameters;
 use crate::state::Service;
 
-pub(super) async fn create(request: &Request, caller: Caller, key: IdempotencyKey, details: Details) -> Result<KeyedResponse, Problem> {
+pub(super) async fn create(
+    request: &Request,
+    caller: Caller,
+    key: IdempotencyKey,
+    preference: Preference,
+    details: Details,
+) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let creation = IdempotentRequest::new(caller.principal.account, Action::Create(details), key.as_str());
-    flow::respond(&service, &creation, Preference::of(request.headers())).await
+    flow::respond(&service, &creation, preference).await
 }

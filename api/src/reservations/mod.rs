@@ -12,10 +12,13 @@ use poem_openapi::{Enum, OpenApi, Tags};
 
 use crate::auth::Caller;
 use crate::body::StrictJson;
-use crate::openapi::parameters::{HeaderParameter, KeyParameter, QueryParameter};
-use crate::openapi::responses::{Documented, documented};
+use crate::idempotency::prefer::Preference;
+use crate::idempotency::response::KeyedResponse;
+use crate::openapi::parameters::{EntityTags, Header, KeyParameter, Query};
+use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
 use fields::Change;
+use read::{ClientReference, Cursor, Limit};
 
 pub struct ReservationsApi;
 
@@ -49,10 +52,10 @@ impl ReservationsApi {
         key: KeyParameter,
         /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
         #[oai(name = "Prefer")]
-        _prefer: HeaderParameter,
+        prefer: Header<Preference>,
         body: StrictJson<Details>,
-    ) -> Result<Documented<ReservationBody>> {
-        documented(create::create(request, caller, key.0, body.0).await)
+    ) -> Result<KeyedResponse> {
+        Ok(create::create(request, caller, key.0, prefer.0, body.0).await?)
     }
 
     /// Change a reservation
@@ -71,13 +74,13 @@ impl ReservationsApi {
         key: KeyParameter,
         /// The `ETag` of the reservation as you read it, or `*`. A new change needs it.
         #[oai(name = "If-Match")]
-        _if_match: HeaderParameter,
+        if_match: Header<EntityTags>,
         /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
         #[oai(name = "Prefer")]
-        _prefer: HeaderParameter,
+        prefer: Header<Preference>,
         body: StrictJson<Change>,
-    ) -> Result<Documented<ReservationBody>> {
-        documented(change::change(request, caller, &id.0, key.0, body.0).await)
+    ) -> Result<KeyedResponse> {
+        Ok(change::change(request, caller, id.0, key.0, if_match.0, prefer.0, body.0).await?)
     }
 
     /// Cancel a reservation
@@ -93,9 +96,9 @@ impl ReservationsApi {
         id: Path<String>,
         /// The `ETag` of the reservation as you read it. If the reservation has changed since, it is not cancelled.
         #[oai(name = "If-Match")]
-        _if_match: HeaderParameter,
-    ) -> Result<Documented<ReservationBody>> {
-        documented(change::cancel(request, caller, &id.0).await)
+        if_match: Header<EntityTags>,
+    ) -> Result<KeyedResponse> {
+        Ok(change::cancel(request, caller, &id.0, if_match.0).await?)
     }
 
     /// Read a reservation
@@ -110,9 +113,9 @@ impl ReservationsApi {
         id: Path<String>,
         /// Entity tags that you already have. The response is 304 if one of them is still current.
         #[oai(name = "If-None-Match")]
-        _if_none_match: HeaderParameter,
-    ) -> Result<Documented<ReservationBody>> {
-        documented(read::get(request, &caller, &id.0).await)
+        if_none_match: Header<EntityTags>,
+    ) -> Result<Tagged<ReservationBody>> {
+        Ok(Tagged { body: read::get(request, &caller, &id.0).await?, if_none_match: if_none_match.0 })
     }
 
     /// List reservations
@@ -125,21 +128,20 @@ impl ReservationsApi {
         request: &Request,
         caller: Caller,
         /// Only reservations in this state.
-        #[oai(name = "status")]
-        _status: QueryParameter<StatusFilter>,
+        status: Query<StatusFilter>,
         /// Only reservations with exactly this `client_reference`; upper and lower case differ.
-        #[oai(name = "client_reference", validator(min_length = 1, max_length = 255))]
-        _client_reference: QueryParameter<String>,
+        #[oai(validator(min_length = 1, max_length = 255))]
+        client_reference: Query<ClientReference>,
         /// Greatest number of reservations on a page, 1 to 100; 20 if absent.
-        #[oai(name = "limit", default = "read::default_limit", validator(minimum(value = "1"), maximum(value = "100")))]
-        _limit: QueryParameter<i32>,
+        #[oai(default = "read::default_limit", validator(minimum(value = "1"), maximum(value = "100")))]
+        limit: Query<Limit>,
         /// `next_cursor` of the previous page.
-        #[oai(name = "cursor")]
-        _cursor: QueryParameter<String>,
+        cursor: Query<Cursor>,
         /// Entity tags of pages that you already have. The response is 304 if one of them is still current.
         #[oai(name = "If-None-Match")]
-        _if_none_match: HeaderParameter,
-    ) -> Result<Documented<ReservationListBody>> {
-        documented(read::list(request, &caller).await)
+        if_none_match: Header<EntityTags>,
+    ) -> Result<Tagged<ReservationListBody>> {
+        let body = read::list(request, &caller, status.0, client_reference.0, limit.0, cursor.0).await?;
+        Ok(Tagged { body, if_none_match: if_none_match.0 })
     }
 }

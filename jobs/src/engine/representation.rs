@@ -5,9 +5,11 @@
 
 use std::sync::Arc;
 
+use chrono::{DateTime, Utc};
 use entity::key::{Record, State, StoredResponse};
 use entity::tables::reservation::{Details, Reservation, Status};
 use entity::timestamp::Timestamp;
+use poem_openapi::{Enum, Object};
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
@@ -17,8 +19,9 @@ pub const JSON: &str = "application/json";
 /// RFC 9457.
 pub const PROBLEM_JSON: &str = "application/problem+json";
 
-/// The status of a reservation in a response.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+/// State of a reservation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
+#[oai(rename = "ReservationStatus", rename_all = "lowercase")]
 #[serde(rename_all = "lowercase")]
 pub enum ShownStatus {
     /// The outcome is not known yet.
@@ -31,29 +34,53 @@ pub enum ShownStatus {
     Cancelled,
 }
 
-/// A reservation in a response.
-#[derive(Debug, Serialize)]
-struct Shown<'a> {
-    id: &'a str,
-    status: ShownStatus,
-    item_code: &'a str,
-    quantity: i32,
-    reserved_by: &'a str,
-    starts_at: Option<Timestamp>,
-    ends_at: Option<Timestamp>,
-    note: Option<&'a str>,
-    /// Left out if absent: saved entity tags of reservations without it stay valid.
+// The document shows the doc comments. The order of the members is part of the bytes, and so of every entity tag.
+/// A reservation.
+#[derive(Debug, Clone, Serialize, Object)]
+#[oai(rename = "Reservation")]
+pub struct ReservationBody {
+    /// UUIDv7. The booking system knows the booking by the same id.
+    #[oai(validator(min_length = 36, max_length = 36))]
+    pub id: String,
+    /// State of the reservation.
+    pub status: ShownStatus,
+    /// Code of the reserved item.
+    pub item_code: String,
+    /// Number of items.
+    pub quantity: i32,
+    /// Name of the person or company that reserves.
+    pub reserved_by: String,
+    /// Start of the period, in UTC.
+    #[oai(nullable)]
+    pub starts_at: Option<DateTime<Utc>>,
+    /// End of the period, in UTC.
+    #[oai(nullable)]
+    pub ends_at: Option<DateTime<Utc>>,
+    /// Free text.
+    #[oai(nullable)]
+    pub note: Option<String>,
+    /// The caller's own reference. Absent if the request had none.
+    // Not null: the entity tags of reservations without it stay as earlier releases made them.
     #[serde(skip_serializing_if = "Option::is_none")]
-    client_reference: Option<&'a str>,
-    booking_id: Option<&'a str>,
-    created_at: Timestamp,
-    updated_at: Timestamp,
+    pub client_reference: Option<String>,
+    /// Id that the booking system gave the booking; null until it is booked.
+    #[oai(nullable)]
+    pub booking_id: Option<String>,
+    /// When its key was claimed.
+    pub created_at: DateTime<Utc>,
+    /// When it last changed.
+    pub updated_at: DateTime<Utc>,
 }
 
-#[derive(Debug, Serialize)]
-struct Page<'a> {
-    items: Vec<Shown<'a>>,
-    next_cursor: Option<&'a str>,
+/// One page of reservations, newest first.
+#[derive(Debug, Clone, Serialize, Object)]
+#[oai(rename = "ReservationList")]
+pub struct ReservationListBody {
+    /// The reservations of this page.
+    pub items: Vec<ReservationBody>,
+    /// Send it as `cursor` to get the next page; null on the last page.
+    #[oai(nullable)]
+    pub next_cursor: Option<String>,
 }
 
 /// A problem document (RFC 9457). The API sends its other problems in this form too, with more members at the end.
@@ -82,6 +109,16 @@ pub struct Representation {
     pub etag: String,
 }
 
+impl Representation {
+    /// serde writes the bytes, because poem-openapi would sort the members.
+    #[must_use]
+    pub fn of(body: &impl Serialize) -> Self {
+        let body = json(body);
+        let etag = format!("\"{}\"", hex::encode(&Sha256::digest(&body)[..16]));
+        Self { body, etag }
+    }
+}
+
 #[derive(Debug, thiserror::Error)]
 #[error("the stored request is unreadable: {0}")]
 pub struct UnreadableRequest(#[source] serde_json::Error);
@@ -96,42 +133,77 @@ pub fn stored_details(record: &Record) -> Result<Details, UnreadableRequest> {
 
 #[must_use]
 pub fn represent(reservation: &Reservation) -> Representation {
-    tagged(json(&Shown::from(reservation)))
+    Representation::of(&ReservationBody::from(reservation))
 }
 
-impl<'a> From<&'a Reservation> for Shown<'a> {
-    fn from(reservation: &'a Reservation) -> Self {
-        let status = match reservation.status {
-            Status::Confirmed => ShownStatus::Confirmed,
-            Status::Cancelled => ShownStatus::Cancelled,
-        };
-        shown(
-            &reservation.id,
-            status,
-            &reservation.details,
-            Some(&reservation.booking_id),
-            (reservation.created_at_ms, reservation.updated_at_ms),
-        )
-    }
-}
-
-/// Represents a reservation that exists only in its key: pending, rejected or released.
+/// Represents a reservation that exists only in its key.
 ///
 /// # Errors
-/// [`UnreadableRequest`].
+/// This release did not write the record.
 pub fn represent_unsettled(record: &Record) -> Result<Representation, UnreadableRequest> {
-    let status = match record.state {
-        State::InProgress { .. } | State::OutcomeUnknown { .. } => ShownStatus::Pending,
-        State::Released { .. } => ShownStatus::Released,
-        State::Completed { .. } => ShownStatus::Rejected,
-    };
-    let at = record.created_at_ms;
-    Ok(tagged(json(&shown(&record.reservation_id, status, &stored_details(record)?, None, (at, at)))))
+    Ok(Representation::of(&ReservationBody::try_from(record)?))
 }
 
 #[must_use]
 pub fn page(reservations: &[Reservation], next_cursor: Option<&str>) -> Representation {
-    tagged(json(&Page { items: reservations.iter().map(Shown::from).collect(), next_cursor }))
+    Representation::of(&ReservationListBody::new(reservations, next_cursor))
+}
+
+impl From<&Reservation> for ReservationBody {
+    fn from(reservation: &Reservation) -> Self {
+        let status = match reservation.status {
+            Status::Confirmed => ShownStatus::Confirmed,
+            Status::Cancelled => ShownStatus::Cancelled,
+        };
+        Self {
+            booking_id: Some(reservation.booking_id.clone()),
+            updated_at: Timestamp::from_millis(reservation.updated_at_ms).into(),
+            ..Self::unbooked(&reservation.id, status, reservation.details.clone(), reservation.created_at_ms)
+        }
+    }
+}
+
+/// A reservation that exists only in its key: pending, rejected or released.
+impl TryFrom<&Record> for ReservationBody {
+    type Error = UnreadableRequest;
+
+    fn try_from(record: &Record) -> Result<Self, UnreadableRequest> {
+        let status = match record.state {
+            State::InProgress { .. } | State::OutcomeUnknown { .. } => ShownStatus::Pending,
+            State::Released { .. } => ShownStatus::Released,
+            State::Completed { .. } => ShownStatus::Rejected,
+        };
+        Ok(Self::unbooked(&record.reservation_id, status, stored_details(record)?, record.created_at_ms))
+    }
+}
+
+impl ReservationBody {
+    fn unbooked(id: &str, status: ShownStatus, details: Details, created_at_ms: i64) -> Self {
+        // Names every field, so that the compiler asks how to show a new one.
+        let Details { client_reference, ends_at, item_code, note, quantity, reserved_by, starts_at } = details;
+        let created_at = Timestamp::from_millis(created_at_ms).into();
+        Self {
+            id: id.to_owned(),
+            status,
+            item_code,
+            quantity,
+            reserved_by,
+            starts_at: starts_at.map(Into::into),
+            ends_at: ends_at.map(Into::into),
+            note,
+            client_reference,
+            booking_id: None,
+            created_at,
+            updated_at: created_at,
+        }
+    }
+}
+
+impl ReservationListBody {
+    #[must_use]
+    pub fn new(reservations: &[Reservation], next_cursor: Option<&str>) -> Self {
+        Self { items: reservations.iter().map(Into::into).collect(), next_cursor: next_cursor.map(str::to_owned) }
+    }
 }
 
 /// 201: the reservation is booked.
@@ -215,34 +287,6 @@ pub fn location(public_base: &str, reservation_id: &str) -> String {
     format!("{public_base}/reservations/{reservation_id}")
 }
 
-fn shown<'a>(
-    id: &'a str,
-    status: ShownStatus,
-    details: &'a Details,
-    booking_id: Option<&'a str>,
-    (created_at_ms, updated_at_ms): (i64, i64),
-) -> Shown<'a> {
-    Shown {
-        id,
-        status,
-        item_code: &details.item_code,
-        quantity: details.quantity,
-        reserved_by: &details.reserved_by,
-        starts_at: details.starts_at,
-        ends_at: details.ends_at,
-        note: details.note.as_deref(),
-        client_reference: details.client_reference.as_deref(),
-        booking_id,
-        created_at: Timestamp::from_millis(created_at_ms),
-        updated_at: Timestamp::from_millis(updated_at_ms),
-    }
-}
-
-fn tagged(body: Vec<u8>) -> Representation {
-    let etag = format!("\"{}\"", hex::encode(&Sha256::digest(&body)[..16]));
-    Representation { body, etag }
-}
-
 #[must_use]
 #[expect(clippy::expect_used, reason = "strings, numbers and nulls always have a JSON form")]
 pub fn json(value: &impl Serialize) -> Vec<u8> {
@@ -252,6 +296,18 @@ pub fn json(value: &impl Serialize) -> Vec<u8> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    /// Callers keep entity tags for as long as they like.
+    #[test]
+    fn a_reservation_has_the_bytes_and_the_tag_of_earlier_releases() {
+        let details = r#"{"item_code":"A","quantity":2,"reserved_by":"山田 \"Y\"","client_reference":"order-17",
+            "starts_at":"0000-01-01T00:00:00Z","ends_at":"9999-12-31T23:59:59.999999Z"}"#;
+        let reservation = Reservation::new("1".into(), "local".into(), serde_json::from_str(details).unwrap(), "BK-1".into(), 1_500);
+        let earlier = r#"{"id":"1","status":"confirmed","item_code":"A","quantity":2,"reserved_by":"山田 \"Y\"","starts_at":"0000-01-01T00:00:00Z","ends_at":"9999-12-31T23:59:59.999999Z","note":null,"client_reference":"order-17","booking_id":"BK-1","created_at":"1970-01-01T00:00:01.500Z","updated_at":"1970-01-01T00:00:01.500Z"}"#;
+        let Representation { body, etag } = represent(&reservation);
+        assert_eq!((str::from_utf8(&body), &*etag), (Ok(earlier), "\"dd898b3a4ad3494d4bd0f3487d5e2e7d\""));
+        assert_eq!(page(&[reservation], None).body, format!(r#"{{"items":[{earlier}],"next_cursor":null}}"#).as_bytes());
+    }
 
     /// Clients and stored responses of earlier releases know no reason.
     #[test]

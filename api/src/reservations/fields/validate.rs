@@ -1,11 +1,14 @@
 //! Reads and validates the fields of a create or change body. The limits are in section 3 of the contract.
 
+use std::sync::LazyLock;
+
 use entity::tables::reservation::{Details, client_reference};
 use entity::timestamp::Timestamp;
-
-use super::Change;
+use poem_openapi::registry::Registry;
+use poem_openapi::types::Type;
 use serde_json::{Map, Value};
 
+use super::{Change, ChangeReservationBody, CreateReservationBody};
 use crate::body::to_member;
 use crate::problem::{FieldError, MAX_ERRORS};
 
@@ -14,8 +17,13 @@ pub(super) const ITEM_CODE_MAX: usize = 64;
 pub(super) const RESERVED_BY_MAX: usize = 128;
 pub(super) const NOTE_MAX: usize = 1000;
 
-const CREATE: [&str; 7] = ["item_code", "quantity", "reserved_by", "starts_at", "ends_at", "note", "client_reference"];
-const CHANGE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
+// A member that the document lacks is refused.
+static CREATE: LazyLock<Vec<&str>> = LazyLock::new(members_of::<CreateReservationBody>);
+static CHANGE: LazyLock<Vec<&str>> = LazyLock::new(members_of::<ChangeReservationBody>);
+
+fn members_of<Schema: Type>() -> Vec<&'static str> {
+    Registry::new().create_fake_schema::<Schema>().properties.into_iter().map(|(name, _)| name).collect()
+}
 
 /// Validates the body of `POST /reservations`. An optional member may be absent or null; both mean the same.
 ///
