@@ -16,7 +16,7 @@ impl Keys {
     pub async fn adopt(&self, new: &Reservation, booked_as: Option<&str>, action: &OperatorAction) -> Result<bool, StoreError> {
         let tx = self.db.begin().await?;
         // The insert decides between two operators who do this at once.
-        if create(&tx, [new]).await? == 0 {
+        if !create(&tx, new).await? {
             tx.rollback().await?;
             return Ok(false);
         }

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use sea_orm::sea_query::OnConflict;
-use sea_orm::{ActiveValue::Set, EntityTrait as _, QueryTrait as _, Value};
+use sea_orm::Value;
+use sea_orm::sea_query::{Expr, OnConflict, Query};
 
 use super::fragments::{SAME_ATTEMPT, UNKNOWN_AND_IDLE};
 use super::shared_write::{Completion, SharedWrite};
@@ -12,7 +12,7 @@ use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::{Event, Record, State, StoredResponse};
 use crate::tables::operator_action::OperatorAction;
-use crate::tables::reservation::{self, Reservation};
+use crate::tables::reservation::{self, FIELDS, Reservation, Status};
 
 /// What the response says about the reservation.
 #[derive(Debug, Clone, PartialEq)]
@@ -172,7 +172,7 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
     match effect {
         Effect::Refused => Ok(true),
         Effect::Create(new) => {
-            create(tx, [new]).await?;
+            create(tx, new).await?;
             Ok(true)
         }
         Effect::Change { after, busy_for_ms } => {
@@ -194,25 +194,18 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
     }
 }
 
-/// Inserts reservations and returns their number. If one exists already, another worker was faster; then completing the key fails as well.
-pub(super) async fn create(tx: &Transaction<'_>, new: impl IntoIterator<Item = &Reservation>) -> Result<u64, StoreError> {
-    let models = new.into_iter().map(|new| reservation::ActiveModel {
-        id: Set(new.id.clone()),
-        account: Set(new.account.clone()),
-        status: Set(reservation::Status::Confirmed),
-        item_code: Set(new.details.item_code.clone()),
-        quantity: Set(i64::from(new.details.quantity)),
-        reserved_by: Set(new.details.reserved_by.clone()),
-        starts_at_us: Set(new.details.starts_at.map(|t| t.micros())),
-        ends_at_us: Set(new.details.ends_at.map(|t| t.micros())),
-        note: Set(new.details.note.clone()),
-        client_reference: Set(new.details.client_reference.clone()),
-        booking_id: Set(new.booking_id.clone()),
-        version: Set(1),
-        busy_until_ms: Set(None),
-        created_at_ms: Set(new.created_at_ms),
-        updated_at_ms: Set(new.created_at_ms),
-    });
-    let insert = reservation::Entity::insert_many(models).on_conflict(OnConflict::new().do_nothing().to_owned());
-    tx.execute_built(WRITE_RESERVATION, &insert.into_query()).await
+/// Inserts a reservation. Returns false if it exists: another worker was faster, and completing the key fails as well.
+pub(super) async fn create(tx: &Transaction<'_>, new: &Reservation) -> Result<bool, StoreError> {
+    let of_key: [(&str, Value); 5] = [
+        ("id", new.id.clone().into()),
+        ("account", new.account.clone().into()),
+        ("status", Status::Confirmed.into()),
+        ("created_at_ms", new.created_at_ms.into()),
+        ("updated_at_ms", new.created_at_ms.into()),
+    ];
+    let (columns, values): (Vec<_>, Vec<_>) = of_key.into_iter().chain(FIELDS.map(|(name, _)| name).into_iter().zip(new.fields())).unzip();
+    let mut insert = Query::insert();
+    insert.into_table(reservation::Entity).columns(columns).values_panic(values.into_iter().map(Expr::val));
+    insert.on_conflict(OnConflict::new().do_nothing().to_owned());
+    Ok(tx.execute_built(WRITE_RESERVATION, &insert).await? > 0)
 }

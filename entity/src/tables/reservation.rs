@@ -6,6 +6,7 @@ use sea_orm::{Condition, FromQueryResult, QueryOrder as _, QuerySelect as _, Que
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
 
+use crate::database::batch::Kind;
 use crate::database::{Database, StoreError};
 use crate::timestamp::Timestamp;
 
@@ -118,12 +119,40 @@ fn whole(db: &Database, reservations: Select<Entity>) -> SelectStatement {
     reservations.expr_as(Expr::cust(LATEST_REFERENCE), "booked_as").expr_as(db.now(), "now_ms").into_query()
 }
 
+/// The columns that a new reservation takes from its request and its booking, in the order of [`Reservation::fields`]. Every insert uses this list.
+pub(crate) const FIELDS: [(&str, Kind); 8] = [
+    ("booking_id", Kind::Text),
+    ("item_code", Kind::Text),
+    ("quantity", Kind::Number),
+    ("reserved_by", Kind::Text),
+    ("starts_at_us", Kind::Number),
+    ("ends_at_us", Kind::Number),
+    ("note", Kind::Text),
+    ("client_reference", Kind::Text),
+];
+
 impl Reservation {
     /// A reservation that the booking system has just confirmed. `created_at_ms` is when its key was claimed.
     #[must_use]
     pub const fn new(id: String, account: String, details: Details, booking_id: String, created_at_ms: i64) -> Self {
         let (status, updated_at_ms) = (Status::Confirmed, created_at_ms);
         Self { id, account, status, details, booking_id, booked_as: None, version: 1, busy_for_ms: None, created_at_ms, updated_at_ms }
+    }
+
+    /// The values of [`FIELDS`].
+    pub(crate) fn fields(&self) -> [Value; FIELDS.len()] {
+        // Names every field, so that the compiler asks where to store a new one.
+        let Details { client_reference, ends_at, item_code, note, quantity, reserved_by, starts_at } = self.details.clone();
+        [
+            self.booking_id.clone().into(),
+            item_code.into(),
+            i64::from(quantity).into(),
+            reserved_by.into(),
+            starts_at.map(Timestamp::micros).into(),
+            ends_at.map(Timestamp::micros).into(),
+            note.into(),
+            client_reference.into(),
+        ]
     }
 
     fn read(row: &QueryResult) -> Result<Self, StoreError> {

@@ -6,7 +6,8 @@ use std::sync::Arc;
 use crate::support::{Fresh, LONG_MS, booked, entry, lease, new_key, response, stolen};
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, Transition};
 use entity::tables::attempt_journal::{self, Entry};
-use entity::tables::reservation::{self, Filter, Reservation};
+use entity::tables::reservation::{self, Details, Filter, Reservation};
+use entity::timestamp::Timestamp;
 use futures_util::future::join_all;
 use sea_orm::{ConnectionTrait, DatabaseBackend, TransactionTrait};
 
@@ -14,6 +15,7 @@ crate::on_both_databases![
     keys_that_arrive_together_share_statements,
     of_many_claims_of_one_key_one_succeeds,
     a_refused_row_fails_alone,
+    absent_and_empty_values_stay_apart_in_a_batch,
     keys_with_the_same_token_keep_their_own_results,
     reads_that_arrive_together_get_their_own_records,
     only_the_owner_of_a_lease_renews_and_finalizes_in_a_batch,
@@ -204,6 +206,34 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
     for (i, key) in taken.iter().enumerate() {
         let found = reservation::find(&fresh.db, "local", &key.record.reservation_id).await.unwrap();
         assert_eq!(found.map(|reservation| reservation.booking_id), (i == BOOKED).then(|| key.record.reference.clone()), "row {i}");
+    }
+}
+
+async fn absent_and_empty_values_stay_apart_in_a_batch(fresh: Fresh) {
+    let notes = [None, Some(""), Some("+"), Some("NULL"), Some("{\"a\",\\}")];
+    let leased = lease_all(&fresh.keys, notes.len() * 3).await;
+    let reservations: Vec<_> = (leased.iter().zip(notes.into_iter().cycle()).enumerate())
+        .map(|(i, (key, note))| {
+            let Effect::Create(new) = booked(key) else { unreachable!() };
+            let starts_at = Timestamp::from_micros(0).ok().filter(|_| i % 2 == 0);
+            // Every third key is refused, so its row has no values at all.
+            (i % 3 > 0).then(|| Reservation { details: Details { note: note.map(str::to_owned), starts_at, ..new.details }, ..new })
+        })
+        .collect();
+    let other = fresh.raw.begin().await.unwrap();
+    other.execute_unprepared(lock(&fresh)).await.unwrap();
+    let finalizes = leased.iter().zip(&reservations).map(async |(key, new)| {
+        let effect = new.clone().map_or(Effect::Refused, Effect::Create);
+        fresh.keys.finalize(&key.lease, &response("x"), &effect, LONG_MS).await.unwrap()
+    });
+    let (done, released) = tokio::join!(join_all(finalizes), async {
+        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
+        other.commit().await
+    });
+    released.unwrap();
+    assert!(done.iter().all(|done| *done == Transition::Applied));
+    for (key, new) in leased.iter().zip(reservations) {
+        assert_eq!(reservation::find(&fresh.db, "local", &key.record.reservation_id).await.unwrap(), new);
     }
 }
 
