@@ -72,12 +72,12 @@ components:
         ends_at: "2030-01-02T02:00:00Z"
         id: "01a2353c-9c63-727a-835f-6f36fd3e6a8c"
         item_code: "ROOM-101"
-        note: "two of us"
-        quantity: 2
+        note: "by the window"
+        quantity: 1
         reserved_by: "Hanako Yamada"
         starts_at: "2030-01-02T01:00:00Z"
         status: "confirmed"
-        updated_at: "2026-12-02T05:31:40.422Z"
+        updated_at: "2026-12-02T05:31:34.371Z"
     createReservation-201:
       value:
         booking_id: "BK-645e98cce7be"
@@ -345,7 +345,7 @@ components:
   schemas:
     ChangeReservation:
       additionalProperties: false
-      description: "A change of a reservation, with at least one member. An absent member keeps its value, and null clears it."
+      description: "A change of a reservation, with at least one member. An absent member keeps its value, and null erases it, so check that your client does not send null for members that you did not set."
       example:
         note: "two of us"
         quantity: 2
@@ -430,6 +430,7 @@ components:
       title: "CreateReservation"
       type: "object"
     FieldError:
+      additionalProperties: true
       description: "One error in a request."
       properties:
         detail:
@@ -444,6 +445,7 @@ components:
       title: "FieldError"
       type: "object"
     FingerprintPolicy:
+      additionalProperties: true
       description: "How the server decides whether two requests are the same."
       properties:
         algorithm:
@@ -469,6 +471,7 @@ components:
       title: "FingerprintPolicy"
       type: "object"
     IdempotencyKey:
+      additionalProperties: true
       description: "An idempotency key of the caller's account."
       properties:
         attempt:
@@ -523,6 +526,7 @@ components:
       title: "IdempotencyKey"
       type: "object"
     IdempotencyPolicy:
+      additionalProperties: true
       description: "How this server treats idempotency keys."
       properties:
         client_reference:
@@ -587,6 +591,7 @@ components:
         - "changeReservation"
       type: "string"
     Problem:
+      additionalProperties: true
       description: "An error response (RFC 9457)."
       properties:
         code:
@@ -683,6 +688,7 @@ components:
         - "other"
       type: "string"
     Reservation:
+      additionalProperties: true
       description: "A reservation."
       properties:
         booking_id:
@@ -749,6 +755,7 @@ components:
       title: "Reservation"
       type: "object"
     ReservationList:
+      additionalProperties: true
       description: "One page of reservations, newest first."
       properties:
         items:
@@ -1942,7 +1949,7 @@ paths:
       tags:
         - "Reservations"
     patch:
-      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay."
+      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\n**Send only the members that you want to change: null erases a value.** Some generated clients send null for every\nmember that you did not set, such as `ChangeReservation.from_dict` of openapi-generator's Python client."
       operationId: "changeReservation"
       parameters:
         -
@@ -2024,7 +2031,7 @@ paths:
                   "$ref": "#/components/examples/changeReservation-202"
               schema:
                 "$ref": "#/components/schemas/Reservation"
-          description: "Still in progress. `Prefer` asked for this early response; it shows the reservation before the change."
+          description: "Still in progress. `Prefer` asked for this early response. It shows the reservation as it is now, usually with the old values, and its `status` stays `confirmed`. Send the same request again to get the result."
           headers:
             ETag:
               description: "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`."

@@ -44,6 +44,7 @@ pub fn document() -> Value {
     // An explicit empty list says that this operation needs no token on purpose.
     document["paths"]["/idempotency-policy"]["get"]["security"] = json!([]);
     super::responses::add_to(&mut document);
+    allow_new_members(&mut document["components"]["schemas"]);
     add_links(&mut document["paths"]);
     tidy(&mut document);
     super::examples::add_to(&mut document);
@@ -63,6 +64,14 @@ fn correct_schemas(schemas: &mut Value) {
         let members = schema["properties"].as_object().into_iter().flatten();
         let present = members.filter(|(name, member)| member["nullable"] == true || required.contains(&json!(name)));
         schema["required"] = present.map(|(name, _)| name.clone()).collect();
+    }
+}
+
+/// A later release may add members to a response. OpenAPI allows that by default, but some generated clients refuse them unless the schema says so.
+fn allow_new_members(schemas: &mut Value) {
+    let objects = schemas.as_object_mut().into_iter().flat_map(|schemas| schemas.values_mut());
+    for schema in objects.filter(|schema| schema["type"] == "object" && schema["additionalProperties"].is_null()) {
+        schema["additionalProperties"] = json!(true);
     }
 }
 

@@ -52,7 +52,11 @@ const OPERATIONS: [(&str, &[Row]); 7] = [
         "changeReservation",
         &[
             (200, "Changed. A retry gets the same bytes, with `Idempotent-Replayed: true`."),
-            (202, "Still in progress. `Prefer` asked for this early response; it shows the reservation before the change."),
+            (
+                202,
+                "Still in progress. `Prefer` asked for this early response. It shows the reservation as it is now, usually with the old \
+                 values, and its `status` stays `confirmed`. Send the same request again to get the result.",
+            ),
             (404, "`not-found`"),
             (
                 409,

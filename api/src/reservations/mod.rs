@@ -62,6 +62,9 @@ impl ReservationsApi {
     ///
     /// Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that
     /// you want to change. It is not checked again for a replay.
+    ///
+    /// **Send only the members that you want to change: null erases a value.** Some generated clients send null for every
+    /// member that you did not set, such as `ChangeReservation.from_dict` of openapi-generator's Python client.
     #[oai(path = "/reservations/:id", method = "patch", operation_id = "changeReservation")]
     async fn change(
         &self,

@@ -66,6 +66,11 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
             }
         }
     }
+    // Strict generated clients refuse a member that a later release adds, unless the schema allows it.
+    for (name, schema) in document["components"]["schemas"].as_object().unwrap().iter().filter(|(_, schema)| schema["type"] == "object") {
+        let is_request = ["CreateReservation", "ChangeReservation"].contains(&name.as_str());
+        assert_eq!(schema["additionalProperties"], !is_request, "{name}");
+    }
     assert_eq!(keyed, 2, "createReservation and changeReservation take a key");
     assert_eq!(document["tags"][0]["name"], "Reservations", "reservations come first");
     let cancel = &document["paths"]["/reservations/{id}"]["delete"];
@@ -294,6 +299,10 @@ async fn the_examples_are_real_responses(case: &Case) {
         ("booking-system-busy", booking_system_replies(vec![Busy(429, "1")]).await),
         ("booking-system-misconfigured", booking_system_replies(vec![Status(401)]).await),
         ("body-too-large", post().key("c").body("x".repeat(70_000)).await),
+        ("changeReservation-202", {
+            upstream.on_change([vec![Gate("never"), Answer]]);
+            patch().header("If-Match", first.etag()).prefer("respond-async").await
+        }),
     ] {
         let mut pair = [reply.json(), document["components"]["examples"][name]["value"].clone()];
         for (member, value) in pair.iter_mut().flat_map(|response| response.as_object_mut().unwrap()) {

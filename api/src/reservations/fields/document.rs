@@ -44,7 +44,7 @@ impl Example for CreateReservationBody {
     }
 }
 
-/// A change of a reservation, with at least one member. An absent member keeps its value, and null clears it.
+/// A change of a reservation, with at least one member. An absent member keeps its value, and null erases it, so check that your client does not send null for members that you did not set.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "ChangeReservation", deny_unknown_fields, skip_serializing_if_is_none, example)]
 pub struct ChangeReservationBody {
