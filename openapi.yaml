@@ -818,7 +818,7 @@ paths:
       operationId: "getIdempotencyKey"
       parameters:
         -
-          description: "The key, decoded and without quotes."
+          description: "The key, with or without the quotes of its header."
           in: "path"
           name: "key"
           required: true

@@ -1,6 +1,6 @@
 //! The operations on idempotency keys: read the state of a key, and read the policy of the server.
 
-use entity::key::{KeyDigest, State};
+use entity::key::{KeyDigest, Operation, Record, State};
 use entity::timestamp::Timestamp;
 use jobs::process::boot_clock::millis;
 use poem::{Request, Result};
@@ -11,7 +11,7 @@ use poem_openapi::{OpenApi, Tags};
 
 use crate::auth::Caller;
 use crate::idempotency::fingerprint;
-use crate::idempotency::key::{self, KeySyntax};
+use crate::idempotency::key::{self, IdempotencyKey, KeySyntax};
 use crate::openapi::parameters::{Query, QueryValue};
 use crate::openapi::schemas::{FingerprintPolicyBody, IdempotencyKeyBody, IdempotencyPolicyBody, OperationBody};
 use crate::problem::{Code, Problem};
@@ -36,7 +36,7 @@ impl KeysApi {
         &self,
         request: &Request,
         caller: Caller,
-        /// The key, decoded and without quotes.
+        /// The key, with or without the quotes of its header.
         key: Path<String>,
         /// The operation that the key was used for; `createReservation` if absent.
         operation: Query<OperationBody>,
@@ -65,10 +65,7 @@ impl QueryValue for OperationBody {
 async fn get(request: &Request, caller: &Caller, key: &str, operation: OperationBody) -> Result<IdempotencyKeyBody, Problem> {
     QueryParameters::read(request, &["operation"])?;
     let service = Service::of(request)?;
-    let not_found = || Problem::new(Code::NotFound, "This key was never used for this operation, or it has expired.");
-    let key = key::from_path(key).map_err(|()| not_found())?;
-    let record = service.find(&KeyDigest::of(caller.account(), operation.into(), key.as_str())).await?;
-    let record = record.filter(|r| !r.is_expired()).ok_or_else(not_found)?;
+    let (key, record) = find(&service, caller, operation.into(), key).await?;
     let (completed_at_ms, expires_at_ms) = match record.state {
         State::Completed { completed_at_ms, expires_at_ms, .. } => (Some(completed_at_ms), Some(expires_at_ms)),
         State::Released { expires_at_ms, .. } => (None, expires_at_ms),
@@ -86,6 +83,16 @@ async fn get(request: &Request, caller: &Caller, key: &str, operation: Operation
         expires_at: expires_at_ms.map(time),
         reservation_id: record.reservation_id,
     })
+}
+
+async fn find(service: &Service, caller: &Caller, operation: Operation, path: &str) -> Result<(IdempotencyKey, Record), Problem> {
+    for key in key::meant_by_path(path) {
+        let record = service.find(&KeyDigest::of(caller.account(), operation, key.as_str())).await?;
+        if let Some(record) = record.filter(|record| !record.is_expired()) {
+            return Ok((key, record));
+        }
+    }
+    Err(Problem::new(Code::NotFound, "This key was never used for this operation, or it has expired."))
 }
 
 fn policy(request: &Request) -> Result<IdempotencyPolicyBody, Problem> {

@@ -83,6 +83,11 @@ pub fn from_path(text: &str) -> Result<IdempotencyKey, ()> {
     if length_ok && characters_ok && spaces_inside { Ok(IdempotencyKey(text.to_owned())) } else { Err(()) }
 }
 
+/// The keys that a path may mean, the literal one first: quotes may belong to a key, or be copied from its header.
+pub(crate) fn meant_by_path(text: &str) -> impl Iterator<Item = IdempotencyKey> + use<> {
+    [Some(text.to_owned()), quoted(text.as_bytes())].into_iter().flatten().filter_map(|key| from_path(&key).ok())
+}
+
 /// Reads an Item of RFC 9651 that is a String. Its parameters are ignored.
 fn quoted(text: &[u8]) -> Option<String> {
     match Parser::new(text).parse::<Item>().ok()?.bare_item {

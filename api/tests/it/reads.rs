@@ -163,6 +163,8 @@ async fn a_key_that_needs_escaping_can_be_read(case: &Case) {
     let record = service.get("/idempotency-keys/a%2Fb%20%22c%22%25?operation=createReservation").await;
     assert_eq!(record.status, 200, "{record:?}");
     assert_eq!((record.json()["key"].as_str(), record.json()["reservation_id"].as_str()), (Some("a/b \"c\"%"), Some(first.id().as_str())));
+    let quoted = service.get("/idempotency-keys/%22a%2Fb%20%5C%22c%5C%22%25%22").await;
+    assert_eq!(quoted.json(), record.json(), "the key as its header has it");
     let other = service.get("/idempotency-keys/a%2Fb%20%22c%22%25?operation=changeReservation").await;
     other.expect_problem(404, "not-found");
     service.get("/idempotency-keys/a?operation=somethingElse").await.expect_problem(400, "request-invalid");
