@@ -1,8 +1,10 @@
 //! `api token create|list|revoke`
 
-use entity::database::Database;
+use entity::database::{Database, StoreError};
+use entity::lifecycle::{KeyFilter, Keys};
 use entity::tables::api_token;
 use entity::tables::api_token_use;
+use entity::tables::reservation;
 use entity::timestamp::Timestamp;
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
@@ -18,13 +20,14 @@ pub async fn run(db: &Database, command: &TokenCommand) -> Result<(String, Optio
     match command {
         TokenCommand::Create { account, role } => {
             let first = !api_token::any(db).await?;
+            let strands_local = first && account != "local" && has_data(db, "local").await?;
             let token = new_token();
             api_token::add(db, &token, account, *role).await?;
             let note = first.then(|| {
-                "This is the first token. After its next start, the server is no longer open: every request needs a token. \
-                 Existing reservations and keys belong to the account `local`, and a retry under another account books again. \
-                 To keep using them, create a token with --account local."
-                    .to_owned()
+                let closed = "This is the first token. After its next start, the server is no longer open: every request needs a token.";
+                let local = "Existing reservations and keys belong to the account `local`, and a retry under another account books again. \
+                             To keep using them, create a token with --account local.";
+                if strands_local { format!("{closed} {local}") } else { closed.to_owned() }
             });
             Ok((format!("{token}\n"), note))
         }
@@ -63,6 +66,12 @@ pub async fn run(db: &Database, command: &TokenCommand) -> Result<(String, Optio
             _ => Ok((String::new(), Some("revoked; running servers refuse the token within 5 s".into()))),
         },
     }
+}
+
+async fn has_data(db: &Database, account: &str) -> Result<bool, StoreError> {
+    let reservations = reservation::list(db, account, reservation::Filter { limit: 1, ..Default::default() }).await?;
+    let keys = KeyFilter { account: Some(account.to_owned()), limit: 1, ..KeyFilter::default() };
+    Ok(!reservations.is_empty() || !Keys::new(db.clone()).list(&keys).await?.is_empty())
 }
 
 /// The token has 244 random bits from the operating system.

@@ -8,6 +8,7 @@ tests!(both [
     without_a_valid_token_nothing_else_is_checked,
     a_new_token_works_and_is_never_stored_in_clear_text,
     the_first_token_counts_before_the_restart_and_after_it,
+    the_first_token_warns_about_local_only_if_it_has_data,
     the_list_shows_the_last_use_of_a_token,
     a_revoked_token_is_refused_and_stays_revoked,
     checks_run_in_the_documented_order,
@@ -259,4 +260,22 @@ async fn an_open_server_refuses_requests_from_a_proxy(case: &Case) {
     // A server with tokens accepts such a request.
     let closed = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1").start().await;
     closed.post(&key, &body).header("X-Forwarded-For", "192.0.2.60").await.expect_created();
+}
+
+async fn the_first_token_warns_about_local_only_if_it_has_data(case: &Case) {
+    let warns = async |account: &str| {
+        let created = case.program("api").arguments(["token", "create", "--account", account]).run().await;
+        assert!(created.expect_success().stderr.contains("first token"), "{created:?}");
+        case.database.execute("DELETE FROM api_token").await;
+        created.stderr.contains("`local`")
+    };
+    assert!(!warns("acme").await);
+    let (upstream, service) = case.start_service().await;
+    let refused = case.body();
+    upstream.on_post(&refused, [vec![Status(409)]]);
+    service.settle(&case.key(), &refused).await.expect_problem(422, "booking-rejected");
+    assert!(warns("acme").await, "it has a key");
+    service.settle(&case.key(), &case.body()).await.expect_reserved();
+    case.database.execute("DELETE FROM idempotency_key").await;
+    assert!(warns("acme").await && !warns("local").await, "it has a reservation");
 }
