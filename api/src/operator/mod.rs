@@ -83,7 +83,7 @@ impl OperatorApi {
     /// How many keys wait, and for how long
     #[oai(path = "/summary", method = "get", operation_id = "getSummary")]
     async fn summary(&self, request: &Request) -> Result<Json<SummaryBody>> {
-        let (service, _) = operator(request, &[])?;
+        let (service, _) = lenient_operator(request)?;
         let (keys, db) = (service.keys.clone(), service.db().clone());
         let read = async move { Ok((keys.backlog().await?, entity::tables::job_run::all(&db).await?)) };
         let (backlog, runs) = service.storage(read).await?;
@@ -106,7 +106,7 @@ impl OperatorApi {
         /// Only keys after this reference: the last one of the page before.
         after: Query<Option<String>>,
     ) -> Result<Json<Vec<KeyBody>>> {
-        let (service, _) = operator(request, &["state", "account", "older_than_s", "limit", "after"])?;
+        let (service, _) = lenient_operator(request)?;
         let filter = filter(state.0.map(Into::into), account.0, older_than_s.0, limit.0, after.0);
         let keys = service.keys.clone();
         let found = service.storage(async move { keys.list(&filter).await }).await?;
@@ -123,7 +123,7 @@ impl OperatorApi {
         /// A reference, a reservation's id, a `client_reference`, a booking id, the `Request-Id` of a response, or a key that a caller sent.
         name: Path<String>,
     ) -> Result<Json<KeyDetailBody>> {
-        let (service, _) = operator(request, &[])?;
+        let (service, _) = lenient_operator(request)?;
         let found = service.operator.find(&KeyName::Any(name.0)).await.map_err(problem)?;
         let id = match &found {
             Found::Key(key) => key.reservation_id.clone(),
@@ -138,7 +138,7 @@ impl OperatorApi {
     /// Ask the booking system for the booking of a key
     #[oai(path = "/keys/:reference/booking", method = "get", operation_id = "lookUpBooking")]
     async fn look_up(&self, request: &Request, reference: Path<String>) -> Result<Json<BookingBody>> {
-        let (service, _) = operator(request, &[])?;
+        let (service, _) = lenient_operator(request)?;
         let key = service.operator.find_key(&KeyName::Any(reference.0)).await.map_err(problem)?;
         let found = service.operator.look_up(&key.reservation_id).await.map_err(problem)?;
         let carried_out = service.operator.carried_out(&key, &found).await.map_err(problem)?;
@@ -160,7 +160,7 @@ impl OperatorApi {
         let ResolveBody { booking_id, not_booked, force, reason, attempt, dry_run } = body.0;
         let action = ActionBody { reason, attempt, dry_run };
         let finding = finding(booking_id, not_booked)?;
-        let (service, caller) = operator(request, &[])?;
+        let (service, caller) = lenient_operator(request)?;
         let key = seen(&service.operator, reference.0, &action).await?;
         let state = if action.dry_run {
             service.operator.preview(&key, &finding, force).await.map_err(problem)?
@@ -174,7 +174,7 @@ impl OperatorApi {
     /// Let the release job look a key up again now
     #[oai(path = "/keys/:reference/look-again", method = "post", operation_id = "lookAgain")]
     async fn look_again(&self, request: &Request, reference: Path<String>, body: Json<ActionBody>) -> Result<Json<DoneBody>> {
-        let (service, caller) = operator(request, &[])?;
+        let (service, caller) = lenient_operator(request)?;
         let key = seen(&service.operator, reference.0, &body.0).await?;
         let said = || OperatorAction { said: "look again".into(), reason: body.0.reason.clone(), operator: caller.name };
         let said = (!body.0.dry_run).then(said);
@@ -279,6 +279,15 @@ fn finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding, Prob
 /// the operation would reach every key.
 fn operator(request: &Request, known: &[&str]) -> Result<(Arc<Service>, OperatorCaller), Problem> {
     QueryParameters::read(request, known)?;
+    lenient_operator(request)
+}
+
+/// For the operations of release 0.2.0, whose callers may send parameters of their own. Only `dry_run` is refused: it belongs in the body, and
+/// ignoring it would carry out what was meant as a trial.
+fn lenient_operator(request: &Request) -> Result<(Arc<Service>, OperatorCaller), Problem> {
+    if form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes()).any(|(name, _)| name == "dry_run") {
+        return Err(crate::query::invalid("dry_run", "is not in the API description"));
+    }
     let caller = request.data::<OperatorCaller>().cloned().ok_or_else(Problem::internal)?;
     Ok((Service::of(request)?, caller))
 }

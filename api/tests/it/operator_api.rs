@@ -177,6 +177,14 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
             }
         }
     }
+    // Callers of release 0.2.0 may send parameters of their own.
+    for path in ["summary", "keys", &format!("keys/{reference}"), &format!("keys/{reference}/booking"), "deliveries"] {
+        let reply = service.get(&format!("/operator/{path}?_=1")).token(&token).unchecked().await;
+        assert_eq!(reply.status == 400, path == "deliveries", "{path}: {reply:?}");
+    }
+    let trial = json!({"reason": "r", "attempt": key["attempt"], "booking_id": "BK-9", "dry_run": true});
+    let reply = service.request("POST", &format!("/operator/keys/{reference}/resolve?_=1")).token(&token).unchecked().json(&trial).await;
+    assert_eq!(reply.status, 200, "{reply:?}");
     let misspelt = service.get("/operator/keys?state=unknown").token(&token).unchecked().await;
     assert!(misspelt.text().contains("the query parameter `state` cannot be read"), "{misspelt:?}");
     let now = service.get(&format!("/operator/keys/{reference}")).token(&token).unchecked().await;

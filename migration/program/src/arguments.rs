@@ -38,9 +38,12 @@ pub fn parse<T: Parser>() -> Result<T, ExitCode> {
         ExitCode::from(2)
     })?;
     let environment = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()).collect();
-    if let Some((name, meant)) = misspelt_setting(&T::command(), &environment) {
-        print_error(format_args!("{name} is not a setting; did you mean {meant}?"));
-        return Err(ExitCode::from(2));
+    for (name, meant) in misspelt_settings(&T::command(), &environment) {
+        if protects_bookings(&meant) {
+            print_error(format_args!("{name} is not a setting; did you mean {meant}?"));
+            return Err(ExitCode::from(2));
+        }
+        print_error(format_args!("warning: {name} is not a setting and is ignored; did you mean {meant}?"));
     }
     Ok(arguments)
 }
@@ -75,15 +78,24 @@ fn quoted_setting(command: &Command, environment: impl Iterator<Item = (OsString
     texts.filter(|(name, value)| is_setting(name) && is_quoted(value)).map(|(name, _)| name).min()
 }
 
-/// Finds a variable that differs in one letter from a setting that is not set. That setting would silently keep its default: with `BOOKING_ULR`,
-/// the service would book in its sandbox.
-fn misspelt_setting(command: &Command, environment: &BTreeSet<String>) -> Option<(String, String)> {
+/// Whether the default of this setting can lose or repeat a booking: with `BOOKING_ULR`, the service would book in its sandbox. A name close to any
+/// other setting, such as `API_TOKEN`, may well belong to another program.
+fn protects_bookings(setting: &str) -> bool {
+    setting.starts_with("BOOKING_") || setting.starts_with("OCTO_") || matches!(setting, "DATABASE_URL" | "ABSENT_AFTER" | "KEY_RETENTION")
+}
+
+/// Finds the variables that differ in one letter from a setting that is not set. That setting would silently keep its default.
+fn misspelt_settings(command: &Command, environment: &BTreeSet<String>) -> Vec<(String, String)> {
     let settings: BTreeSet<&str> = command.get_arguments().filter_map(|argument| argument.get_env()?.to_str()).collect();
     let (set, unset): (Vec<&str>, Vec<&str>) = settings.iter().partition(|setting| environment.contains(**setting));
-    environment.iter().filter(|name| !set.contains(&name.as_str())).find_map(|name| {
-        let meant = unset.iter().find(|setting| name.len().abs_diff(setting.len()) <= 1 && strsim::osa_distance(name, setting) == 1)?;
-        Some((name.clone(), (*meant).to_owned()))
-    })
+    environment
+        .iter()
+        .filter(|name| !set.contains(&name.as_str()))
+        .filter_map(|name| {
+            let meant = unset.iter().find(|setting| name.len().abs_diff(setting.len()) <= 1 && strsim::osa_distance(name, setting) == 1)?;
+            Some((name.clone(), (*meant).to_owned()))
+        })
+        .collect()
 }
 
 /// Writes manual pages and shell completions for packages, in which every program has the prefix `reservation-`.
