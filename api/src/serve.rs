@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use entity::database::Database;
 use entity::lifecycle::Keys;
 use entity::tables::api_token::{self, Role};
+use entity::tables::booking_system;
 use jobs::booking::octo::Items;
 use jobs::config::{self as shared, BookingArgs, Protocol};
 use jobs::engine::settle::Settler;
@@ -52,6 +53,7 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     let booking_url = match settings.booking.booking_url.clone() {
         Some(url) => url,
         None => {
+            stop_signal.unless("the database", refuse_sandbox_for_real_bookings(&db)).await?;
             let listener = sandbox_listener(&settings).await?;
             let url = format!("http://{}", listener.local_addr()?);
             let protocol = settings.booking.protocol();
@@ -65,6 +67,9 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     let default_items = sandbox.is_some().then_some(sandbox::octo::ITEMS);
     let booking = shared::booking_system(&settings.booking, booking_url.clone(), default_items)?;
     stop_signal.unless("the booking system", shared::check_booking_system(&*booking)).await?;
+    if sandbox.is_none() {
+        stop_signal.unless("the database", note_booking_system(&db, &booking_url)).await?;
+    }
     let worker = worker_id();
     let journal = Journal::start(db.clone(), worker.clone());
     let settle_settings = shared::settle_settings(&settings.booking, &settings.keys);
@@ -138,6 +143,24 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     // Unfinished work may still store its outcome, so leave it the database.
     if drained {
         let _ = tokio::time::timeout(Duration::from_secs(1), db.close()).await;
+    }
+    Ok(())
+}
+
+/// The sandbox would confirm bookings that nobody made, and cancel real ones only here. A new terminal without the settings is enough for that.
+async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), Failure> {
+    let Some(used) = booking_system::used(db).await? else { return Ok(()) };
+    Err(format!(
+        "BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL. To try the sandbox, use another DATABASE_URL; \
+         to fake bookings in this database, run `api sandbox` and set BOOKING_URL to its address"
+    )
+    .into())
+}
+
+/// A database that cannot store the note can still replay responses, so the start goes on.
+async fn note_booking_system(db: &Database, url: &Url) -> Result<(), Failure> {
+    if let Err(error) = booking_system::note(db, &url.origin().ascii_serialization()).await {
+        tracing::warn!(%error, "cannot note the booking system in the database; the next start tries again");
     }
     Ok(())
 }

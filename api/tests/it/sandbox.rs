@@ -2,7 +2,12 @@
 
 use super::support::prelude::*;
 
-tests!(both [every_faulty_item_ends_with_the_right_result] sqlite [
+tests!(both [
+    every_faulty_item_ends_with_the_right_result,
+    a_database_that_was_used_with_a_booking_url_refuses_the_sandbox,
+    real_bookings_of_an_earlier_release_refuse_the_sandbox,
+    a_database_of_the_sandboxes_keeps_them,
+] sqlite [
     a_separate_sandbox_serves_another_process,
     sandbox_bookings_survive_a_restart,
     a_sandbox_file_that_cannot_be_written_stops_the_start,
@@ -72,5 +77,36 @@ async fn a_sandbox_file_that_cannot_be_written_stops_the_start(case: &Case) {
         let ended = case.program("api").set("BOOKING_PROTOCOL", protocol).run().await;
         let message = &ended.expect_refusal().stderr;
         assert!(message.contains("the sandbox cannot use its file") && message.contains(file), "{ended:?}");
+    }
+}
+
+async fn a_database_that_was_used_with_a_booking_url_refuses_the_sandbox(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    service.kill_9();
+    for program in ["api", "jobs"] {
+        let ended = case.program(program).set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port())).run().await;
+        let message = &ended.expect_refusal().stderr;
+        assert!(message.contains("BOOKING_URL is not set") && message.contains(&upstream.url()), "{ended:?}");
+        assert_eq!(message.contains("run `api sandbox`"), program == "api", "{ended:?}");
+    }
+    a_separate_sandbox_serves_another_process(case).await;
+}
+
+async fn real_bookings_of_an_earlier_release_refuse_the_sandbox(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let id = service.settle(&case.key(), &case.body()).await.id();
+    service.kill_9();
+    case.database.execute("DELETE FROM booking_system").await;
+    let ended = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port())).run().await;
+    assert!(ended.expect_refusal().stderr.contains(&id), "{ended:?}");
+}
+
+/// `jobs` reaches the built-in sandbox by a `BOOKING_URL`, which must not count.
+async fn a_database_of_the_sandboxes_keeps_them(case: &Case) {
+    for (protocol, item_code) in [("http", "ROOM-101"), ("octo", "ROOM-101"), ("http", "ROOM-102")] {
+        let address = format!("127.0.0.1:{}", free_port());
+        let service = case.program("api").set("SANDBOX_LISTEN", &address).set("BOOKING_PROTOCOL", protocol).start().await;
+        service.settle(&case.key(), &item(item_code)).await.expect_reserved();
+        case.program("jobs").set("BOOKING_URL", format!("http://{address}")).arguments(["--once"]).run().await.expect_success();
     }
 }

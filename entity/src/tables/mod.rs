@@ -4,6 +4,7 @@ pub mod api_token;
 pub mod api_token_use;
 pub mod attempt_journal;
 pub mod booking_reference;
+pub mod booking_system;
 pub mod daily_count;
 pub mod idempotency_key;
 pub mod job_run;

@@ -1,0 +1,58 @@
+//! The table `booking_system`: where the bookings of this database are. It keeps a process without `BOOKING_URL` from faking them in the sandbox.
+
+use sea_orm::entity::prelude::*;
+use sea_orm::sea_query::OnConflict;
+use sea_orm::{ActiveValue::Set, QuerySelect as _, QueryTrait as _};
+
+use super::reservation;
+use crate::database::{Database, StoreError};
+
+#[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+#[sea_orm(table_name = "booking_system")]
+pub struct Model {
+    /// Always 1.
+    #[sea_orm(primary_key, auto_increment = false)]
+    pub id: i32,
+    /// Scheme, host and port of the latest `BOOKING_URL`. Its path may hold a secret.
+    pub origin: String,
+}
+
+#[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+pub enum Relation {}
+
+impl ActiveModelBehavior for ActiveModel {}
+
+/// The booking ids of the two sandboxes, as patterns of `LIKE`.
+const SANDBOX_IDS: [&str; 2] = ["BK-____________", "OC-____________"];
+
+/// Notes that a server books at `origin`. A usual restart writes nothing.
+///
+/// # Errors
+/// [`StoreError`]: it may or may not be noted.
+pub async fn note(db: &Database, origin: &str) -> Result<(), StoreError> {
+    if noted(db).await?.as_deref() == Some(origin) {
+        return Ok(());
+    }
+    let insert = Entity::insert(ActiveModel { id: Set(1), origin: Set(origin.to_owned()) });
+    let upsert = insert.on_conflict(OnConflict::column(Column::Id).update_column(Column::Origin).to_owned());
+    db.execute_aside("note booking system", &upsert.into_query()).await.map(|_| ())
+}
+
+/// Names the booking system that this database was used with. `None`: it has seen the built-in sandbox at most.
+///
+/// Releases before 0.4.0 noted nothing, so a booking id that no sandbox makes counts too. Only a database of the sandbox is read to its end.
+///
+/// # Errors
+/// [`StoreError`]
+pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
+    if let Some(origin) = noted(db).await? {
+        return Ok(Some(format!("the booking system at {origin}")));
+    }
+    let real = SANDBOX_IDS.iter().fold(reservation::Entity::find(), |all, id| all.filter(reservation::Column::BookingId.not_like(*id)));
+    let found = db.all::<reservation::Model>("find real booking", &real.limit(1).into_query()).await?;
+    Ok(found.first().map(|real| format!("a booking system (see the reservation {})", real.id)))
+}
+
+async fn noted(db: &Database) -> Result<Option<String>, StoreError> {
+    Ok(db.all::<Model>("read booking system", &Entity::find().into_query()).await?.pop().map(|row| row.origin))
+}
