@@ -41,6 +41,7 @@ async fn parse_and_run() -> ExitCode {
 }
 
 async fn run(Arguments { command, settings }: Arguments) -> Result<(), Box<dyn Error>> {
+    settings.booking.use_proxies();
     match command {
         None => serve::serve(settings).await,
         Some(Command::Sandbox { protocol }) => serve::serve_sandbox(protocol, settings).await,

@@ -14,7 +14,7 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
 use crate::booking::http::HttpBookingSystem;
 use crate::booking::octo::{Items, OctoBookingSystem};
-use crate::booking::{BookingSystem, CheckError, HttpSettings};
+use crate::booking::{BookingSystem, CheckError, HttpSettings, proxy};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
 use crate::process::boot_clock::millis;
@@ -53,6 +53,12 @@ pub struct BookingArgs {
     /// Bearer token for the booking system
     #[arg(long, env, value_name = "TOKEN", hide_env_values = true, value_parser = bearer_token, global = true)]
     pub booking_token: Option<String>,
+    /// Proxy for the calls to BOOKING_URL, such as http://proxy.example:3128; HTTPS_PROXY and the like are ignored
+    #[arg(long, env, value_name = "URL", hide_env_values = true, value_parser = proxy_address, global = true)]
+    pub booking_proxy: Option<Url>,
+    /// Proxy for the calls to webhooks on other machines
+    #[arg(long, env, value_name = "URL", hide_env_values = true, value_parser = proxy_address, global = true)]
+    pub webhook_proxy: Option<Url>,
     /// Longest duration of a call to the booking system
     #[arg(long, env, value_name = "DURATION", default_value = "10s", value_parser = duration, global = true)]
     pub booking_timeout: Duration,
@@ -92,6 +98,16 @@ pub struct BookingArgs {
 }
 
 impl BookingArgs {
+    /// Lets all clients that this process makes from now on use the proxies. The built-in sandbox is never behind one.
+    pub fn use_proxies(&self) {
+        let booking_proxy = self.booking_proxy.as_ref().filter(|_| self.booking_url.is_some());
+        for (used, url) in [(&proxy::BOOKING, booking_proxy), (&proxy::WEBHOOKS, self.webhook_proxy.as_ref())] {
+            if let Some(url) = url {
+                used.get_or_init(|| url.clone());
+            }
+        }
+    }
+
     #[must_use]
     pub fn protocol(&self) -> Protocol {
         self.booking_protocol.unwrap_or(Protocol::Http)
@@ -363,6 +379,13 @@ fn base_address(text: &str) -> Result<Url, String> {
         return Err("must have neither a query nor a fragment".into());
     }
     Ok(url)
+}
+
+/// Parses the address of an HTTP proxy. It may hold user and password.
+fn proxy_address(text: &str) -> Result<Url, String> {
+    let is_proxy = |url: &Url| matches!(url.scheme(), "http" | "https") && url.path() == "/" && url.query().or(url.fragment()).is_none();
+    let rule = "must be an address such as http://proxy.example:3128, with any user and password percent-encoded";
+    Url::parse(text).ok().filter(is_proxy).ok_or_else(|| rule.into())
 }
 
 /// The token goes into a header (RFC 6750).

@@ -100,6 +100,7 @@ async fn parse_and_run() -> ExitCode {
 
 async fn run(arguments: Arguments) -> Result<ExitCode, Box<dyn Error>> {
     config::check(&arguments.booking, &arguments.keys)?;
+    arguments.booking.use_proxies();
     if arguments.once && arguments.command.is_some() {
         return Err("--once runs the jobs, so it cannot be used with keys".into());
     }
@@ -150,6 +151,10 @@ async fn run(arguments: Arguments) -> Result<ExitCode, Box<dyn Error>> {
         return once(webhooks(Metrics::default()).run(), &stop, &mut stop_signal, grace).await;
     }
     let Some(booking) = booking else {
+        // The sandbox knows none of the real bookings, so the release job would release their keys.
+        if let Some(used) = stop_signal.unless("the database", entity::tables::booking_system::used(&db)).await? {
+            return Err(format!("BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL as for the server").into());
+        }
         return Err("BOOKING_URL is not set. Set it to the address of your booking system, or to http://127.0.0.1:8001 if api runs \
              its sandbox. Without it, only commands work that do not call the booking system"
             .into());

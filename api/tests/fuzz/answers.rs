@@ -78,11 +78,12 @@ impl Script {
     fn booking_id(&self, must_name: bool) -> Option<String> {
         #[derive(serde::Deserialize)]
         struct Shown {
-            booking_id: String,
+            booking_id: serde_json::Value,
             reference: Option<String>,
         }
         // serde would also accept an array of the values in the right order.
         let Shown { booking_id, reference } = serde_json::from_slice(&self.body).ok().filter(|_| self.body.contains(&b'{'))?;
+        let booking_id = booking_id.as_str().map(str::to_owned).or_else(|| Some(booking_id.as_u64()?.to_string()))?;
         let named = reference.map_or(!must_name, |reference| reference == REFERENCE);
         let blank = booking_id.chars().all(char::is_whitespace);
         let length = booking_id.chars().count();
@@ -178,8 +179,9 @@ fn every_response_is_classified_as_documented() {
                 Some(want) => prop_assert_eq!(id(&booked), Some(want)),
                 None => prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Unreadable)),
             },
+            409 if !script.retry_after.is_empty() => prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Status(409))),
             400 | 402 | 409 | 410 | 422 => prop_assert_eq!(&booked, &SendResult::Refused(refused())),
-            401 | 403 | 404 | 405 => prop_assert_eq!(&booked, &SendResult::NoEffect(NoEffect::Misconfigured { status })),
+            401 | 403 | 404 | 405 | 407 => prop_assert_eq!(&booked, &SendResult::NoEffect(NoEffect::Misconfigured { status })),
             429 => {
                 let SendResult::NoEffect(NoEffect::Busy { retry_after_s }) = booked else { panic!("{booked:?}") };
                 prop_assert!((1..=86_400).contains(&retry_after_s));
@@ -203,10 +205,10 @@ fn every_response_is_classified_as_documented() {
                 let unknown = SendResult::Unknown(Unknown::Status(status));
                 prop_assert_eq!((&changed, &cancelled), (&unknown, &unknown));
             }
-            (400 | 402 | 409 | 422, _) => {
+            (400 | 402 | 409 | 422, _) if status != 409 || script.retry_after.is_empty() => {
                 prop_assert_eq!((&changed, &cancelled), (&SendResult::Refused(refused()), &SendResult::Refused(refused())))
             }
-            (401 | 403 | 405 | 429, _) => {
+            (401 | 403 | 405 | 407 | 429, _) => {
                 prop_assert!(matches!((&changed, &cancelled), (SendResult::NoEffect(_), SendResult::NoEffect(_))))
             }
             _ => prop_assert!(matches!((&changed, &cancelled), (SendResult::Unknown(_), SendResult::Unknown(_)))),

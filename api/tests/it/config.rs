@@ -31,6 +31,8 @@ async fn a_bad_setting_stops_the_start_and_is_named(case: &Case) {
         ("BOOKING_URL", "http://127.0.0.1/ /"),
         ("BOOKING_URL", "http://user@127.0.0.1/"),
         ("BOOKING_URL", "http://127.0.0.1/?a=b"),
+        ("BOOKING_PROXY", "localhost:3128"),
+        ("WEBHOOK_PROXY", "socks5://127.0.0.1:1080"),
         ("BOOKING_TOKEN", "two words"),
         ("BOOKING_TOKEN", "ünsichtbar"),
         ("BOOKING_KEY_RETENTION", "1s"), // not more than BOOKING_TIMEOUT + ABSENT_AFTER
@@ -84,6 +86,7 @@ async fn a_failed_start_prints_no_secret(case: &Case) {
         ("DATABASE_URL", format!("postgres://user:s3cret@127.0.0.1:{unused_port}/x")),
         ("BOOKING_URL", "http://user:s3cret@127.0.0.1/".to_owned()),
         ("BOOKING_URL", "s3cret".to_owned()),
+        ("BOOKING_PROXY", "http://user:s3cret#@127.0.0.1/".to_owned()),
         ("PUBLIC_URL", "https://user:s3cret@book.example/".to_owned()),
         ("PUBLIC_URL", "https://book.example/?token=s3cret".to_owned()),
         ("DATABASE_URL", "postgres://127.0.0.1/x?pasword=s3cret".to_owned()),
@@ -142,13 +145,16 @@ async fn a_port_in_use_stops_the_start(case: &Case) {
 /// With `BOOKING_ULR` alone, the service would book in its sandbox.
 async fn a_misspelt_setting_stops_the_start(case: &Case) {
     let upstream = case.upstream().await;
-    for (setting, misspelt) in [("BOOKING_URL", "BOOKING_ULR"), ("ABSENT_AFTER", "ABSENT_AFTR"), ("LEASE", "LEASES")] {
+    for (setting, misspelt) in [("BOOKING_URL", "BOOKING_ULR"), ("ABSENT_AFTER", "ABSENT_AFTR"), ("DATABASE_URL", "DATABASE_URI")] {
         let refused = case.api(&upstream).unset(setting).set(misspelt, "http://127.0.0.1:1").run().await;
         let line = format!("api: {misspelt} is not a setting; did you mean {setting}?");
         assert_eq!(refused.expect_refusal().stderr.trim(), line);
     }
     // The right one counts, and other programs have variables, too.
     case.api(&upstream).set("BOOKING_ULR", "x").set("RELEASE", "7").set("LISTEN_FDS", "1").start().await;
+    let service = case.api(&upstream).set("API_TOKEN", "s3cret").start().await;
+    assert!(service.log().contains("API_TOKEN is not a setting and is ignored") && !service.log().contains("s3cret"), "{}", service.log());
+    case.api(&upstream).unset("BOOKING_URL").set("API_TOKEN", "x").set("BOOKING_ULR", "x").run().await.expect_refusal();
 }
 
 /// `--help` and the tables in `docs/settings.md` have the same settings and defaults.

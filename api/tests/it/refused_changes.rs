@@ -5,6 +5,7 @@ use super::support::prelude::*;
 tests!(both [
     a_refusal_of_a_duplicated_change_is_not_believed,
     a_refusal_of_a_single_send_is_final_whatever_the_lookup_shows,
+    a_200_that_shows_other_values_is_not_stored_as_the_change,
     an_applied_change_is_never_stored_as_refused,
     an_inconclusive_lookup_leaves_the_outcome_unknown,
     an_unreadable_lookup_does_not_settle_a_refused_change,
@@ -130,4 +131,31 @@ async fn an_unreadable_lookup_does_not_settle_a_refused_change(case: &Case) {
         let now = service.reservation(&first.id()).await;
         assert_eq!(now.json()["quantity"], if applied { json!(7) } else { first.json()["quantity"].clone() });
     }
+}
+
+async fn a_200_that_shows_other_values_is_not_stored_as_the_change(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = start_with_short_timeouts(case, &upstream).await;
+    let (first, change) = (reserve(case, &service).await, json!({"quantity": 5}));
+    let old = vec![Showing(json!({"quantity": 1}))];
+    upstream.on_change([old.clone()]);
+    upstream.on_lookup([old]);
+    service.patch(&first.id(), &case.key(), "*", &change).until_final().await.expect_problem(422, "booking-rejected");
+    assert_eq!(service.reservation(&first.id()).await.json(), first.json());
+    // The booking system may keep a member that does not change in a form of its own.
+    upstream.on_change([vec![Showing(json!({"quantity": 5, "starts_at": "2031-05-06T15:00:00Z"}))]]);
+    assert_eq!(service.patch(&first.id(), &case.key(), "*", &change).await.status, 200);
+    service.kill_9();
+
+    // Without a lookup, nothing proves that the booking has its old values.
+    let upstream = case.upstream_with(true, false).await;
+    let service = start_with_short_timeouts(case, &upstream).await;
+    let (first, key) = (reserve(case, &service).await, case.key());
+    upstream.on_change([vec![Showing(json!({"quantity": 3}))]]);
+    eventually("the change is sent again after the first one had its time", async || {
+        let reply = service.patch(&first.id(), &key, "*", &change).await;
+        assert!(!reply.is_final(), "{reply:?}");
+        (upstream.requests("PATCH").len() >= 4).then_some(())
+    })
+    .await;
 }

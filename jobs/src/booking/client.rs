@@ -8,7 +8,7 @@ use reqwest::header::{self, HeaderMap};
 use reqwest::{Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
-use crate::booking::{NoEffect, SendResult, Unknown, content_coding};
+use crate::booking::{NoEffect, SendResult, Unknown, content_coding, proxy, unreadable};
 use crate::process::telemetry::{self, TRACE};
 
 /// A longer response is unreadable, both before and after decoding.
@@ -32,7 +32,7 @@ pub struct HttpSettings {
     pub keep_connections: bool,
 }
 
-/// The client. It follows no redirect, which could book at a second host, and uses no proxy from the environment.
+/// The client. It follows no redirect, which could book at a second host, and uses no proxy but `BOOKING_PROXY`.
 #[derive(Debug, Clone)]
 pub(super) struct Client {
     client: reqwest::Client,
@@ -61,7 +61,8 @@ impl Client {
         }
         base.set_query(None);
         base.set_fragment(None);
-        let builder = builder(&base, settings.timeout)
+        let builder = builder(&base, settings.timeout, proxy::BOOKING.get())
+            .map_err(|_| SetUpError::Address)?
             .connect_timeout(settings.connect_timeout)
             .pool_max_idle_per_host(if settings.keep_connections { usize::MAX } else { 0 });
         let client = builder.build().map_err(|error| SetUpError::Tls(error.source().unwrap_or(&error).to_string()))?;
@@ -102,6 +103,7 @@ impl Client {
 
     /// Sends any request. A response of more than `limit_bytes` is unreadable.
     pub(super) async fn send(&self, request: RequestBuilder, limit_bytes: usize) -> Result<Reply, Failed> {
+        unreadable::forget();
         let response = request.send().await.map_err(|e| failure(&e))?;
         let (status, retry_after_s, json) = (response.status(), retry_after_s(response.headers()), is_json(response.headers()));
         let headers = response.headers().clone();
@@ -117,17 +119,21 @@ impl Client {
 }
 
 /// What all our clients have in common.
-pub(crate) fn builder(url: &Url, timeout: Duration) -> reqwest::ClientBuilder {
+pub(crate) fn builder(url: &Url, timeout: Duration, proxy: Option<&Url>) -> reqwest::Result<reqwest::ClientBuilder> {
     // Fails if it is installed already, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
-    let builder = reqwest::Client::builder()
+    let mut builder = reqwest::Client::builder()
         .timeout(timeout)
         .pool_idle_timeout(POOL_IDLE)
         .redirect(redirect::Policy::none())
         .no_proxy()
         .user_agent(concat!("reservation-api/", env!("CARGO_PKG_VERSION")));
+    if let Some(proxy) = proxy {
+        builder = builder.proxy(reqwest::Proxy::all(proxy.clone())?);
+    }
     // A small container image may have no CA certificates, and plain HTTP needs none.
-    if url.scheme() == "http" { builder.tls_certs_only([]) } else { builder }
+    let is_plain = proxy.into_iter().chain([url]).all(|url| url.scheme() == "http");
+    Ok(if is_plain { builder.tls_certs_only([]) } else { builder })
 }
 
 /// Sends a request to a webhook, with the same crash points as a call to the booking system. Nobody needs the body of the response.
@@ -173,6 +179,13 @@ pub(super) struct Reply {
     /// It says that it is JSON, and it is.
     pub(super) json: bool,
     pub(super) body: Vec<u8>,
+}
+
+impl Reply {
+    /// A 409 with `Retry-After` is no refusal: it says that an earlier copy of the request is still running, and may yet book.
+    pub(super) fn asks_to_come_again(&self) -> bool {
+        self.headers.contains_key(header::RETRY_AFTER)
+    }
 }
 
 /// Classifies an error of the HTTP client. Only an error before the connection was made proves that nothing was sent.
@@ -221,7 +234,7 @@ async fn read_limited(mut response: Response, limit_bytes: usize) -> Result<Vec<
     loop {
         match response.chunk().await {
             Ok(None) => return Ok(body),
-            Ok(Some(chunk)) if body.len() + chunk.len() > limit_bytes => return Err(Unknown::Unreadable),
+            Ok(Some(chunk)) if body.len() + chunk.len() > limit_bytes => return Err(unreadable::because("the body is too long")),
             Ok(Some(chunk)) => body.extend_from_slice(&chunk),
             Err(error) if error.is_timeout() => return Err(Unknown::TimedOut),
             Err(_) => return Err(Unknown::Disconnected),
@@ -251,7 +264,7 @@ mod tests {
     async fn a_connection_that_was_idle_for_long_is_not_used_again() {
         let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let url: Url = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
-        let client = builder(&url, Duration::from_secs(30)).build().unwrap();
+        let client = builder(&url, Duration::from_secs(30), None).unwrap().build().unwrap();
         let answer = async |stream: &mut tokio::net::TcpStream| {
             let mut request = [0; 1024];
             assert!(stream.read(&mut request).await.unwrap() > 0);

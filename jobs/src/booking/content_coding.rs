@@ -37,7 +37,8 @@ pub(super) fn decode(headers: &HeaderMap, body: Vec<u8>, limit: usize) -> Result
     let most = u64::try_from(limit).unwrap_or(u64::MAX).saturating_add(1);
     match reader.take(most).read_to_end(&mut decoded) {
         Ok(length) if length <= limit => Ok(decoded),
-        Ok(_) | Err(_) => Err(Unknown::Unreadable),
+        Ok(_) => Err(super::unreadable::because("the decoded body is too long")),
+        Err(_) => Err(super::unreadable::because("the compressed body is damaged")),
     }
 }
 

@@ -8,6 +8,7 @@ use serde_json::Value;
 
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::Shown;
+use crate::booking::unreadable::because;
 use crate::booking::{
     Booking, BookingSystem, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Refusal, SendResult, Unknown, is_booking_id,
 };
@@ -29,8 +30,10 @@ struct BookingRequest<'a> {
 
 #[derive(Deserialize)]
 struct BookingResponse {
-    booking_id: String,
-    reference: Option<String>,
+    #[serde(default)]
+    booking_id: Value,
+    #[serde(default)]
+    reference: Value,
 }
 
 impl HttpBookingSystem {
@@ -55,19 +58,26 @@ impl BookingSystem for HttpBookingSystem {
         match self.0.exchange("book", request).await {
             Err(failed) => failed.into(),
             Ok(Reply { status: status @ (200 | 201), body, .. }) => match booking(&body, new.reference, false) {
-                Some(booking) => SendResult::Done { status, result: Created::Booked(booking) },
-                None => SendResult::Unknown(Unknown::Unreadable),
+                Ok(booking) => SendResult::Done { status, result: Created::Booked(booking) },
+                Err(why) => SendResult::Unknown(why),
             },
             Ok(reply @ Reply { status: 404 | 405, .. }) => SendResult::NoEffect(NoEffect::Misconfigured { status: reply.status }),
             Ok(reply) => class(&reply),
         }
     }
 
-    async fn change(&self, reference: &str, key: &str, details: &Details, _: LeaseLasts<'_>) -> SendResult {
+    async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
+        self.change_from(details, reference, key, details, lease_lasts).await
+    }
+
+    async fn change_from(&self, before: &Details, reference: &str, key: &str, details: &Details, _: LeaseLasts<'_>) -> SendResult {
         let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(reference, details));
         match self.0.exchange("change", request).await {
             Err(failed) => failed.into(),
-            Ok(reply @ Reply { status: 200 | 204, .. }) => done(&reply, reference),
+            Ok(reply @ Reply { status: 200 | 204, .. }) => match done(&reply, reference) {
+                SendResult::Done { .. } if Shown::read(&reply.body).contradicts(before, details) => SendResult::Unknown(Unknown::NotShown),
+                result => result,
+            },
             Ok(reply @ Reply { status: 404, json: true, .. }) => SendResult::Refused(refusal(&reply)),
             // A gateway's error page says nothing about the booking.
             Ok(Reply { status: 410, json: false, .. }) => SendResult::Unknown(Unknown::Status(410)),
@@ -89,10 +99,7 @@ impl BookingSystem for HttpBookingSystem {
 
     async fn look_up(&self, reference: &str) -> LookupResult {
         match self.0.exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference)).await {
-            Ok(Reply { status: 200, body, .. }) => match booking(&body, reference, true) {
-                Some(booking) => LookupResult::Found(booking),
-                None => LookupResult::Unknown(Unknown::Unreadable),
-            },
+            Ok(Reply { status: 200, body, .. }) => booking(&body, reference, true).map_or_else(LookupResult::Unknown, LookupResult::Found),
             Ok(Reply { status: 404, json: true, .. }) => LookupResult::NotFound,
             Ok(reply) => LookupResult::Unknown(Unknown::Status(reply.status)),
             Err(failed) => LookupResult::Unknown(failed.into()),
@@ -101,24 +108,25 @@ impl BookingSystem for HttpBookingSystem {
 
     async fn describe(&self, reference: &str) -> Option<Details> {
         let reply = self.0.exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference)).await.ok()?;
-        booking(&reply.body, reference, true).filter(|_| reply.status == 200)?;
+        booking(&reply.body, reference, true).ok().filter(|_| reply.status == 200)?;
         serde_json::from_slice(&reply.body).ok()
     }
 }
 
 /// A change or cancellation with a successful status. 200 comes with the booking: a gateway may answer 200 with a page of its own.
 fn done(reply: &Reply, reference: &str) -> SendResult {
-    match reply.status == 204 || booking(&reply.body, reference, true).is_some() {
-        true => SendResult::Done { status: reply.status, result: () },
-        false => SendResult::Unknown(Unknown::Unreadable),
+    match booking(&reply.body, reference, true) {
+        Err(why) if reply.status != 204 => SendResult::Unknown(why),
+        Ok(_) | Err(_) => SendResult::Done { status: reply.status, result: () },
     }
 }
 
 /// Classifies a status that means the same for all methods.
 fn class<T>(reply: &Reply) -> SendResult<T> {
     match reply.status {
+        409 if reply.asks_to_come_again() => SendResult::Unknown(Unknown::Status(409)),
         400 | 402 | 409 | 410 | 422 => SendResult::Refused(refusal(reply)),
-        status @ (401 | 403 | 405) => SendResult::NoEffect(NoEffect::Misconfigured { status }),
+        status @ (401 | 403 | 405 | 407) => SendResult::NoEffect(NoEffect::Misconfigured { status }),
         429 => SendResult::NoEffect(NoEffect::Busy { retry_after_s: reply.retry_after_s }),
         status => SendResult::Unknown(Unknown::Status(status)),
     }
@@ -144,19 +152,30 @@ fn body<'a>(reference: &'a str, details: &'a Details) -> BookingRequest<'a> {
 }
 
 /// Reads a booking. It must name our reference; only the response to a `POST` may leave it out.
-fn booking(body: &[u8], reference: &str, must_name: bool) -> Option<Booking> {
+fn booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Unknown> {
     // serde would also read a struct from an array.
-    let is_object = body.trim_ascii_start().starts_with(b"{");
-    let response: BookingResponse = serde_json::from_slice(body).ok().filter(|_| is_object)?;
-    let named = match &response.reference {
-        // A UUID may come back in capitals (RFC 9562, section 4).
-        Some(named) => named.eq_ignore_ascii_case(reference),
-        None => !must_name,
-    };
-    if !named || !is_booking_id(&response.booking_id) {
-        return None;
+    if !body.trim_ascii_start().starts_with(b"{") {
+        return Err(because("the body is not a JSON object"));
     }
-    Some(Booking { booking_id: response.booking_id, shown: Shown::read(body) })
+    let response: BookingResponse = serde_json::from_slice(body).map_err(|error| {
+        because(if error.is_data() { "`booking_id` or `reference` occurs twice" } else { "the body is not valid JSON" })
+    })?;
+    match response.reference {
+        // A UUID may come back in capitals (RFC 9562, section 4).
+        Value::String(named) if named.eq_ignore_ascii_case(reference) => {}
+        Value::Null if !must_name => {}
+        Value::Null => return Err(because("`reference` is missing")),
+        _ => return Err(because("`reference` is not ours")),
+    }
+    let booking_id = match response.booking_id {
+        Value::String(id) if is_booking_id(&id) => id,
+        Value::String(_) => return Err(because("`booking_id` is blank, too long, or has a control character")),
+        // A negative number more likely reports a failure, and a fraction has no exact digits.
+        Value::Number(id) if id.is_u64() => id.to_string(),
+        Value::Null => return Err(because("`booking_id` is missing")),
+        _ => return Err(because("`booking_id` is neither a string nor an unsigned integer")),
+    };
+    Ok(Booking { booking_id, shown: Shown::read(body) })
 }
 
 #[cfg(test)]
@@ -165,13 +184,17 @@ mod tests {
 
     #[test]
     fn a_booking_must_have_an_id_and_name_no_other_reference() {
-        let is_read = |body: &str, must_name| booking(body.as_bytes(), "ours", must_name).is_some();
+        let is_read = |body: &str, must_name| booking(body.as_bytes(), "ours", must_name).is_ok();
         let cases = [
             (r#"{"booking_id":"BK-1","reference":"ours"}"#, true, true),
             (r#"{"booking_id":"BK-1","reference":"OURS"}"#, true, true),
             (r#"{"booking_id":"BK-1"}"#, true, false),
             (r#"{"booking_id":"BK-1","reference":"theirs"}"#, false, false),
             (r#"{"booking_id":"","reference":"ours"}"#, false, false),
+            (r#"{"booking_id":48151,"reference":"ours"}"#, true, true),
+            (r#"{"booking_id":-1,"reference":"ours"}"#, false, false),
+            (r#"{"booking_id":1.5,"reference":"ours"}"#, false, false),
+            (r#"{"booking_id":1,"booking_id":2,"reference":"ours"}"#, false, false),
             (r#"["BK-1","ours"]"#, false, false),
         ];
         for (body, after_a_post, after_a_lookup) in cases {

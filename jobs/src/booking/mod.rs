@@ -7,8 +7,10 @@ pub(crate) mod client;
 mod content_coding;
 pub mod http;
 pub mod octo;
+pub(crate) mod proxy;
 mod refusal;
 pub mod shown;
+pub(crate) mod unreadable;
 
 use async_trait::async_trait;
 use entity::tables::reservation::Details;
@@ -35,6 +37,18 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
     /// Changes the booking of `reference` to these values. The change has a `key` of its own, and repeating it has no further effect. For `lease_lasts`
     /// see [`NewBooking`].
     async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult;
+
+    /// As [`BookingSystem::change`], for an adapter that needs the values `before` the change to tell whether its response shows the change.
+    async fn change_from(
+        &self,
+        _before: &Details,
+        reference: &str,
+        key: &str,
+        details: &Details,
+        lease_lasts: LeaseLasts<'_>,
+    ) -> SendResult {
+        self.change(reference, key, details, lease_lasts).await
+    }
 
     /// Cancels the booking or the hold of `reference`. The cancellation has a `key` of its own.
     async fn cancel(&self, reference: &str, key: &str) -> SendResult;
@@ -115,7 +129,7 @@ pub fn is_same_id(one: &str, other: &str) -> bool {
 pub enum NoEffect {
     /// There was no connection, or a request that must come before the booking, such as a check of availability, got no response.
     NoConnection,
-    /// 401, 403, 404 or 405: our token or our address is wrong.
+    /// 401, 403, 404, 405 or 407: our token, our address or the password of our proxy is wrong.
     Misconfigured { status: u16 },
     /// 429.
     Busy {

@@ -56,6 +56,21 @@ impl Shown {
         }
     }
 
+    /// Whether the booking shows another value than the change asked for. Only the members that it changes count. Booking systems shorten texts, so a
+    /// note counts only if the change has nothing else and the old one is still shown.
+    #[must_use]
+    pub fn contradicts(&self, before: &Details, after: &Details) -> bool {
+        let differs = |shown: Option<Option<ShownTime>>, old, new| old != new && shown.is_some_and(|shown| !ShownTime::is(shown, new));
+        let shows_note =
+            |details: &Details| self.note.as_ref().is_some_and(|shown| is_same_text(shown.as_deref(), details.note.as_deref()));
+        if (before.quantity, before.starts_at, before.ends_at) == (after.quantity, after.starts_at, after.ends_at) {
+            return shows_note(before) && !shows_note(after);
+        }
+        (before.quantity != after.quantity && self.quantity.is_some_and(|shown| shown != i64::from(after.quantity)))
+            || differs(self.starts_at, before.starts_at, after.starts_at)
+            || differs(self.ends_at, before.ends_at, after.ends_at)
+    }
+
     /// Whether a change from `before` to `after` took effect. Only the members that it changes count, and only if the shown value matches
     /// exactly one of the two. The note counts if nothing else decides: booking systems shorten texts. A change that changes nothing counts as not
     /// applied.
@@ -140,6 +155,28 @@ mod tests {
 
     fn effect(shown: &Value, before: &Value, after: &Value) -> Change {
         Shown::read(shown.to_string().as_bytes()).compare(&details(before), &details(after))
+    }
+
+    #[test]
+    fn only_a_changed_member_contradicts_a_change() {
+        let (ten, eleven) = ("2031-05-06T10:00:00Z", "2031-05-06T11:00:00Z");
+        let before = details(&json!({"quantity": 2, "starts_at": ten, "note": "window"}));
+        for (change, shown, contradicts) in [
+            (json!({"quantity": 5}), json!({"quantity": 2}), true),
+            (json!({"quantity": 5}), json!({"quantity": 3}), true),
+            (json!({"quantity": 5}), json!({}), false),
+            (json!({"quantity": 5, "note": "aisle"}), json!({"quantity": 5, "starts_at": eleven, "note": "window"}), false),
+            (json!({"starts_at": eleven}), json!({"starts_at": ten}), true),
+            (json!({"starts_at": eleven}), json!({"starts_at": "2031-05-06T20:00:00+09:00", "quantity": 9}), false),
+            (json!({"ends_at": eleven}), json!({"ends_at": null}), true),
+            (json!({"note": "aisle"}), json!({"note": "window"}), true),
+            (json!({"note": "aisle"}), json!({"note": "ais"}), false),
+            (json!({}), json!({"note": "window"}), false),
+        ] {
+            let mut after = serde_json::to_value(&before).unwrap();
+            after.as_object_mut().unwrap().extend(change.as_object().unwrap().clone());
+            assert_eq!(Shown::read(shown.to_string().as_bytes()).contradicts(&before, &details(&after)), contradicts, "{change} {shown}");
+        }
     }
 
     #[test]

@@ -7,7 +7,7 @@ use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, Url};
 
 use super::CALL_TIMEOUT;
-use crate::booking::client;
+use crate::booking::{client, proxy};
 
 /// Checks the address of a new webhook.
 ///
@@ -31,8 +31,11 @@ fn is_loopback(url: &Url) -> bool {
 
 pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, String> {
     let url = Url::parse(url).map_err(|error| error.to_string())?;
-    let mut builder = client::builder(&url, CALL_TIMEOUT);
-    if !allows_private && !is_loopback(&url) {
+    // Through a proxy, a loopback address would lead to the proxy's machine.
+    let proxy = proxy::WEBHOOKS.get().filter(|_| !is_loopback(&url));
+    let mut builder = client::builder(&url, CALL_TIMEOUT, proxy).map_err(|error| cause(&error))?;
+    // A proxy resolves the receiver's name itself. We resolve only its own name, which is usually private.
+    if !allows_private && !is_loopback(&url) && proxy.is_none() {
         builder = builder.dns_resolver(PublicOnly);
     }
     builder.build().map_err(|error| cause(&error))

@@ -84,7 +84,8 @@ pub(super) fn is_gone(reply: &Reply) -> bool {
 pub(super) fn class<T>(reply: &Reply) -> SendResult<T> {
     match (status(reply), error(reply)) {
         (429, _) => SendResult::NoEffect(NoEffect::Busy { retry_after_s: reply.retry_after_s }),
-        (status @ (401 | 403), _) => SendResult::NoEffect(NoEffect::Misconfigured { status }),
+        (status @ (401 | 403 | 407), _) => SendResult::NoEffect(NoEffect::Misconfigured { status }),
+        (409, _) if reply.asks_to_come_again() => SendResult::Unknown(Unknown::Status(409)),
         (400..500, Some(error)) if error.error == "INVALID_BOOKING_UUID" => SendResult::Spent,
         (status @ 400..500, Some(error)) => SendResult::Refused(Refusal::said(status, Some(&error.error), error.error_message.as_deref())),
         (..300, _) => SendResult::Unknown(Unknown::Unreadable),

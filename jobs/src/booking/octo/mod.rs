@@ -25,7 +25,7 @@ use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
     Booking, BookingSystem, CheckError, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
-    is_booking_id, is_same_id,
+    is_booking_id, is_same_id, unreadable,
 };
 use crate::process::boot_clock::{BootInstant, millis};
 use catalogue::{Wanted, contact};
@@ -65,8 +65,22 @@ impl OctoBookingSystem {
 
     /// The booking in a response, if it is the one of this reference.
     fn booking(reply: &Reply, reference: &str) -> Option<messages::Booking> {
-        let booking: messages::Booking = if reply.status < 300 { read(reply)? } else { return None };
-        (is_same_id(&booking.uuid, reference) && is_booking_id(&booking.id)).then_some(booking)
+        if reply.status >= 300 {
+            return None;
+        }
+        let lacks = |member: &str| read::<Value>(reply).is_some_and(|body| !body[member].is_string());
+        let cause = match read::<messages::Booking>(reply) {
+            Some(booking) if !is_same_id(&booking.uuid, reference) => "`uuid` is not ours",
+            Some(booking) if !is_booking_id(&booking.id) => "`id` is blank, too long, or has a control character",
+            Some(booking) => return Some(booking),
+            None if !reply.json => "the body is not JSON",
+            None if lacks("id") => "`id` is missing or not a string",
+            None if lacks("uuid") => "`uuid` is missing or not a string",
+            None if lacks("status") => "`status` is missing or not a string",
+            None => "a member has another type than in the standard",
+        };
+        unreadable::because(cause);
+        None
     }
 
     /// Looks the booking up. `None`: the supplier has none.
@@ -245,7 +259,7 @@ fn state(booking: &messages::Booking) -> LookupResult {
         "QUOTE" => LookupResult::HoldCancelled,
         "CANCELLED" if booking.utc_confirmed_at.is_none() => LookupResult::HoldCancelled,
         "CANCELLED" | "REJECTED" => LookupResult::Refused(Refusal::with_status(200)),
-        _ => LookupResult::Unknown(Unknown::Unreadable),
+        _ => LookupResult::Unknown(unreadable::because("`status` is not one of the standard")),
     }
 }
 

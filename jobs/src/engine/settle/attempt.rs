@@ -11,7 +11,7 @@ use entity::tables::reservation::Reservation;
 use super::heartbeat::LiveLease;
 use super::policy::{Leave, Situation, Timing, Trigger};
 use super::{Outcome, SettleSettings, Settler};
-use crate::booking::{NoEffect, Unknown};
+use crate::booking::{NoEffect, Unknown, unreadable};
 use crate::engine::representation::UnreadableRequest;
 use crate::process::boot_clock::{BootInstant, millis};
 use crate::process::telemetry::REQUEST_ID;
@@ -72,8 +72,8 @@ impl<'a> Attempt<'a> {
             }
         }
         match self.record.operation {
-            Operation::Create => self.create().await,
-            Operation::Change | Operation::Cancel => self.change().await,
+            Operation::Create => unreadable::with_causes(self.create()).await,
+            Operation::Change | Operation::Cancel => unreadable::with_causes(self.change()).await,
         }
     }
 
@@ -160,7 +160,7 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) fn log_unknown(&self, call: &str, why: &Unknown) {
-        tracing::warn!(reference = %self.record.reference, call, %why, "inconclusive response of the booking system");
+        tracing::warn!(reference = %self.record.reference, call, why = %unreadable::explain(why), "inconclusive response of the booking system");
     }
 
     /// Ends the attempt without an outcome.

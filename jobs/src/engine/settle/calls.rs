@@ -46,9 +46,10 @@ impl Attempt<'_> {
         result
     }
 
-    pub(super) async fn send_change(&self, details: &Details) -> SendResult {
+    pub(super) async fn send_change(&self, before: &Details, details: &Details) -> SendResult {
         let began = BootInstant::now();
-        let result = self.settler.booking().change(self.booking_reference(), &self.record.reference, details, &|| self.lease_lasts()).await;
+        let (reference, key) = (self.booking_reference(), &self.record.reference);
+        let result = self.settler.booking().change_from(before, reference, key, details, &|| self.lease_lasts()).await;
         self.call_ended("change", send_entry(&result), began);
         result
     }

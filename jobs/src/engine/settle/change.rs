@@ -67,7 +67,7 @@ impl Attempt<'_> {
     async fn round(&mut self, change: Option<&Update>) -> Round {
         let (began, before) = (BootInstant::now(), self.situation());
         let result = match change {
-            Some(change) => self.send_change(&change.details).await,
+            Some(change) => self.send_change(&change.before.details, &change.details).await,
             None => self.send_cancellation().await,
         };
         match result {
@@ -77,8 +77,10 @@ impl Attempt<'_> {
             }
             SendResult::NoEffect(no_effect) if before.may_unclaim() => Round::Ended(self.unclaim(no_effect).await),
             SendResult::Refused(_) | SendResult::Spent | SendResult::NoEffect(_) => Round::Inconclusive,
-            // An earlier copy had its time. What the booking shows now is what it will show.
-            SendResult::Unknown(Unknown::NotShown) if !before.may_unclaim() && before.refusal_is_trusted(self.timing()) => {
+            // An earlier copy had its time. What a lookup shows now is what the booking will show.
+            SendResult::Unknown(Unknown::NotShown)
+                if self.settings().capabilities.lookup && !before.may_unclaim() && before.refusal_is_trusted(self.timing()) =>
+            {
                 self.refused_or_applied(change, Refusal::not_made(), false, began).await
             }
             // Sending it again would change nothing.

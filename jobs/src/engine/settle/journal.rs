@@ -11,7 +11,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::booking::{LookupResult, NoEffect, SendResult, Unknown};
+use crate::booking::{LookupResult, NoEffect, SendResult, Unknown, unreadable};
 use crate::engine::settle::Outcome;
 use crate::engine::settle::counts::Counts;
 use crate::process::boot_clock::BootInstant;
@@ -133,7 +133,7 @@ impl CallEntry {
             | Unknown::Unreadable
             | Unknown::ContentCoding(_)
             | Unknown::Undecided
-            | Unknown::NotShown => Self { class: "unknown", result: format!("unknown: {why}"), status: None },
+            | Unknown::NotShown => Self { class: "unknown", result: format!("unknown: {}", unreadable::explain(why)), status: None },
         }
     }
 }
