@@ -7,6 +7,7 @@ use clap::{Parser, Subcommand};
 
 use crate::common::database::Engine;
 use crate::common::process::pair;
+use crate::rush;
 use crate::workload::Workload;
 
 /// Requests per second, latency, processor time and memory of `api`, next to limits measured in the same run
@@ -51,6 +52,24 @@ pub struct Arguments {
     /// Measure instead bookings per second before and after the network forgets all connections to PostgreSQL
     #[arg(long)]
     pub forgotten_connections: bool,
+    /// Measure instead a rush on a booking system with limits: all cases, or those named
+    #[arg(long, value_enum, value_name = "CASES", num_args = 0.., require_equals = true, value_delimiter = ',')]
+    pub rush: Option<Vec<rush::Name>>,
+    /// Run the cases of a rush at the same time, for one server and database after the other
+    #[arg(long, requires = "rush")]
+    pub side_by_side: bool,
+    /// Also print a line for each second of a rush
+    #[arg(long, requires = "rush")]
+    pub timeline: bool,
+    /// End each case of a rush after this time, instead of its own limit
+    #[arg(long, value_name = "SECONDS", requires = "rush", value_parser = seconds)]
+    pub stop_after: Option<Duration>,
+    /// The callers of a rush send `Prefer: respond-async`
+    #[arg(long, requires = "rush")]
+    pub respond_async: bool,
+    /// This process measures one row of a rush.
+    #[arg(long, hide = true)]
+    pub rush_row: Option<usize>,
     /// Count instead the instructions of one request, with valgrind
     #[arg(long)]
     pub instructions: bool,
@@ -75,6 +94,7 @@ pub enum Role {
 }
 
 /// A build of `api`.
+#[derive(Clone)]
 pub struct Build {
     pub name: String,
     pub program: PathBuf,

@@ -22,8 +22,7 @@ pub struct Database {
 impl Database {
     /// `None`, with a line that says so, if there is no PostgreSQL server.
     pub async fn create(engine: Engine, folder: &Path) -> Option<Self> {
-        if engine == Engine::Postgres && std::env::var_os("TEST_DATABASE_URL").is_none_or(|url| url.is_empty()) {
-            println!("PostgreSQL: left out, TEST_DATABASE_URL is not set (make bench sets it)");
+        if engine == Engine::Postgres && !has_postgres() {
             return None;
         }
         let store = Store::create(engine, folder).await;
@@ -121,6 +120,15 @@ impl Database {
     pub async fn remove(self) {
         self.store.remove().await;
     }
+}
+
+/// Whether there is a PostgreSQL server. If not, a line says so.
+pub fn has_postgres() -> bool {
+    let is_set = std::env::var_os("TEST_DATABASE_URL").is_some_and(|url| !url.is_empty());
+    if !is_set {
+        println!("PostgreSQL: left out, TEST_DATABASE_URL is not set (make bench sets it)");
+    }
+    is_set
 }
 
 /// Opens one connection just as the server does, with the same pragmas on SQLite.

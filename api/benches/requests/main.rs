@@ -21,6 +21,7 @@ mod metrics;
 mod pgbench;
 mod process;
 mod rounds;
+mod rush;
 mod server;
 mod slow;
 mod sqlite;
@@ -64,6 +65,9 @@ fn run(arguments: &Arguments) -> Outcome<()> {
         if let Some(Role::BookingSystem) = arguments.role {
             return booking::serve().await;
         }
+        if arguments.rush.is_some() {
+            return rush::run(arguments).await;
+        }
         let servers = Servers::prepare(arguments).await?;
         let outcome = if let Some(length) = arguments.slow_senders {
             unless_stopped(slow::run(length, &servers)).await
@@ -82,7 +86,7 @@ fn run(arguments: &Arguments) -> Outcome<()> {
 }
 
 /// Ends the measurement at Ctrl+C, so that servers and databases are still removed.
-async fn unless_stopped(measurement: impl Future<Output = Outcome<()>>) -> Outcome<()> {
+async fn unless_stopped<T>(measurement: impl Future<Output = Outcome<T>>) -> Outcome<T> {
     let mut stop = StopSignal::receive()?;
     tokio::select! {
         outcome = measurement => outcome,
