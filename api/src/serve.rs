@@ -73,7 +73,8 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     let worker = worker_id();
     let journal = Journal::start(db.clone(), worker.clone());
     let settle_settings = shared::settle_settings(&settings.booking, &settings.keys);
-    let settler = Settler::new(Keys::new(db.clone()), booking, settle_settings, journal.clone(), tasks.clone());
+    let gate = shared::gate(&settings.booking);
+    let settler = Settler::with_gate(Keys::new(db.clone()), booking, gate.clone(), settle_settings, journal.clone(), tasks.clone());
     let stop_jobs = CancellationToken::new();
     let scheduler = match settings.http.scheduler {
         SchedulerMode::Embedded => Some(start_jobs(&settings, &settler, worker, &stop_jobs).await?),
@@ -123,6 +124,7 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     let began = Instant::now();
     stop_serving.cancel();
     stop_jobs.cancel();
+    gate.close();
     let work = async {
         let _ = listening.await;
         if let Some(scheduler) = scheduler {

@@ -23,6 +23,7 @@ use crate::idempotency::cache::ResponseCache;
 use crate::idempotency::key::KeySyntax;
 use crate::idempotency::response::Content;
 use crate::idempotency::waiters::KeyWaiters;
+use crate::idempotency::waiting_room::WaitingRoom;
 use crate::metrics::Metrics;
 use crate::problem::{Code, Problem};
 use crate::rate_limit::RateLimiter;
@@ -53,6 +54,7 @@ pub struct Service {
     pub wait_limit: Duration,
     /// The process stops: nobody waits for the work of another process any more.
     pub stopping: CancellationToken,
+    pub(crate) waiting_room: WaitingRoom,
     rate_limiter: Option<RateLimiter>,
     /// Keys that the rate limiter has counted. Ten requests at once with one key count once.
     admitted: Cache<[u8; 32], ()>,
@@ -81,6 +83,7 @@ impl Service {
             on_duplicate: http.on_duplicate,
             wait_limit: http.wait_limit,
             stopping: CancellationToken::new(),
+            waiting_room: WaitingRoom::new(http.request_memory),
             rate_limiter: http.rate_limit.0.map(|(count, period)| RateLimiter::new(count, period)),
             admitted: recent_keys(),
             storage_faults: LogLimiter::default(),

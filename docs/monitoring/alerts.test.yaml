@@ -12,6 +12,9 @@ tests:
       - { series: 'reservation_api_replays_from_memory_total', values: "1x80" }
       - { series: 'reservation_api_database_reading_age_seconds', values: "1x80" }
       - { series: 'reservation_api_http_answers_total{code="storage-unavailable"}', values: "7x80" }
+      - { series: 'reservation_api_booking_call_seconds_bucket{call="book",le="5.0"}', values: "0+10x80" }
+      - { series: 'reservation_api_booking_call_seconds_bucket{call="book",le="+Inf"}', values: "0+10x80" }
+      - { series: 'reservation_api_booking_gate_waiting', values: "0x52 500x12 0x16" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="done"}', values: "0+10x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="unknown"}', values: "0+1x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="not accepted"}', values: "3x80" }
@@ -27,6 +30,8 @@ tests:
       - { eval_time: 15m, alertname: ReservationApiDown }
       - { eval_time: 15m, alertname: ReservationProcessDown }
       - { eval_time: 15m, alertname: ReservationBookingsSlow }
+      - { eval_time: 15m, alertname: ReservationBookingSystemSlow }
+      - { eval_time: 15m, alertname: ReservationBookingsQueued }
       - { eval_time: 15m, alertname: ReservationDatabaseAway }
       - { eval_time: 15m, alertname: ReservationRequestsNotStored }
       - { eval_time: 15m, alertname: ReservationBookingSystemRejectsUs }
@@ -68,6 +73,13 @@ tests:
       - { series: 'reservation_api_replays_from_memory_total', values: "1x80" }
       - { series: 'reservation_api_database_reading_age_seconds{instance="a"}', values: "0+15x80" }
       - { series: 'reservation_api_http_answers_total{code="storage-unavailable"}', values: "0+2x80" }
+      - { series: 'reservation_api_booking_call_seconds_bucket{call="book",le="5.0"}', values: "0x80" }
+      - { series: 'reservation_api_booking_call_seconds_bucket{call="book",le="10.0"}', values: "0+1x80" }
+      - { series: 'reservation_api_booking_call_seconds_bucket{call="book",le="+Inf"}', values: "0+1x80" }
+      - { series: 'reservation_api_booking_call_seconds_bucket{call="look up",le="5.0"}', values: "0+99x80" }
+      - { series: 'reservation_api_booking_call_seconds_bucket{call="look up",le="10.0"}', values: "0+99x80" }
+      - { series: 'reservation_api_booking_call_seconds_bucket{call="look up",le="+Inf"}', values: "0+99x80" }
+      - { series: 'reservation_api_booking_gate_waiting', values: "500x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="done"}', values: "0+1x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="no connection"}', values: "0+2x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="not accepted"}', values: "0+1x80" }
@@ -86,6 +98,12 @@ tests:
       - eval_time: 15m
         alertname: ReservationBookingsSlow
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: A tenth of the callers waits for more than 5 s } }]
+      - eval_time: 15m
+        alertname: ReservationBookingSystemSlow
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: A tenth of the calls to the booking system takes more than 5 s } }]
+      - eval_time: 15m
+        alertname: ReservationBookingsQueued
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: Calls have waited for the booking system for five minutes } }]
       - eval_time: 15m
         alertname: ReservationDatabaseAway
         exp_alerts: [{ exp_labels: { severity: page, instance: a }, exp_annotations: { summary: a cannot read its database } }]

@@ -23,6 +23,20 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: A tenth of the callers waits for more than 5 s }
 
+      - alert: ReservationBookingSystemSlow
+        # The rule above misses callers who hang up early or get a 202.
+        expr: >
+          histogram_quantile(0.9, sum by (le) (rate(reservation_api_booking_call_seconds_bucket{call!="look up"}[2m]))) > 5
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: A tenth of the calls to the booking system takes more than 5 s }
+
+      - alert: ReservationBookingsQueued
+        expr: max(min_over_time(reservation_api_booking_gate_waiting[2m])) > 0
+        for: 3m
+        labels: { severity: ticket }
+        annotations: { summary: Calls have waited for the booking system for five minutes }
+
       - alert: ReservationDatabaseAway
         expr: reservation_api_database_reading_age_seconds > 30
         for: 1m

@@ -17,6 +17,7 @@ use crate::booking::octo::{Items, OctoBookingSystem};
 use crate::booking::{BookingSystem, CheckError, HttpSettings, proxy};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
+use crate::gate::{Concurrency, Gate, GateSettings, RateOrOff};
 use crate::process::boot_clock::millis;
 use crate::scheduled::scheduler::check_schedule;
 
@@ -65,6 +66,12 @@ pub struct BookingArgs {
     /// Longest wait for a connection to the booking system, including TLS
     #[arg(long, env, value_name = "DURATION", default_value = "2s", value_parser = duration, global = true)]
     pub booking_connect_timeout: Duration,
+    /// Calls to the booking system that one process makes at once: auto finds the system's capacity; or a number, or off
+    #[arg(long, env, value_name = "LIMIT", default_value = "auto", global = true)]
+    pub booking_concurrency: Concurrency,
+    /// Requests that one process sends to the booking system at most, such as 120/m, or off
+    #[arg(long, env, value_name = "RATE", default_value = "off", global = true)]
+    pub booking_rate: RateOrOff,
     /// Whether the booking system deduplicates by our idempotency key
     #[arg(long, env, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set, global = true)]
     pub booking_idempotent: bool,
@@ -280,6 +287,12 @@ fn capabilities(booking: &BookingArgs) -> Capabilities {
         Protocol::Http => Capabilities { idempotent: booking.booking_idempotent, lookup: booking.booking_lookup },
         Protocol::Octo => Capabilities { idempotent: true, lookup: true },
     }
+}
+
+/// A process makes one gate for all its calls.
+#[must_use]
+pub fn gate(booking: &BookingArgs) -> Gate {
+    Gate::new(&GateSettings { concurrency: booking.booking_concurrency, rate: booking.booking_rate.0, timeout: booking.booking_timeout })
 }
 
 #[must_use]

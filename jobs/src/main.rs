@@ -11,6 +11,7 @@ use entity::lifecycle::Keys;
 use jobs::config::{self, BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
 use jobs::engine::settle::Settler;
 use jobs::engine::settle::journal::Journal;
+use jobs::gate::Priority;
 use jobs::operator::Operator;
 use jobs::operator::cli::bookings::{self, BookingsCommand};
 use jobs::operator::cli::database::{self, DatabaseCommand};
@@ -121,7 +122,9 @@ async fn run(arguments: Arguments) -> Result<ExitCode, Box<dyn Error>> {
         Some(url) => Some(config::booking_system(&arguments.booking, url, None)?),
         None => None,
     };
+    let gate = config::gate(&arguments.booking);
     if let Some(command) = &arguments.command {
+        let booking = booking.map(|booking| gate.before(booking, Priority::Settling, settings.answer_within));
         let operator = Operator { keys, booking, settings };
         let run = async {
             Ok::<_, Box<dyn Error>>(match command {
@@ -162,7 +165,7 @@ async fn run(arguments: Arguments) -> Result<ExitCode, Box<dyn Error>> {
     stop_signal.unless("the booking system", config::check_booking_system(&*booking)).await?;
     let tasks = TaskTracker::new();
     let journal = Journal::start(db, worker.clone());
-    let settler = Settler::new(keys, booking, settings, journal.clone(), tasks.clone());
+    let settler = Settler::with_gate(keys, booking, gate, settings, journal.clone(), tasks.clone());
     let exposition = Exposition::new(settler.keys().clone(), settler.metrics().clone());
     let release = scheduled::release_job(settler.clone(), arguments.booking.recovery_calls as usize, worker, stop.clone());
     let webhooks = webhooks(settler.metrics().clone());
@@ -190,6 +193,7 @@ async fn run(arguments: Arguments) -> Result<ExitCode, Box<dyn Error>> {
     program::tell_systemd_ready();
     stop_signal.requested().await;
     stop.cancel();
+    settler.gate().close();
     tasks.close();
     let work = async {
         scheduler.stop().await;

@@ -19,6 +19,7 @@ use uuid::Uuid;
 
 use super::problems;
 use super::request::IdempotentRequest;
+use super::waiting_room::Place;
 use crate::problem::Problem;
 use crate::server::memory;
 use crate::state::Service;
@@ -31,9 +32,15 @@ pub(super) struct NewClaim {
     pub(super) before: Option<Arc<Reservation>>,
 }
 
-type Claimed = Result<ClaimResult, Problem>;
+pub(super) struct Claimed {
+    pub(super) result: ClaimResult,
+    /// The result is not older than this.
+    pub(super) read_at: BootInstant,
+    /// If the key is ours, its work has begun, and this gets the outcome.
+    pub(super) outcome: oneshot::Receiver<Outcome>,
+}
 
-/// Claims the key. If it is ours, its work has begun, and the receiver gets the outcome. `new`: `None` if only a key that exists may be claimed.
+/// Claims the key. `new`: `None` if only a key that exists may be claimed.
 ///
 /// # Errors
 /// The problem that the caller gets, within `DATABASE_ACQUIRE_TIMEOUT`. This request sends nothing to the booking system.
@@ -41,7 +48,9 @@ pub(super) async fn claim(
     service: &Arc<Service>,
     request: &IdempotentRequest,
     new: Option<NewClaim>,
-) -> Result<(ClaimResult, oneshot::Receiver<Outcome>), Problem> {
+    mut place: Place,
+) -> Result<Claimed, Problem> {
+    let read_at = BootInstant::now();
     let mode = if new.is_some() { ClaimMode::Insert } else { ClaimMode::Existing };
     let NewClaim { precondition, before } = new.unwrap_or_default();
     let key = new_key(service, request, precondition);
@@ -54,9 +63,10 @@ pub(super) async fn claim(
     let work = Box::pin(async move {
         // Held until the work ends, even if its caller hangs up before.
         let _memory = memory;
-        if let Some((leased, claim_sent_at)) = take(&service, &Arc::new(key), mode, claimed_tx).await {
+        if let Some((leased, claim_sent_at)) = take(&service, &Arc::new(key), mode, &mut place, claimed_tx).await {
             let record = Arc::clone(&leased.record);
-            let ended = service.settler.run(LeasedKey { before, ..leased }, claim_sent_at, Trigger::Request).await;
+            let leased = LeasedKey { before, ..leased };
+            let ended = service.settler.run_with_ticket(leased, claim_sent_at, Trigger::Request, place.ticket.take()).await;
             service.attempt_ended(&record, &ended, claim_sent_at);
             // The caller may have hung up.
             let _ = outcome_tx.send(ended);
@@ -64,8 +74,8 @@ pub(super) async fn claim(
     });
     let request_id = REQUEST_ID.try_with(Clone::clone).unwrap_or_default();
     tasks.spawn(REQUEST_ID.scope(request_id, work).instrument(tracing::Span::current()));
-    let claimed = claimed.await.unwrap_or_else(|_panicked| Err(Problem::internal()))?;
-    Ok((claimed, outcome))
+    let result = claimed.await.unwrap_or_else(|_panicked| Err(Problem::internal()))?;
+    Ok(Claimed { result, read_at, outcome })
 }
 
 fn new_key(service: &Service, request: &IdempotentRequest, precondition: Option<Precondition>) -> NewKey {
@@ -87,7 +97,13 @@ fn new_key(service: &Service, request: &IdempotentRequest, precondition: Option<
 
 /// Claims the key, and tells the `caller` the result within `DATABASE_ACQUIRE_TIMEOUT`, whether or not it still listens. Returns the key if its
 /// work may begin.
-async fn take(service: &Service, new: &Arc<NewKey>, mode: ClaimMode, caller: oneshot::Sender<Claimed>) -> Option<(LeasedKey, BootInstant)> {
+async fn take(
+    service: &Service,
+    new: &Arc<NewKey>,
+    mode: ClaimMode,
+    place: &mut Place,
+    caller: oneshot::Sender<Result<ClaimResult, Problem>>,
+) -> Option<(LeasedKey, BootInstant)> {
     let (keys, settings) = (&service.keys, service.settler.settings());
     let refuse_at = Instant::now() + service.storage_timeout;
     // If this process dies before it has undone a late claim, the release job finds it. Would the job send the booking by itself?
@@ -102,12 +118,18 @@ async fn take(service: &Service, new: &Arc<NewKey>, mode: ClaimMode, caller: one
     let error = match timeout_at(refuse_at, &mut claiming).await {
         Ok(Ok((claimed, sent))) => {
             let leased = if let ClaimResult::Leased(leased) = &claimed { Some((leased.clone(), sent)) } else { None };
+            // The request may line up again at once, and must not find its own ticket before it.
+            place.ticket.take_if(|_| leased.is_none());
             let _ = caller.send(Ok(claimed));
             return leased;
         }
         Ok(Err(error)) => Some(error),
         Err(_elapsed) => None,
     };
+    if !matches!(error, Some(StoreError::Unreadable(_))) {
+        service.waiting_room.storage_failed();
+    }
+    place.ticket = None;
     let is_refused = verdict.refuse();
     let _ = caller.send(Err(match &error {
         _ if !is_refused => problems::outcome_pending_soon(),

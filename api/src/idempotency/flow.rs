@@ -1,34 +1,30 @@
 //! Answers a request that uses an idempotency key (contract, section 3, "Responses to a keyed request").
 //!
 //! 1. If the response is in memory, it is replayed at once.
-//! 2. Otherwise the request claims its key (`claim.rs`). A new key of a change or a cancellation requires something of the reservation.
-//! 3. The record of the key tells what to do: replay, conflict, mismatch, or work.
-//! 4. The work runs in a task of its own. The request only waits for its outcome.
+//! 2. A new key of a change or a cancellation requires something of the reservation (`precondition.rs`).
+//! 3. A request that will call the booking system waits for its turn (`waiting_room.rs`).
+//! 4. The request claims its key (`claim.rs`). The record of the key tells what to do: replay, conflict, mismatch, or work.
+//! 5. The work runs in a task of its own. The request only waits for its outcome (`outcome.rs`).
 
 use std::sync::Arc;
 
-use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
+use entity::key::{KeyDigest, Operation};
 use entity::lifecycle::ClaimResult;
-use entity::tables::reservation::Status;
-use jobs::engine::representation;
-use jobs::engine::settle::{Outcome, counts};
-use jobs::process::boot_clock::BootInstant;
-use tokio::sync::oneshot;
-use tokio::time::{Instant, timeout};
+use jobs::engine::settle::counts;
+use tokio::time::Instant;
 
-use super::claim::{NewClaim, claim};
-use super::precondition;
+use super::claim::{Claimed, claim};
+use super::outcome::{accepted, respond_to_work};
+use super::precondition::{self, Checked, refuse_if_busy};
 use super::prefer::Preference;
 use super::problems;
-use super::request::{Action, IdempotentRequest};
+use super::request::IdempotentRequest;
 use super::response::{Content, KeyedResponse};
 use super::wait_policy::WaitPolicy;
-use crate::found::{Found, unreadable};
+use super::waiting_room::{self, Entry, Place};
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-/// `Retry-After` of a 202 for the request that started the work. Duplicates get a random delay.
-const FIRST_RETRY_S: u64 = 1;
 /// How often a reservation may change between its check and the claim before the caller gets `reservation-busy`.
 const PRECONDITION_TRIES: u32 = 16;
 
@@ -67,83 +63,44 @@ fn count_conflict(service: &Service, problem: &Problem) {
     }
 }
 
+/// Checks, waits and claims, until a claim leads to a response.
 async fn respond_from_storage(service: &Arc<Service>, request: &IdempotentRequest, policy: &WaitPolicy) -> Result<KeyedResponse, Problem> {
-    let IdempotentRequest { account, action, digest, .. } = request;
-    let (operation, public_base) = (action.operation(), &service.public_base);
     // A key that probably exists is only read at first. So is every key if new ones may be refused, because a replay never is.
-    let mut exists = service.known.contains_key(digest.as_bytes()) || service.is_rate_limited() || service.settler.health().is_suspect();
+    let mut exists =
+        service.known.contains_key(request.digest.as_bytes()) || service.is_rate_limited() || service.settler.health().is_suspect();
+    let mut waited = None;
     let mut contested = 0;
     loop {
-        // The requirements of a new key. `None`: only a key that exists may be claimed.
-        let mut refusal = None;
-        let new = match action {
-            _ if exists => None,
-            Action::Create(_) => Some(NewClaim::default()),
-            Action::Change { id, change, if_match } => match Found::find(service, account, id).await? {
-                Found::Permanent(before) => match precondition::of_change(&before, change, if_match, public_base) {
-                    Ok(precondition) => Some(NewClaim { precondition: Some(precondition), before: Some(before) }),
-                    // The reservation may show the work of this very key. Then its caller gets the response to that.
-                    Err(problem) => {
-                        refusal = Some(problem);
-                        None
-                    }
-                },
-                Found::KeyOnly(creation) if precondition::is_settled(&creation) => return Err(precondition::too_late(id, public_base)),
-                Found::KeyOnly(_) => return Err(problems::reservation_busy(None)),
-            },
-            Action::Cancel { id, if_match } => match Found::find(service, account, id).await? {
-                Found::Permanent(reservation) if reservation.status == Status::Confirmed => {
-                    let precondition = precondition::of_cancellation(&reservation, if_match)?;
-                    Some(NewClaim { precondition: Some(precondition), before: Some(reservation) })
-                }
-                Found::KeyOnly(creation) if !precondition::is_settled(&creation) => return Err(problems::reservation_busy(None)),
-                // Whatever version the caller named: there is no booking any more, as it asked.
-                Found::Permanent(_) | Found::KeyOnly(_) => return Ok(Content::new(&representation::cancelled(), public_base).into()),
+        // Without `new`, only a key that exists may be claimed. If there is none, the caller gets the `refusal`.
+        let (new, refusal) = match exists {
+            true => (None, None),
+            false => match precondition::of_new_key(service, request).await? {
+                Checked::Met(new) => (Some(new), None),
+                Checked::Refused(problem) => (None, Some(problem)),
+                Checked::Done(response) => return Ok(response),
             },
         };
-        if new.is_some() {
-            // A full disk may have room for the claim and none for the outcome.
-            service.check_suspect_storage().await?;
-            if service.is_rate_limited() {
-                // A refused request does not count towards the limit, so this comes last.
-                refuse_if_busy(service, request).await?;
-                service.admit(account, *digest)?;
+        let entry = match waited.take() {
+            Some(place) => Entry::Now(place),
+            None => waiting_room::enter(service, request, policy, new.as_ref()).await?,
+        };
+        let claimed = match entry {
+            Entry::Now(place) => claim(service, request, new, place).await?,
+            Entry::NoWork => claim(service, request, None, Place::default()).await?,
+            Entry::Waited(place) => {
+                waited = Some(place);
+                continue;
             }
-        }
-
-        let read_at = BootInstant::now();
-        let (claimed, outcome) = claim(service, request, new).await?;
-        match claimed {
-            ClaimResult::Leased(leased) => return respond_to_work(service, request, policy, &leased.record, outcome).await,
-            ClaimResult::Completed { response, expires_in_ms } => {
-                let content = Content::new(&response, public_base);
-                service.remember(*digest, request.fingerprints[0], content.clone(), read_at, expires_in_ms);
-                return Ok(KeyedResponse::replay(content));
-            }
-            ClaimResult::InProgress(_) if Instant::now() < policy.duplicate_until && !service.stopping.is_cancelled() => {
-                wait_for_the_other(service, digest, policy.duplicate_until).await?;
-                exists = true;
-            }
-            // This caller sent no key, so a problem about its key would mean nothing to it.
-            ClaimResult::InProgress(_) | ClaimResult::OutcomeUnknown(_) if operation == Operation::Cancel => {
-                return Err(problems::outcome_pending_soon());
-            }
-            ClaimResult::InProgress(record) if policy.preference.respond_async => {
-                return accepted(service, request, policy, &record, problems::retry_within_lease_s(&record)).await;
-            }
-            ClaimResult::InProgress(record) => return Err(problems::key_in_progress(&record, policy)),
-            ClaimResult::OutcomeUnknown(record) => return Err(problems::outcome_unknown(&record)),
-            ClaimResult::Mismatch(record) => return Err(problems::key_reused(&record, &request.body)),
-            ClaimResult::UnknownFingerprint(version) => {
-                tracing::error!(version, "a newer version of the service stored this key; this version cannot compare the request");
-                return Err(Problem::internal());
-            }
-            ClaimResult::NotFound => match refusal {
+        };
+        match respond_to_claim(service, request, policy, claimed).await? {
+            Next::Respond(response) => return Ok(response),
+            Next::ReadAgain => exists = true,
+            Next::KeyIsNew => match refusal {
                 Some(problem) => return Err(problem),
                 None => exists = false,
             },
             // Another change is not settled, or the reservation has changed since it was read. Then the next check tells the reason.
-            ClaimResult::PreconditionFailed => {
+            Next::CheckAgain => {
                 refuse_if_busy(service, request).await?;
                 contested += 1;
                 if contested > PRECONDITION_TRIES {
@@ -154,13 +111,50 @@ async fn respond_from_storage(service: &Arc<Service>, request: &IdempotentReques
     }
 }
 
-/// Refuses a change or a cancellation while another one of its reservation is not settled.
-async fn refuse_if_busy(service: &Service, request: &IdempotentRequest) -> Result<(), Problem> {
-    let Some(id) = request.action.path_id().map(str::to_owned) else { return Ok(()) };
-    let keys = service.keys.clone();
-    match service.storage(async move { keys.find_unsettled_change(&id).await }).await? {
-        Some(unsettled) if unsettled.digest != request.digest => Err(problems::reservation_busy(None)),
-        Some(_) | None => Ok(()),
+/// What follows from a claim.
+enum Next {
+    Respond(KeyedResponse),
+    /// The request has waited for another one with its key.
+    ReadAgain,
+    KeyIsNew,
+    /// The precondition did not hold any more.
+    CheckAgain,
+}
+
+async fn respond_to_claim(
+    service: &Arc<Service>,
+    request: &IdempotentRequest,
+    policy: &WaitPolicy,
+    claimed: Claimed,
+) -> Result<Next, Problem> {
+    let Claimed { result, read_at, outcome } = claimed;
+    match result {
+        ClaimResult::Leased(leased) => respond_to_work(service, request, policy, &leased.record, outcome).await.map(Next::Respond),
+        ClaimResult::Completed { response, expires_in_ms } => {
+            let content = Content::new(&response, &service.public_base);
+            service.remember(request.digest, request.fingerprints[0], content.clone(), read_at, expires_in_ms);
+            Ok(Next::Respond(KeyedResponse::replay(content)))
+        }
+        ClaimResult::InProgress(_) if Instant::now() < policy.duplicate_until && !service.stopping.is_cancelled() => {
+            wait_for_the_other(service, &request.digest, policy.duplicate_until).await?;
+            Ok(Next::ReadAgain)
+        }
+        // This caller sent no key, so a problem about its key would mean nothing to it.
+        ClaimResult::InProgress(_) | ClaimResult::OutcomeUnknown(_) if request.action.operation() == Operation::Cancel => {
+            Err(problems::outcome_pending_soon())
+        }
+        ClaimResult::InProgress(record) if policy.preference.respond_async => {
+            accepted(service, request, policy, &record, problems::retry_within_lease_s(&record)).await.map(Next::Respond)
+        }
+        ClaimResult::InProgress(record) => Err(problems::key_in_progress(&record, policy)),
+        ClaimResult::OutcomeUnknown(record) => Err(problems::outcome_unknown(&record)),
+        ClaimResult::Mismatch(record) => Err(problems::key_reused(&record, &request.body)),
+        ClaimResult::UnknownFingerprint(version) => {
+            tracing::error!(version, "a newer version of the service stored this key; this version cannot compare the request");
+            Err(Problem::internal())
+        }
+        ClaimResult::NotFound => Ok(Next::KeyIsNew),
+        ClaimResult::PreconditionFailed => Ok(Next::CheckAgain),
     }
 }
 
@@ -174,79 +168,4 @@ async fn wait_for_the_other(service: &Service, key: &KeyDigest, until: Instant) 
         }
     }
     Ok(())
-}
-
-/// Waits for the work of this request as long as its caller wants. From here on something may have been sent.
-async fn respond_to_work(
-    service: &Arc<Service>,
-    request: &IdempotentRequest,
-    policy: &WaitPolicy,
-    record: &Record,
-    outcome: oneshot::Receiver<Outcome>,
-) -> Result<KeyedResponse, Problem> {
-    // Always 202, even if the booking finishes first: the caller need not expect two kinds of response.
-    if policy.wait.is_none() && policy.preference.respond_async {
-        return accepted(service, request, policy, record, FIRST_RETRY_S).await;
-    }
-    match timeout(policy.patience(service.answer_within), outcome).await {
-        Ok(Ok(outcome)) => first_response(service, record, outcome).await,
-        Err(_elapsed) if policy.accepts_202() => accepted(service, request, policy, record, FIRST_RETRY_S).await,
-        // The work goes on, or it panicked and its lease lapses.
-        Err(_) | Ok(Err(_)) => Err(problems::outcome_pending(record)),
-    }
-}
-
-/// The response to the request whose own attempt has ended.
-async fn first_response(service: &Service, record: &Record, outcome: Outcome) -> Result<KeyedResponse, Problem> {
-    match outcome {
-        Outcome::Completed(response) => Ok(Content::new(&response, &service.public_base).into()),
-        // This refusal is not stored, so it follows the caller's language like every problem.
-        Outcome::CancellationRefused(refusal) => Err(problems::refused(service, record, refusal)),
-        Outcome::Unclaimed(no_effect) => Err(problems::unclaimed(no_effect, record.operation)),
-        Outcome::Pending | Outcome::Released => Err(problems::outcome_pending(record)),
-        // Another worker has the key. Its record may already hold the response.
-        Outcome::LeaseLost => match service.find(&record.digest).await {
-            Ok(Some(Record { state: State::Completed { response, expires_at_ms, .. }, now_ms, .. })) if expires_at_ms > now_ms => {
-                Ok(KeyedResponse::replay(Content::new(&response, &service.public_base)))
-            }
-            Ok(Some(_) | None) => Err(problems::outcome_pending(record)),
-            Err(problem) => Err(after_claim(problem, record)),
-        },
-    }
-}
-
-/// 202 with the reservation as it is now.
-async fn accepted(
-    service: &Service,
-    request: &IdempotentRequest,
-    policy: &WaitPolicy,
-    record: &Record,
-    retry_after_s: u64,
-) -> Result<KeyedResponse, Problem> {
-    let shown = match &request.action {
-        Action::Create(_) => representation::represent_unsettled(record).map_err(|error| unreadable(&error))?,
-        Action::Change { id, .. } | Action::Cancel { id, .. } => {
-            match Found::find(service, &request.account, id).await.map_err(|problem| after_claim(problem, record))? {
-                Found::Permanent(reservation) => representation::represent(&reservation),
-                Found::KeyOnly(_) => return Err(problems::reservation_busy(None)),
-            }
-        }
-    };
-    let response = StoredResponse {
-        status: 202,
-        content_type: Some(representation::JSON.into()),
-        location: Some(representation::location(&service.public_base, &record.reservation_id)),
-        etag: Some(shown.etag),
-        body: shown.body,
-    };
-    let content = Content::new(&response, &service.public_base);
-    Ok(KeyedResponse { preference_applied: policy.applied(true), retry_after_s: Some(retry_after_s), ..content.into() })
-}
-
-/// After the claim something may have been sent, so a failure of the database must not say that nothing was done.
-fn after_claim(problem: Problem, record: &Record) -> Problem {
-    match problem.code() {
-        Code::StorageUnavailable => problems::outcome_pending(record),
-        _ => problem,
-    }
 }

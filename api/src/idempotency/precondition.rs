@@ -1,22 +1,79 @@
-//! The requirements of a change or a cancellation on its reservation (contract, section 3). Only a new key is checked, so no replay is
-//! refused.
+//! The requirements of a new key: on its reservation, on the storage, and on the rate of its account (contract, section 3). Only a new key is
+//! checked, so no replay is refused.
 
 use entity::key::{Record, State};
 use entity::lifecycle::Precondition;
 use entity::tables::reservation::{Reservation, Status};
 use jobs::engine::representation;
 
+use super::claim::NewClaim;
 use super::fingerprint;
 use super::problems::reservation_busy;
+use super::request::{Action, IdempotentRequest};
+use super::response::{Content, KeyedResponse};
 use crate::entity_tag::{Condition, MalformedCondition};
+use crate::found::Found;
 use crate::problem::{Code, FieldError, Problem};
 use crate::reservations::fields::{Change, check_period};
+use crate::state::Service;
 
 /// The header `If-Match` as the caller sent it.
 pub type IfMatch = Result<Option<Condition>, MalformedCondition>;
 
+pub(super) enum Checked {
+    Met(NewClaim),
+    /// The reservation may show the work of this very key. So the caller gets the problem only if the key does not exist.
+    Refused(Problem),
+    /// There is nothing to do.
+    Done(KeyedResponse),
+}
+
+/// Checks whether the request may claim a new key.
+pub(super) async fn of_new_key(service: &Service, request: &IdempotentRequest) -> Result<Checked, Problem> {
+    let (account, public_base) = (&request.account, &service.public_base);
+    let new = match &request.action {
+        Action::Create(_) => NewClaim::default(),
+        Action::Change { id, change, if_match } => match Found::find(service, account, id).await? {
+            Found::Permanent(before) => match of_change(&before, change, if_match, public_base) {
+                Ok(precondition) => NewClaim { precondition: Some(precondition), before: Some(before) },
+                Err(problem) => return Ok(Checked::Refused(problem)),
+            },
+            Found::KeyOnly(creation) if is_settled(&creation) => return Err(too_late(id, public_base)),
+            Found::KeyOnly(_) => return Err(reservation_busy(None)),
+        },
+        Action::Cancel { id, if_match } => match Found::find(service, account, id).await? {
+            Found::Permanent(reservation) if reservation.status == Status::Confirmed => {
+                NewClaim { precondition: Some(of_cancellation(&reservation, if_match)?), before: Some(reservation) }
+            }
+            Found::KeyOnly(creation) if !is_settled(&creation) => return Err(reservation_busy(None)),
+            // Whatever version the caller named: there is no booking any more, as it asked.
+            Found::Permanent(_) | Found::KeyOnly(_) => {
+                return Ok(Checked::Done(Content::new(&representation::cancelled(), public_base).into()));
+            }
+        },
+    };
+    // A full disk may have room for the claim and none for the outcome.
+    service.check_suspect_storage().await?;
+    if service.is_rate_limited() {
+        // A refused request does not count towards the limit, so this comes last.
+        refuse_if_busy(service, request).await?;
+        service.admit(account, request.digest)?;
+    }
+    Ok(Checked::Met(new))
+}
+
+/// Refuses a change or a cancellation while another one of its reservation is not settled.
+pub(super) async fn refuse_if_busy(service: &Service, request: &IdempotentRequest) -> Result<(), Problem> {
+    let Some(id) = request.action.path_id().map(str::to_owned) else { return Ok(()) };
+    let keys = service.keys.clone();
+    match service.storage(async move { keys.find_unsettled_change(&id).await }).await? {
+        Some(unsettled) if unsettled.digest != request.digest => Err(reservation_busy(None)),
+        Some(_) | None => Ok(()),
+    }
+}
+
 /// Checks a change of this reservation.
-pub(super) fn of_change(before: &Reservation, change: &Change, if_match: &IfMatch, public_base: &str) -> Result<Precondition, Problem> {
+fn of_change(before: &Reservation, change: &Change, if_match: &IfMatch, public_base: &str) -> Result<Precondition, Problem> {
     if *if_match == Ok(None) {
         let detail = "A change needs the header If-Match with the ETag of the reservation that it changes.";
         return Err(Problem::new(Code::IfMatchMissing, detail));
@@ -37,20 +94,20 @@ pub(super) fn of_change(before: &Reservation, change: &Change, if_match: &IfMatc
 }
 
 /// Checks the cancellation of a confirmed reservation.
-pub(super) fn of_cancellation(reservation: &Reservation, if_match: &IfMatch) -> Result<Precondition, Problem> {
+fn of_cancellation(reservation: &Reservation, if_match: &IfMatch) -> Result<Precondition, Problem> {
     let if_match = valid(if_match)?;
     check_version(if_match, reservation)?;
     check_delay(reservation)?;
     Ok(Precondition::Cancel { version: if_match.map(|_| reservation.version) })
 }
 
-pub(super) fn too_late(id: &str, public_base: &str) -> Problem {
+fn too_late(id: &str, public_base: &str) -> Problem {
     Problem::new(Code::BookingRejected, "The reservation is cancelled, rejected or released, so it cannot be changed any more.")
         .instance(representation::location(public_base, id))
 }
 
 /// Rejected or finally released: there is no booking, and none can appear under this reference.
-pub(super) fn is_settled(record: &Record) -> bool {
+fn is_settled(record: &Record) -> bool {
     match record.state {
         State::Completed { .. } => true,
         State::Released { next_check_at_ms, .. } => next_check_at_ms.is_none(),

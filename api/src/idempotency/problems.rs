@@ -26,6 +26,11 @@ pub(super) fn key_in_progress(record: &Record, policy: &WaitPolicy) -> Problem {
     }
 }
 
+/// As [`key_in_progress`], while the first request waits for its turn and has no record yet.
+pub(super) fn key_is_waiting() -> Problem {
+    Problem::new(Code::KeyInProgress, "The first request with this key waits for its turn.").retry_after_s(rand::random_range(1..=5))
+}
+
 pub(super) fn outcome_unknown(record: &Record) -> Problem {
     let problem = Problem::new(
         Code::OutcomeUnknown,

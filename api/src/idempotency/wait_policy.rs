@@ -17,6 +17,8 @@ pub(super) struct WaitPolicy {
     pub(super) wait: Option<Duration>,
     /// Until then a duplicate waits for the request that holds the key.
     pub(super) duplicate_until: Instant,
+    /// Then the caller gets a response. All waits count: as a duplicate, for a turn, and for the request's own work.
+    pub(super) answer_at: Instant,
 }
 
 impl WaitPolicy {
@@ -29,21 +31,14 @@ impl WaitPolicy {
             OnDuplicate::Wait if !preference.respond_async => service.wait_limit.min(service.answer_within),
             OnDuplicate::Wait | OnDuplicate::Conflict => Duration::ZERO,
         };
-        Self { preference, wait, duplicate_until: Instant::now() + wait.unwrap_or(default) }
+        let patience = if preference.respond_async { Duration::ZERO } else { service.answer_within };
+        let arrived = Instant::now();
+        Self { preference, wait, duplicate_until: arrived + wait.unwrap_or(default), answer_at: arrived + wait.unwrap_or(patience) }
     }
 
     /// Whether the caller sent a preference, and so gets a 202 if the work takes longer.
     pub(super) const fn accepts_202(&self) -> bool {
         self.wait.is_some() || self.preference.respond_async
-    }
-
-    /// How much longer the request that does the work waits for it. It may have waited before, as a duplicate.
-    pub(super) fn patience(&self, answer_within: Duration) -> Duration {
-        match self.wait {
-            Some(_) => self.duplicate_until.saturating_duration_since(Instant::now()),
-            None if self.preference.respond_async => Duration::ZERO,
-            None => answer_within,
-        }
     }
 
     /// `Preference-Applied`. `accepted`: the response is a 202.
@@ -55,18 +50,5 @@ impl WaitPolicy {
             (false, wait) => wait?,
         };
         HeaderValue::try_from(applied).ok()
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_retry_that_has_waited_as_a_duplicate_waits_only_for_the_rest() {
-        let wait = Duration::from_secs(10);
-        let left = Duration::from_secs(4);
-        let policy = WaitPolicy { preference: Preference::default(), wait: Some(wait), duplicate_until: Instant::now() + left };
-        assert!(policy.patience(Duration::from_secs(25)) <= left);
     }
 }

@@ -90,6 +90,7 @@ mod reads;
 mod refusals;
 mod refused_changes;
 mod released_databases;
+mod rush;
 mod sandbox;
 mod scenarios;
 mod scope;

@@ -9,6 +9,7 @@ use reqwest::{Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
 use crate::booking::{NoEffect, SendResult, Unknown, content_coding, proxy, unreadable};
+use crate::gate;
 use crate::process::telemetry::{self, TRACE};
 
 /// A longer response is unreadable, both before and after decoding.
@@ -104,8 +105,12 @@ impl Client {
     /// Sends any request. A response of more than `limit_bytes` is unreadable.
     pub(super) async fn send(&self, request: RequestBuilder, limit_bytes: usize) -> Result<Reply, Failed> {
         unreadable::forget();
+        gate::note_request();
         let response = request.send().await.map_err(|e| failure(&e))?;
         let (status, retry_after_s, json) = (response.status(), retry_after_s(response.headers()), is_json(response.headers()));
+        if status == 429 {
+            gate::note_busy(retry_after_s);
+        }
         let headers = response.headers().clone();
         let body = read_limited(response, limit_bytes).await.map_err(Failed::Unknown)?;
         let mut body = content_coding::decode(&headers, body, limit_bytes).map_err(Failed::Unknown)?;

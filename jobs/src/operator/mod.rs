@@ -19,6 +19,7 @@ pub use find::{Found, History, KeyName};
 use crate::booking::BookingSystem;
 use crate::engine::representation::UnreadableRequest;
 use crate::engine::settle::{SettleSettings, Settler};
+use crate::gate::Priority;
 
 /// What the operator found out about an unknown key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -118,7 +119,11 @@ impl Operator {
     /// Uses the keys and the booking system of these workers.
     #[must_use]
     pub fn of(settler: &Settler) -> Self {
-        Self { keys: settler.keys().clone(), booking: Some(Arc::clone(settler.booking())), settings: settler.settings().clone() }
+        Self {
+            keys: settler.keys().clone(),
+            booking: Some(settler.gated_booking(Priority::Settling)),
+            settings: settler.settings().clone(),
+        }
     }
 }
 

@@ -17,6 +17,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 
+use crate::gate::Gate;
 use crate::process::boot_clock::BootInstant;
 use crate::process::{resources, telemetry};
 
@@ -62,6 +63,7 @@ pub struct Metrics {
     call_seconds: Family<CallLabel, Histogram, Seconds>,
     final_checks: Family<Label, Counter>,
     webhook_calls: Family<Label, Counter>,
+    gate: Option<Gate>,
 }
 
 impl Default for Metrics {
@@ -72,6 +74,7 @@ impl Default for Metrics {
             call_seconds: Family::new_with_constructor(Seconds),
             final_checks: Family::default(),
             webhook_calls: Family::default(),
+            gate: None,
         };
         // A rate needs a value before the first event.
         for outcome in ["completed", "pending"] {
@@ -92,6 +95,10 @@ impl Default for Metrics {
 }
 
 impl Metrics {
+    pub(crate) fn with_gate(gate: Gate) -> Self {
+        Self { gate: Some(gate), ..Self::default() }
+    }
+
     pub fn attempt_ended(&self, operation: Operation, outcome: &'static str, trigger: &'static str) {
         self.attempts.get_or_create(&AttemptLabels { operation: operation.as_str(), outcome, trigger }).inc();
     }
@@ -169,7 +176,10 @@ impl Exposition {
     }
 
     fn register_process(&self, registry: &mut Registry) {
-        let Metrics { attempts, calls, call_seconds, final_checks, webhook_calls } = &self.metrics;
+        let Metrics { attempts, calls, call_seconds, final_checks, webhook_calls, gate } = &self.metrics;
+        if let Some(gate) = gate {
+            gate.register(registry);
+        }
         registry.register("attempts", "Attempts of this process, by how they ended", attempts.clone());
         registry.register("booking_calls", "Calls to the booking system, by their result", calls.clone());
         registry.register_with_unit("booking_call", "Duration of calls to the booking system", Unit::Seconds, call_seconds.clone());
@@ -248,7 +258,7 @@ impl Exposition {
     }
 }
 
-fn gauge(value: i64) -> Gauge {
+pub(crate) fn gauge(value: i64) -> Gauge {
     let gauge = Gauge::default();
     gauge.set(value);
     gauge

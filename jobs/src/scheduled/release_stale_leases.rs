@@ -17,6 +17,7 @@ use crate::engine::representation;
 use crate::engine::retry::add_jitter_ms;
 use crate::engine::settle::policy::{Trigger, backoff_ms};
 use crate::engine::settle::{Outcome, Settler, counts};
+use crate::gate::Priority;
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
@@ -87,10 +88,11 @@ impl ReleaseStaleLeases {
         failed.map_or(Ok(report), Err)
     }
 
-    /// The longest duration of a run whose database answers: the last key may be looked up, sent, looked up again, and stored.
+    /// The longest duration of a run whose database answers: the last key may be looked up, sent, looked up again, and stored. Each call
+    /// may wait for its turn.
     pub(crate) fn takes_at_most(&self) -> Duration {
         let settings = self.settler.settings();
-        let call = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs());
+        let call = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs()) + settings.answer_within;
         self.time_limit + call * 3 + settings.lease * 2
     }
 
@@ -141,7 +143,7 @@ impl ReleaseStaleLeases {
             Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
             Err(_) => return LookupResult::Unknown(Unknown::Undecided),
         };
-        let booking = self.settler.booking();
+        let booking = self.settler.gated_booking(Priority::Settling);
         match booking.look_up(&reference).await {
             LookupResult::Held => {
                 let next = uuid::Uuid::new_v4().to_string();

@@ -12,5 +12,6 @@ mod octo;
 mod operator;
 mod order;
 mod release_job;
+mod turns;
 mod webhooks;
 mod world;

@@ -14,6 +14,7 @@ use jobs::engine::representation;
 use jobs::engine::settle::journal::Journal;
 use jobs::engine::settle::policy::{Capabilities, Timing, Trigger};
 use jobs::engine::settle::{Outcome, SettleSettings, Settler};
+use jobs::gate::Gate;
 use jobs::process::boot_clock::BootInstant;
 use sea_orm::{ConnectionTrait as _, DatabaseConnection};
 use tokio::task::JoinHandle;
@@ -39,6 +40,8 @@ pub const RETENTION: Duration = Duration::from_secs(3600);
 pub struct World {
     pub keys: Keys,
     pub booking: BookingSystem,
+    /// Without one, calls have no limit.
+    pub gate: Option<Gate>,
     file: String,
     _folder: tempfile::TempDir,
 }
@@ -50,7 +53,7 @@ impl World {
         // A busy disk may take seconds to create the file.
         let db = open(&file, Duration::from_secs(60)).await;
         db.migrate().await.unwrap();
-        Self { keys: Keys::new(db), booking: BookingSystem::listen().await, file, _folder: folder }
+        Self { keys: Keys::new(db), booking: BookingSystem::listen().await, gate: None, file, _folder: folder }
     }
 
     /// The worker waits only one second for a locked database, and then tries again.
@@ -107,7 +110,10 @@ impl World {
         };
         change(&mut settings);
         let journal = Journal::start(self.keys.db().clone(), "test".into());
-        Settler::new(self.keys.clone(), booking, settings, journal, TaskTracker::new())
+        match self.gate.clone() {
+            Some(gate) => Settler::with_gate(self.keys.clone(), booking, gate, settings, journal, TaskTracker::new()),
+            None => Settler::new(self.keys.clone(), booking, settings, journal, TaskTracker::new()),
+        }
     }
 
     /// Claims a key for a new reservation.

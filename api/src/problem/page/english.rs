@@ -67,7 +67,7 @@ pub(super) fn text(code: Code) -> Text {
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
         Code::KeyInProgress => Text {
-            happened: "The first request with this key is still in progress. It continues even if its caller has disconnected.",
+            happened: "The first request with this key is still in progress, or waits for its turn. Once it has begun, it continues even if its caller has disconnected.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again to get the response. With `Prefer: wait=10` the service waits up to 10 seconds for it.",
         },
         Code::ReservationBusy => Text {
@@ -116,7 +116,7 @@ pub(super) fn text(code: Code) -> Text {
         },
         Code::BookingSystemBusy => Text {
             happened: "The booking system accepts no more requests at the moment. Nothing was booked, and you can retry with the same key.",
-            to_do: "Wait for the seconds in `Retry-After`, which the booking system has chosen, then send the request again with the same key.",
+            to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
         Code::OutcomePending => Text {
             happened: "The request was sent to the booking system, but its outcome was not known in time. It may have been booked. The service continues to check.",

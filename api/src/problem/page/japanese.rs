@@ -70,7 +70,7 @@ pub(super) fn text(code: Code) -> Text {
             to_do: "`Retry-After` の秒数だけ待ってから、同じキーでもう一度送ってください。",
         },
         Code::KeyInProgress => Text {
-            happened: "このキーの最初のリクエストがまだ処理中です。呼び出し元の接続が切れても、処理は続きます。",
+            happened: "このキーの最初のリクエストがまだ処理中か、順番を待っています。一度始まった処理は、呼び出し元の接続が切れても続きます。",
             to_do: "`Retry-After` の秒数だけ待ってからもう一度送ると、レスポンスを受け取れます。`Prefer: wait=10` を付けると、サービスが最大 10 秒間、処理の完了を待ちます。",
         },
         Code::ReservationBusy => Text {
@@ -119,7 +119,7 @@ pub(super) fn text(code: Code) -> Text {
         },
         Code::BookingSystemBusy => Text {
             happened: "予約システムが、現在これ以上のリクエストを受け付けていません。何も予約されておらず、キーは未使用に戻りました。",
-            to_do: "予約システムが指定した `Retry-After` の秒数だけ待ってから、同じキーでもう一度送ってください。",
+            to_do: "`Retry-After` の秒数だけ待ってから、同じキーでもう一度送ってください。",
         },
         Code::OutcomePending => Text {
             happened: "サービスは予約システムにリクエストを送信しましたが、時間内に結果が分かりませんでした。予約されている可能性があります。サービスは確認を続けています。",

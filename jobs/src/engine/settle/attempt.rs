@@ -9,10 +9,11 @@ use entity::tables::attempt_journal::Entry;
 use entity::tables::reservation::Reservation;
 
 use super::heartbeat::LiveLease;
-use super::policy::{Leave, Situation, Timing, Trigger};
+use super::policy::{self, Leave, Situation, Timing, Trigger};
 use super::{Outcome, SettleSettings, Settler};
 use crate::booking::{NoEffect, Unknown, unreadable};
-use crate::engine::representation::UnreadableRequest;
+use crate::engine::representation::{self, UnreadableRequest};
+use crate::gate::{Lane, Priority, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 use crate::process::telemetry::REQUEST_ID;
 
@@ -26,6 +27,10 @@ pub(super) struct Attempt<'a> {
     /// The reservation that this key changes, if its claim has read it.
     pub(super) before: Option<Arc<Reservation>>,
     started: BootInstant,
+    /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn of the `ticket`.
+    answer_from: BootInstant,
+    /// The place at the gate that the request took before its claim.
+    ticket: Option<Ticket>,
     /// When this attempt began its last request to the booking system that may have had an effect.
     pub(super) last_sent: Option<BootInstant>,
     /// No booking exists under the current reference, and no earlier request can still make one: a lookup showed this, or the reference is new.
@@ -38,7 +43,13 @@ pub(super) struct Attempt<'a> {
 }
 
 impl<'a> Attempt<'a> {
-    pub(super) fn new(settler: &'a Settler, leased: LeasedKey, trigger: Trigger, live_lease: &'a LiveLease) -> Self {
+    pub(super) fn new(
+        settler: &'a Settler,
+        leased: LeasedKey,
+        trigger: Trigger,
+        live_lease: &'a LiveLease,
+        ticket: Option<Ticket>,
+    ) -> Self {
         let LeasedKey { lease, origin, record, before } = leased;
         // The clock starts after the claim returned, so the ages that `situation` returns are never too large.
         let started = BootInstant::now();
@@ -51,6 +62,8 @@ impl<'a> Attempt<'a> {
             live_lease,
             before,
             started,
+            answer_from: started,
+            ticket,
             last_sent: None,
             absent: false,
             replacement_reference: None,
@@ -69,6 +82,14 @@ impl<'a> Attempt<'a> {
                     tracing::warn!(%error, "cannot read the booking's reference");
                     return self.stop().await;
                 }
+            }
+        }
+        if self.trigger == Trigger::Request && self.origin == Origin::TakeOver && !self.situation().may_unclaim() {
+            // The lease keeps further retries out meanwhile.
+            let pause = policy::pause_before_takeover(self.record.attempt).min(self.settings().answer_within / 4);
+            if !pause.is_zero() {
+                self.ticket = None;
+                tokio::time::sleep(pause).await;
             }
         }
         match self.record.operation {
@@ -134,22 +155,40 @@ impl<'a> Attempt<'a> {
         Situation { unknown_send_age_ms: self.last_sent.map(BootInstant::elapsed_ms).or(recorded.unknown_send_age_ms), ..recorded }
     }
 
-    /// Checks that the lease lasts longer than it takes to connect, and that a request is still within `ANSWER_WITHIN`. Every send is preceded
-    /// by this check.
-    pub(super) async fn has_time_to_send(&self) -> bool {
+    /// Waits for a turn at the gate. Minutes may pass, so everything that depends on the time is decided afterwards.
+    pub(super) async fn turn(&mut self) -> Option<Turn> {
+        if let Some(ticket) = self.ticket.take() {
+            let turn = ticket.turn().await;
+            self.answer_from = BootInstant::now();
+            return turn;
+        }
+        let item = representation::stored_details(&self.record).map(|details| details.item_code).unwrap_or_default();
+        let left = self.answer_left_ms().map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
+        let within = left.unwrap_or(self.settings().answer_within);
+        self.settler.gate().turn(Lane::new(&self.record.account, &item), Priority::Settling, within).await
+    }
+
+    /// Every send is preceded by this.
+    pub(super) async fn turn_to_send(&mut self) -> Option<Turn> {
+        let turn = self.turn().await?;
+        self.has_time_to_send().await.then_some(turn)
+    }
+
+    /// Checks that the lease lasts longer than it takes to connect, and that a request is still within `ANSWER_WITHIN`.
+    async fn has_time_to_send(&self) -> bool {
         self.answer_left_ms().is_none_or(|left| left > 0) && self.live_lease.has_left(self.settings().connect_timeout).await
     }
 
     /// What is left of `ANSWER_WITHIN`. `None`: nobody waits for this attempt.
     fn answer_left_ms(&self) -> Option<i64> {
-        (self.trigger == Trigger::Request).then(|| millis(self.settings().answer_within) - self.started.elapsed_ms())
+        (self.trigger == Trigger::Request).then(|| millis(self.settings().answer_within) - self.answer_from.elapsed_ms())
     }
 
     /// Pauses before the next call, longer each time. Returns false if the attempt should stop instead: `ANSWER_WITHIN` would be over by then, or
     /// this is the release job, which comes again later.
     pub(super) async fn pause(&mut self) -> bool {
         let Some(left_ms) = self.answer_left_ms() else { return false };
-        let full_ms = 100_u64 << self.pauses.min(5);
+        let full_ms = policy::pause_ms(self.record.attempt, self.pauses);
         self.pauses += 1;
         let pause_ms = rand::random_range(full_ms / 2..=full_ms);
         if left_ms <= i64::try_from(pause_ms).unwrap_or(i64::MAX) {

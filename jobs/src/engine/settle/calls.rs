@@ -1,10 +1,11 @@
-//! The calls of an attempt to the booking system. Each leaves an entry in the journal.
+//! The calls of an attempt to the booking system. Each needs a turn at the gate, and leaves an entry in the journal.
 
 use entity::tables::reservation::Details;
 
 use super::attempt::Attempt;
 use super::journal::{CallEntry, lookup_entry, send_entry};
-use crate::booking::{Booking, Created, LeaseLasts, LookupResult, NewBooking, SendResult};
+use crate::booking::{Booking, Created, LeaseLasts, LookupResult, NewBooking, SendResult, Unknown};
+use crate::gate::Turn;
 use crate::process::boot_clock::BootInstant;
 
 impl Attempt<'_> {
@@ -32,38 +33,38 @@ impl Attempt<'_> {
         self.note(call, (entry.result, entry.status), began);
     }
 
-    pub(super) async fn send_creation(&self, details: &Details, used_before: bool) -> SendResult<Created> {
+    pub(super) async fn send_creation(&self, turn: Turn, details: &Details, used_before: bool) -> SendResult<Created> {
         let began = BootInstant::now();
-        let result = self.settler.booking().create(&self.new_booking(details, used_before, &|| self.lease_lasts())).await;
+        let result = turn.call(self.settler.booking().create(&self.new_booking(details, used_before, &|| self.lease_lasts()))).await;
         self.call_ended("book", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn send_confirmation(&self, details: &Details) -> SendResult<Booking> {
+    pub(super) async fn send_confirmation(&self, turn: Turn, details: &Details) -> SendResult<Booking> {
         let began = BootInstant::now();
-        let result = self.settler.booking().confirm(&self.new_booking(details, true, &|| self.lease_lasts())).await;
+        let result = turn.call(self.settler.booking().confirm(&self.new_booking(details, true, &|| self.lease_lasts()))).await;
         self.call_ended("confirm", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn send_change(&self, before: &Details, details: &Details) -> SendResult {
+    pub(super) async fn send_change(&self, turn: Turn, before: &Details, details: &Details) -> SendResult {
         let began = BootInstant::now();
         let (reference, key) = (self.booking_reference(), &self.record.reference);
-        let result = self.settler.booking().change_from(before, reference, key, details, &|| self.lease_lasts()).await;
+        let result = turn.call(self.settler.booking().change_from(before, reference, key, details, &|| self.lease_lasts())).await;
         self.call_ended("change", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn send_cancellation(&self) -> SendResult {
+    pub(super) async fn send_cancellation(&self, turn: Turn) -> SendResult {
         let began = BootInstant::now();
-        let result = self.settler.booking().cancel(self.booking_reference(), &self.record.reference).await;
+        let result = turn.call(self.settler.booking().cancel(self.booking_reference(), &self.record.reference)).await;
         self.call_ended("cancel", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn look_up(&self) -> LookupResult {
+    pub(super) async fn look_up(&self, turn: Turn) -> LookupResult {
         let began = BootInstant::now();
-        let result = self.settler.booking().look_up(self.booking_reference()).await;
+        let result = turn.call(self.settler.booking().look_up(self.booking_reference())).await;
         self.call_ended("look up", lookup_entry(&result), began);
         result
     }
@@ -75,7 +76,8 @@ impl Attempt<'_> {
             return None;
         }
         loop {
-            let result = self.look_up().await;
+            let Some(turn) = self.turn().await else { return Some(LookupResult::Unknown(Unknown::TimedOut)) };
+            let result = self.look_up(turn).await;
             let LookupResult::Unknown(why) = &result else { return Some(result) };
             self.log_unknown("look up", why);
             if !self.pause().await {

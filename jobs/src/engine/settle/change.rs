@@ -13,6 +13,7 @@ use super::attempt::Attempt;
 use crate::booking::shown::Change;
 use crate::booking::{LookupResult, Refusal, SendResult, Unknown};
 use crate::engine::representation;
+use crate::gate::Turn;
 use crate::process::boot_clock::BootInstant;
 
 /// The values that a `PATCH` changes.
@@ -45,10 +46,8 @@ impl Attempt<'_> {
             },
         };
         loop {
-            if !self.has_time_to_send().await {
-                return self.stop().await;
-            }
-            match self.round(change.as_ref()).await {
+            let Some(turn) = self.turn_to_send().await else { return self.stop().await };
+            match self.round(turn, change.as_ref()).await {
                 Round::Applied => return self.store_change(change).await,
                 Round::Refused(refusal) => return self.store_refusal(refusal).await,
                 Round::Ended(outcome) => return outcome,
@@ -64,11 +63,11 @@ impl Attempt<'_> {
         }
     }
 
-    async fn round(&mut self, change: Option<&Update>) -> Round {
+    async fn round(&mut self, turn: Turn, change: Option<&Update>) -> Round {
         let (began, before) = (BootInstant::now(), self.situation());
         let result = match change {
-            Some(change) => self.send_change(&change.before.details, &change.details).await,
-            None => self.send_cancellation().await,
+            Some(change) => self.send_change(turn, &change.before.details, &change.details).await,
+            None => self.send_cancellation(turn).await,
         };
         match result {
             SendResult::Done { .. } => Round::Applied,

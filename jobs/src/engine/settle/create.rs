@@ -41,9 +41,10 @@ impl Attempt<'_> {
 
     /// Looks up the booking. Each of these calls returns the outcome of the attempt, or its next step.
     async fn look_up_booking(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
+        let Some(turn) = self.turn().await else { return Continue(Step::Stop) };
         // The result is as old as the beginning of the lookup: a request may have arrived since.
         let began = self.situation();
-        match self.look_up().await {
+        match self.look_up(turn).await {
             LookupResult::NotFound => {
                 self.absent = began.absence_is_certain(self.timing());
                 Continue(began.after_not_found(self.trigger, self.timing()))
@@ -72,9 +73,7 @@ impl Attempt<'_> {
 
     /// Sends the booking once.
     async fn book(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        if !self.has_time_to_send().await {
-            return Continue(Step::Stop);
-        }
+        let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
         let began = BootInstant::now();
         let before = self.situation();
         if !before.may_send(self.absent) {
@@ -83,7 +82,7 @@ impl Attempt<'_> {
         // `absent` is also set for a new reference, which was never used.
         let used_before = (self.absent || self.record.maybe_sent_until_ms.is_some()) && !self.has_new_reference;
         self.absent = false;
-        match self.send_creation(details, used_before).await {
+        match self.send_creation(turn, details, used_before).await {
             SendResult::Done { result: Created::Booked(booking), .. } => Break(self.store_booking(details.clone(), booking).await),
             SendResult::Done { result: Created::Held, .. } => Continue(Step::Confirm),
             SendResult::Spent => Continue(before.after_spent(self.trigger, self.timing())),
@@ -127,11 +126,9 @@ impl Attempt<'_> {
 
     /// Confirms the hold. From here on a hold exists, so the key is never unclaimed.
     async fn confirm(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        if !self.has_time_to_send().await {
-            return Continue(Step::Stop);
-        }
+        let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
         let (began, before) = (BootInstant::now(), self.situation());
-        let result = self.send_confirmation(details).await;
+        let result = self.send_confirmation(turn, details).await;
         let began = self.latest_send(began);
         match result {
             SendResult::Done { result: booking, .. } => Break(self.store_booking(details.clone(), booking).await),
@@ -140,24 +137,14 @@ impl Attempt<'_> {
                 self.log_unknown("confirm", &why);
                 Continue(self.next_step().await)
             }
-            SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
-                match self.look_up_after_refusal().await {
-                    // Cancel the hold. Otherwise nobody else can book the place until the hold expires.
-                    Some(LookupResult::Held) if !self.has_time_to_send().await => Continue(Step::Stop),
-                    Some(LookupResult::Held) => match self.send_cancellation().await {
-                        SendResult::Done { .. } => Break(self.reject(&refusal).await),
-                        _ => {
-                            self.last_sent = Some(BootInstant::now());
-                            Continue(Step::Stop)
-                        }
-                    },
-                    Some(LookupResult::Unknown(_)) | None => {
-                        self.last_sent = Some(began);
-                        Continue(Step::Stop)
-                    }
-                    Some(found) => self.conclude(found, details, &before).await,
+            SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => match self.look_up_after_refusal().await {
+                Some(LookupResult::Held) => self.cancel_hold(&refusal).await,
+                Some(LookupResult::Unknown(_)) | None => {
+                    self.last_sent = Some(began);
+                    Continue(Step::Stop)
                 }
-            }
+                Some(found) => self.conclude(found, details, &before).await,
+            },
             SendResult::Spent => match self.look_up_after_refusal().await {
                 Some(LookupResult::NotFound | LookupResult::Spent) => Continue(before.after_spent(self.trigger, self.timing())),
                 Some(LookupResult::Unknown(_) | LookupResult::Held) | None => {
@@ -168,6 +155,18 @@ impl Attempt<'_> {
                 Some(found) => self.conclude(found, details, &before).await,
             },
             SendResult::Refused(_) | SendResult::NoEffect(_) => Continue(self.next_step().await),
+        }
+    }
+
+    /// Cancels a hold whose confirmation was refused. Otherwise nobody else can book the place until the hold expires.
+    async fn cancel_hold(&mut self, refusal: &Refusal) -> ControlFlow<Outcome, Step> {
+        let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
+        match self.send_cancellation(turn).await {
+            SendResult::Done { .. } => Break(self.reject(refusal).await),
+            _ => {
+                self.last_sent = Some(BootInstant::now());
+                Continue(Step::Stop)
+            }
         }
     }
 

@@ -30,6 +30,7 @@ use tracing::field::Empty;
 
 use crate::booking::{BookingSystem, NoEffect, Reason, Refusal};
 use crate::engine::representation;
+use crate::gate::{Concurrency, Gate, GateSettings, Priority, Ticket};
 use crate::process::boot_clock::BootInstant;
 use crate::process::health::Health;
 use crate::process::log_limiter::LogLimiter;
@@ -88,6 +89,7 @@ pub struct Settler(Arc<Inner>);
 struct Inner {
     keys: Keys,
     booking: Arc<dyn BookingSystem>,
+    gate: Gate,
     settings: SettleSettings,
     journal: Journal,
     metrics: Metrics,
@@ -98,16 +100,32 @@ struct Inner {
 }
 
 impl Settler {
-    /// `tasks` counts the attempts, so that a graceful stop can wait for them.
+    /// As [`Settler::with_gate`], without a limit on calls.
     #[must_use]
     pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>, settings: SettleSettings, journal: Journal, tasks: TaskTracker) -> Self {
+        let timeout = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs());
+        let gate = Gate::new(&GateSettings { concurrency: Concurrency::Off, rate: None, timeout });
+        Self::with_gate(keys, booking, gate, settings, journal, tasks)
+    }
+
+    /// `tasks` counts the attempts, so that a graceful stop can wait for them.
+    #[must_use]
+    pub fn with_gate(
+        keys: Keys,
+        booking: Arc<dyn BookingSystem>,
+        gate: Gate,
+        settings: SettleSettings,
+        journal: Journal,
+        tasks: TaskTracker,
+    ) -> Self {
         Self(Arc::new(Inner {
             health: Health::new(keys.clone()),
             keys,
             booking,
             settings,
             journal,
-            metrics: Metrics::default(),
+            metrics: Metrics::with_gate(gate.clone()),
+            gate,
             unclaimed_logs: LogLimiter::default(),
             tasks,
         }))
@@ -119,6 +137,17 @@ impl Settler {
     /// Dropping the future would stop the work between two steps, so callers run it in a task of its own ([`Settler::tasks`]). If the task
     /// panics or the process stops, the lease lapses and another worker takes over.
     pub async fn run(&self, leased: LeasedKey, claim_sent_at: BootInstant, trigger: Trigger) -> Outcome {
+        self.run_with_ticket(leased, claim_sent_at, trigger, None).await
+    }
+
+    /// As [`Settler::run`]. The first call uses the `ticket`, and waits for its turn however long that takes: its caller may have got a 202.
+    pub async fn run_with_ticket(
+        &self,
+        leased: LeasedKey,
+        claim_sent_at: BootInstant,
+        trigger: Trigger,
+        ticket: Option<Ticket>,
+    ) -> Outcome {
         let Record { reference, attempt, operation, .. } = &*leased.record;
         let span = tracing::debug_span!(target: TRACE, "attempt", %reference, attempt, operation = operation.as_str(), outcome = Empty);
         if leased.origin != Origin::First
@@ -127,7 +156,7 @@ impl Settler {
             link_trace(&span, first);
         }
         let lease = LiveLease::new(&leased, claim_sent_at, self.0.settings.lease);
-        let mut attempt = Attempt::new(self, leased, trigger, &lease);
+        let mut attempt = Attempt::new(self, leased, trigger, &lease, ticket);
         let work = async {
             tokio::select! {
                 biased;
@@ -175,7 +204,19 @@ impl Settler {
         &self.0.keys
     }
 
-    pub(crate) fn booking(&self) -> &Arc<dyn BookingSystem> {
+    #[must_use]
+    pub fn gate(&self) -> &Gate {
+        &self.0.gate
+    }
+
+    /// The adapter for calls without a lease. Each waits for its turn, for at most `ANSWER_WITHIN`.
+    #[must_use]
+    pub fn gated_booking(&self, priority: Priority) -> Arc<dyn BookingSystem> {
+        self.0.gate.before(Arc::clone(&self.0.booking), priority, self.0.settings.answer_within)
+    }
+
+    /// Private, so that only a worker with a turn can call it.
+    fn booking(&self) -> &Arc<dyn BookingSystem> {
         &self.0.booking
     }
 

@@ -2,6 +2,8 @@
 //!
 //! These functions use no clock, no network and no database. The model check runs them over every order of events.
 
+use std::time::Duration;
+
 use entity::key::Record;
 use entity::lifecycle::Origin;
 
@@ -229,6 +231,20 @@ impl Situation {
             Some(_) | None => pause,
         })
     }
+}
+
+/// The longest pause of a request's worker after an inconclusive call: 0.1 s, 0.2 s, ... 3.2 s. A later `attempt` begins with longer ones, up to
+/// four times as long, so a retry does not start the series again.
+#[must_use]
+pub fn pause_ms(attempt: i64, pauses: u32) -> u64 {
+    100 << (pauses.min(5) + u32::try_from(attempt.clamp(1, 8) - 1).unwrap_or(0)).min(7)
+}
+
+/// How long a retry waits before its first call about an unknown send. Otherwise each retry of an impatient caller would cost a lookup. The first
+/// takeover asks at once.
+#[must_use]
+pub fn pause_before_takeover(attempt: i64) -> Duration {
+    Duration::from_millis(if attempt <= 2 { 0 } else { pause_ms(attempt, 0) })
 }
 
 /// 1 s, 2 s, 4 s, ... 5 min.

@@ -1,0 +1,345 @@
+//! Rushes against a simulated booking system, in simulated time, and the waiting itself.
+
+use std::collections::BTreeMap;
+use std::hash::{BuildHasherDefault, DefaultHasher};
+use std::time::Duration;
+
+use super::schedule::{Call, Grant, Schedule};
+use super::*;
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+const fn ms(ms: u64) -> Duration {
+    Duration::from_millis(ms)
+}
+
+fn settings(concurrency: &str, rate: &str) -> GateSettings {
+    GateSettings { concurrency: concurrency.parse().unwrap(), rate: rate.parse::<RateOrOff>().unwrap().0, timeout: TIMEOUT }
+}
+
+fn lane(item: &str) -> Lane {
+    Lane::new("shop", item)
+}
+
+const fn send(signal: Signal) -> Option<Call> {
+    Some(Call { kind: Kind::Send, signal, requests: 1 })
+}
+
+/// Processes whose queues never empty, and a system that serves its queue even if the sender has gone.
+struct Rush {
+    processes: Vec<Schedule<()>>,
+    /// When each worker is free.
+    workers: Vec<Duration>,
+    under_way: BTreeMap<(Duration, u64), (usize, Grant, Signal)>,
+    now: Duration,
+    calls: u64,
+}
+
+#[derive(Debug, Default)]
+struct Seen {
+    answered: u64,
+    timed_out: u64,
+    slowest: Duration,
+}
+
+impl Rush {
+    fn new(processes: usize, workers: usize) -> Self {
+        let mut rush = Self { processes: vec![], workers: vec![ms(0); workers], under_way: BTreeMap::new(), now: ms(0), calls: 0 };
+        (0..processes).for_each(|_| rush.join());
+        rush
+    }
+
+    fn join(&mut self) {
+        let mut process = Schedule::new(&settings("auto", "off"));
+        process.queue.push(lane("seat"), Priority::New, ());
+        self.processes.push(process);
+    }
+
+    /// `takes` gets the number of a call.
+    fn run(&mut self, seconds: u64, takes: impl Fn(u64) -> Duration) -> Seen {
+        let (end, mut seen) = (self.now + Duration::from_secs(seconds), Seen::default());
+        loop {
+            for (index, process) in self.processes.iter_mut().enumerate() {
+                while let Some(((), grant)) = process.next(self.now) {
+                    process.queue.push(lane("seat"), Priority::New, ());
+                    self.calls += 1;
+                    let worker = self.workers.iter_mut().min().unwrap();
+                    *worker = self.now.max(*worker) + takes(self.calls);
+                    let took = *worker - self.now;
+                    let signal = if took > TIMEOUT { Signal::Failed } else { Signal::Answered(took) };
+                    self.under_way.insert((self.now + took.min(TIMEOUT), self.calls), (index, grant, signal));
+                }
+            }
+            let Some(next) = self.under_way.first_entry().filter(|next| next.key().0 <= end) else {
+                self.now = end;
+                return seen;
+            };
+            let ((at, _), (index, grant, signal)) = next.remove_entry();
+            self.now = at;
+            self.processes[index].ended(grant, send(signal), at);
+            match signal {
+                Signal::Answered(took) => (seen.answered, seen.slowest) = (seen.answered + 1, seen.slowest.max(took)),
+                _ => seen.timed_out += 1,
+            }
+        }
+    }
+}
+
+/// From half of `mean_ms` to one and a half of it.
+fn varying(mean_ms: u64) -> impl Fn(u64) -> Duration {
+    move |call| ms(mean_ms / 2 + BuildHasherDefault::<DefaultHasher>::default().hash_one(call) % mean_ms)
+}
+
+#[test]
+fn a_rush_keeps_the_system_busy_and_its_queue_short() {
+    for (processes, workers, call_ms) in [(1, 4, 200), (3, 4, 200), (8, 16, 200), (1, 1, 800), (3, 50, 1000), (1, 20, 50)] {
+        let mut rush = Rush::new(processes, workers);
+        let start = rush.run(30, varying(call_ms));
+        let later = rush.run(120, varying(call_ms));
+        let possible = 120_000 * workers as u64 / call_ms;
+        let case = format!("{processes} processes, {workers} workers, {call_ms} ms: {start:?} {later:?}");
+        assert!(start.timed_out + later.timed_out == 0 && later.answered * 100 >= possible * 95, "{case}");
+        assert!(later.slowest < ms(3000 + call_ms * 6), "{case}");
+    }
+}
+
+#[test]
+fn processes_that_join_a_rush_do_not_push_its_queue_into_the_timeout() {
+    let mut rush = Rush::new(1, 4);
+    for _ in 0..2 {
+        rush.run(20, varying(200));
+        rush.join();
+    }
+    let seen = rush.run(1200, varying(200));
+    assert!(seen.timed_out == 0 && seen.slowest < TIMEOUT / 2, "{seen:?}");
+}
+
+#[test]
+fn a_slow_but_wide_system_gets_a_thousand_calls_within_twelve_seconds() {
+    let mut rush = Rush::new(1, 2000);
+    rush.run(12, |_| ms(2000));
+    assert!(rush.processes[0].limit() >= Some(1000));
+}
+
+#[test]
+fn calls_that_take_almost_the_timeout_are_not_taken_for_a_queue() {
+    let mut rush = Rush::new(1, 1000);
+    assert_eq!(rush.run(120, |_| ms(8500)).timed_out, 0);
+    assert!(rush.processes[0].limit() >= Some(100));
+}
+
+#[test]
+fn a_system_that_becomes_slower_but_wider_is_used_in_full() {
+    let mut rush = Rush::new(1, 4);
+    rush.run(30, |_| ms(100));
+    rush.workers.resize(300, rush.now);
+    rush.run(60, |_| ms(2000));
+    let seen = rush.run(20, |_| ms(2000));
+    assert!(seen.answered >= 2700, "{seen:?}");
+}
+
+#[test]
+fn one_quick_call_before_the_rush_does_not_keep_the_limit_low() {
+    let mut rush = Rush::new(1, 300);
+    let ((), grant) = rush.processes[0].next(ms(0)).unwrap();
+    rush.processes[0].queue.push(lane("seat"), Priority::New, ());
+    rush.processes[0].ended(grant, send(Signal::Answered(ms(300))), ms(0));
+    rush.run(40, varying(1000));
+    let seen = rush.run(10, varying(1000));
+    assert!(seen.answered >= 2700, "{seen:?}");
+}
+
+#[test]
+fn the_full_rate_returns_after_a_slow_minute_and_after_a_hang() {
+    for hangs in [false, true] {
+        let mut rush = Rush::new(1, 4);
+        rush.run(20, |_| ms(200));
+        if hangs {
+            rush.workers.fill(rush.now + ms(60_000));
+        }
+        let bad = rush.run(60, |_| ms(if hangs { 200 } else { 2000 }));
+        assert!(bad.timed_out <= if hangs { 25 } else { 0 }, "{bad:?}");
+        rush.run(15, |_| ms(200));
+        let seen = rush.run(10, |_| ms(200));
+        assert!(seen.answered >= 195 && seen.timed_out == 0, "{seen:?}");
+    }
+}
+
+#[test]
+fn failures_halve_the_limit_once_and_only_a_used_limit_grows() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    for _ in 0..100 {
+        schedule.queue.push(lane("seat"), Priority::New, ());
+        let ((), grant) = schedule.next(ms(0)).unwrap();
+        schedule.ended(grant, send(Signal::Answered(ms(1))), ms(0));
+    }
+    assert_eq!(schedule.limit(), Some(8));
+    for item in 0..9 {
+        schedule.queue.push(lane(&item.to_string()), Priority::New, ());
+    }
+    let grants: Vec<_> = std::iter::from_fn(|| schedule.next(ms(0))).collect();
+    assert_eq!(grants.len(), 8);
+    grants.into_iter().for_each(|((), grant)| schedule.ended(grant, send(Signal::Failed), ms(0)));
+    assert_eq!(schedule.limit(), Some(4));
+}
+
+/// The order in which these get their turns, one at a time.
+fn order(waiting: &[(&'static str, &'static str, Priority)]) -> String {
+    let mut schedule = Schedule::new(&settings("1", "off"));
+    for (account, item, priority) in waiting {
+        schedule.queue.push(Lane::new(account, item), *priority, *item);
+    }
+    let mut order = String::new();
+    while let Some((item, grant)) = schedule.next(ms(0)) {
+        assert!(schedule.next(ms(0)).is_none(), "a number is a hard limit");
+        order += item;
+        schedule.ended(grant, send(Signal::Answered(ms(1))), ms(0));
+    }
+    assert!(schedule.queue.is_empty());
+    order
+}
+
+#[test]
+fn settling_goes_first_but_cannot_starve_new_requests() {
+    let waiting = [vec![("a", "b", Priority::Background)], vec![("a", "n", Priority::New); 2], vec![("a", "s", Priority::Settling); 7]];
+    assert_eq!(order(&waiting.concat()), "sssnsssnsb");
+}
+
+#[test]
+fn accounts_share_the_turns_and_so_do_the_items_of_an_account() {
+    let waiting = [vec![("rush", "x", Priority::New); 3], vec![("rush", "y", Priority::New); 2], vec![("other", "o", Priority::New); 2]];
+    assert_eq!(order(&waiting.concat()), "xoyoxyx");
+}
+
+#[test]
+fn an_item_that_hangs_leaves_turns_to_the_others() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    for _ in 0..50 {
+        schedule.queue.push(lane("hangs"), Priority::New, "hangs");
+    }
+    let hanging: Vec<_> = std::iter::from_fn(|| schedule.next(ms(0))).collect();
+    assert_eq!(hanging.len(), 8);
+    schedule.queue.push(lane("other"), Priority::New, "other");
+    let (item, grant) = schedule.next(ms(0)).unwrap();
+    assert_eq!(item, "other", "before anything has timed out");
+    schedule.ended(grant, send(Signal::Answered(ms(1))), ms(0));
+
+    hanging.into_iter().for_each(|(_, grant)| schedule.ended(grant, send(Signal::Failed), TIMEOUT));
+    let found = Some(Call { kind: Kind::Lookup, signal: Signal::Answered(ms(1)), requests: 1 });
+    for call in [send(Signal::Failed), found, send(Signal::Failed), send(Signal::Answered(ms(1)))] {
+        let (_, grant) = schedule.next(TIMEOUT).unwrap();
+        assert!(schedule.next(TIMEOUT).is_none(), "one call at a time, until a send succeeds");
+        assert_eq!(schedule.limit(), Some(4));
+        schedule.ended(grant, call, TIMEOUT);
+    }
+    assert_eq!(std::iter::from_fn(|| schedule.next(TIMEOUT)).count(), 4);
+}
+
+#[test]
+fn all_failing_items_together_get_half_of_the_turns() {
+    let mut schedule = Schedule::new(&settings("4", "off"));
+    for item in ["a", "b", "c", "d"].repeat(2) {
+        schedule.queue.push(lane(item), Priority::New, ());
+    }
+    let grants: Vec<_> = std::iter::from_fn(|| schedule.next(ms(0))).collect();
+    grants.into_iter().for_each(|((), grant)| schedule.ended(grant, send(Signal::Failed), ms(0)));
+    assert_eq!(std::iter::from_fn(|| schedule.next(ms(0))).count(), 2);
+}
+
+/// When calls begin in the first `seconds`, if somebody always waits. `respond` gets that time.
+fn beginnings(rate: &str, seconds: u64, respond: impl Fn(Duration) -> Option<Call>) -> Vec<Duration> {
+    let mut schedule = Schedule::new(&settings("off", rate));
+    let mut began = Vec::new();
+    schedule.queue.push(lane("seat"), Priority::New, ());
+    for now in (0..seconds * 1000).step_by(10).map(ms) {
+        if let Some(((), grant)) = schedule.next(now) {
+            schedule.queue.push(lane("seat"), Priority::New, ());
+            schedule.ended(grant, respond(now), now);
+            began.push(now);
+        }
+    }
+    began
+}
+
+#[test]
+fn no_period_has_more_requests_than_the_rate() {
+    for (rate, count, period_s, requests) in [("120/m", 120, 60, 1), ("120/m", 120, 60, 2), ("2/s", 2, 1, 1), ("1/m", 1, 60, 1)] {
+        let began = beginnings(rate, period_s * 10, |_| Some(Call { kind: Kind::Send, signal: Signal::Answered(ms(1)), requests }));
+        let (calls, period) = (count / requests as usize, Duration::from_secs(period_s));
+        assert!(began.windows(calls + 1).all(|window| window[calls] - window[0] > period), "{rate}");
+        assert!(began.len() >= calls * 9, "{rate}: {}", began.len());
+    }
+    assert_eq!(beginnings("1/h", 1, |_| None).len(), 100, "a turn without a call is not counted");
+}
+
+#[test]
+fn a_429_holds_calls_back_until_its_time_or_until_a_probe_succeeds() {
+    let seconds = |retry_after_s: u64, busy_until_s: u64| {
+        let respond = |now: Duration| match now.as_secs() < busy_until_s {
+            true => send(Signal::Busy(Duration::from_secs(retry_after_s))),
+            false => send(Signal::Answered(ms(1))),
+        };
+        beginnings("off", 60, respond).iter().take(6).map(Duration::as_secs).collect::<Vec<_>>()
+    };
+    assert_eq!(seconds(3, 1), [0, 3, 3, 3, 3, 3]);
+    assert_eq!(seconds(86_400, 1), [0, 5, 5, 5, 5, 5]);
+    assert_eq!(seconds(86_400, 50), [0, 5, 15, 35, 55, 55]);
+}
+
+#[test]
+fn a_call_from_before_the_429_does_not_end_the_pause() {
+    let mut schedule = Schedule::new(&settings("off", "off"));
+    (0..3).for_each(|_| _ = schedule.queue.push(lane("seat"), Priority::New, ()));
+    let (first, second) = (schedule.next(ms(0)).unwrap().1, schedule.next(ms(0)).unwrap().1);
+    schedule.ended(first, send(Signal::Busy(ms(3000))), ms(1));
+    schedule.ended(second, send(Signal::Answered(ms(2))), ms(2));
+    assert!(schedule.next(ms(2000)).is_none());
+}
+
+#[test]
+fn a_rate_needs_its_unit() {
+    for bad in ["120", "0/m", "120/min", "/m", "-1/s", ""] {
+        assert!(bad.parse::<RateOrOff>().is_err(), "{bad}");
+    }
+    assert!("0".parse::<Concurrency>().is_err());
+}
+
+#[tokio::test]
+async fn a_dropped_ticket_passes_its_turn_on() {
+    let gate = Gate::new(&settings("1", "off"));
+    let [mut first, gone, unaware, mut last] = [(); 4].map(|()| gate.line_up(lane("seat"), Priority::New));
+    assert!(first.has_turn() && !last.has_turn());
+    drop((gone, first, unaware));
+    assert!(last.has_turn());
+    drop(last);
+    assert!(gate.lock().schedule.queue.is_empty());
+}
+
+#[tokio::test]
+async fn a_closed_gate_keeps_only_calls_that_settle() {
+    let gate = Gate::new(&settings("1", "off"));
+    let [first, mut new, mut settling] =
+        [Priority::New, Priority::New, Priority::Settling].map(|priority| gate.line_up(lane("a"), priority));
+    gate.close();
+    assert!(!new.wait().await && !new.wait().await);
+    drop(first);
+    assert!(settling.wait().await);
+}
+
+#[tokio::test]
+async fn a_timer_gives_the_turn_that_only_the_rate_held_back() {
+    let gate = Gate::new(&settings("off", "10/s"));
+    for _ in 0..3 {
+        let turn = gate.turn(lane("a"), Priority::New, Duration::from_secs(60)).await.unwrap();
+        turn.call(async { crate::booking::LookupResult::NotFound }).await;
+    }
+}
+
+#[tokio::test]
+async fn callers_are_spread_over_the_time_that_the_queue_needs() {
+    let gate = Gate::new(&settings("1", "off"));
+    let spread = || (0..500).map(|_| gate.retry_after_s()).collect::<std::collections::BTreeSet<_>>();
+    assert!(spread().into_iter().eq(1..=2));
+    let _waiting: Vec<_> = (0..11).map(|_| gate.line_up(lane("a"), Priority::New)).collect();
+    assert!(spread().into_iter().eq(1..=11));
+}
