@@ -46,7 +46,6 @@ async function bookings(reservedBy) {
 
 const keysOf = async (requests) => new Set(await Promise.all(requests.map((request) => request.headerValue("idempotency-key"))));
 
-// B67
 test("a page may send the key and read the ETag", async () => {
   const { page, requests } = await open();
   const made = await book(page, "order-1", "ROOM-101", "first");
@@ -65,7 +64,6 @@ test("a page may send the key and read the ETag", async () => {
   await page.close();
 });
 
-// B67
 test("a reload during the request keeps the key", async () => {
   const { page, requests } = await open();
   const sent = page.waitForRequest((request) => request.method() === "POST");
@@ -85,7 +83,6 @@ test("a reload during the request keeps the key", async () => {
   await page.close();
 });
 
-// B67
 test("two tabs with one intent book once", async () => {
   const context = await browser.newContext();
   const tabs = [await context.newPage(), await context.newPage()];
@@ -100,7 +97,6 @@ test("two tabs with one intent book once", async () => {
   await context.close();
 });
 
-// B67
 test("a damaged record in IndexedDB stops the request", async () => {
   const { page, requests } = await open();
   const broken = await book(page, "order-5", "SLOW-4", "damaged", 300);
@@ -128,7 +124,6 @@ test("a damaged record in IndexedDB stops the request", async () => {
   await page.close();
 });
 
-// B67
 test("a page in a local network without https may book", async () => {
   const { page } = await open(lanShop);
   assert.equal(await page.evaluate(() => typeof crypto.randomUUID), "undefined");
@@ -137,7 +132,6 @@ test("a page in a local network without https may book", async () => {
   await page.close();
 });
 
-// B67
 test("a page goes on after the browser closed its database", async () => {
   const { page } = await open();
   const outcomes = await page.evaluate(async ([url, token]) => {
@@ -162,7 +156,6 @@ test("a page goes on after the browser closed its database", async () => {
   await page.close();
 });
 
-// B67
 test("only pages of listed origins may call", async () => {
   const { page } = await open();
   const read = await page.evaluate(

@@ -20,7 +20,6 @@ def connection_dropped_before_the_request_arrives(c: Case) -> None:
     c.check(c.call(), "done", requests=3)
 
 
-# B67
 @faults(p.cut_after)
 def response_lost(c: Case) -> None:
     outcome = c.call()

@@ -15,7 +15,6 @@ fn is_uuid_v7(id: &str) -> bool {
     uuid::Uuid::parse_str(id).is_ok_and(|id| id.get_version_num() == 7) && id.len() == 36
 }
 
-/// B41
 async fn a_booking_request_carries_the_key_the_token_and_all_members(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_TOKEN", "booking-token").set("TZ", "America/New_York").start().await;
@@ -58,7 +57,6 @@ async fn a_booking_request_carries_the_key_the_token_and_all_members(case: &Case
     service.post(&case.key(), &body).await.expect_created();
 }
 
-/// B24
 async fn a_key_in_progress_gets_409_for_its_request_and_422_for_any_other(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("LEASE", "7s").set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s").start().await;
@@ -85,7 +83,6 @@ async fn a_key_in_progress_gets_409_for_its_request_and_422_for_any_other(case: 
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// B29
 async fn the_next_retry_takes_over_a_lapsed_key(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
@@ -124,7 +121,6 @@ async fn a_released_request_runs_again_under_its_reference(case: &Case) {
     assert!(upstream.posts(&body).iter().all(|p| p.body["reference"] == reference.as_str()));
 }
 
-/// B32
 async fn an_unknown_outcome_is_reported_and_never_sent_twice(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
     let service = case.api(&upstream).start().await;

@@ -13,7 +13,6 @@ tests!(both [
     callers_who_hang_up_during_an_outage_are_not_served_after_it,
 ]);
 
-/// B27
 async fn work_continues_when_the_caller_hangs_up(case: &Case) {
     let upstream = case.upstream().await;
     // The lease outlasts the test, so only the first attempt can complete the key.
@@ -38,7 +37,7 @@ async fn work_continues_when_the_caller_hangs_up(case: &Case) {
     }
 }
 
-/// B27: a proxy in front of the service loses its patience, responds with 504 and its own page, and hangs up. A retry through it gets the stored
+/// A proxy in front of the service loses its patience, responds with 504 and its own page, and hangs up. A retry through it gets the stored
 /// response.
 async fn a_proxy_timeout_does_not_stop_the_work(case: &Case) {
     let upstream = case.upstream().await;
@@ -93,7 +92,6 @@ async fn proxy(to: u16, impatient: &watch::Sender<bool>) -> u16 {
     port
 }
 
-/// B27
 async fn work_continues_at_whatever_moment_the_caller_hangs_up(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;

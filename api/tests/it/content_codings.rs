@@ -15,7 +15,6 @@ tests!(sqlite [
 /// `Deflate` stands for raw deflate data, which some servers send as `deflate`.
 const CODINGS: [&str; 7] = ["gzip", "x-gzip", "deflate", "Deflate", "br", "zstd", "gzip, br"];
 
-/// F01
 async fn a_compressed_response_is_read_for_every_operation(case: &Case) {
     let (upstream, service) = case.start_service().await;
     for coding in CODINGS {
@@ -42,7 +41,6 @@ async fn a_compressed_response_is_read_for_every_operation(case: &Case) {
     }
 }
 
-/// F01
 async fn an_unknown_content_coding_is_logged_and_recovered_from(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("ANSWER_WITHIN", "1s").set("BOOKING_TIMEOUT", "1s").start().await;
@@ -64,7 +62,6 @@ async fn an_unknown_content_coding_is_logged_and_recovered_from(case: &Case) {
     assert_eq!((settled.status, settled.id(), upstream.bookings_of(&body).len()), (201, reference, 1));
 }
 
-/// F01
 async fn decompression_bombs_cost_no_memory(case: &Case) {
     let (upstream, service) = case.start_service().await;
     for coding in ["gzip", "deflate", "br", "zstd"] {

@@ -68,7 +68,7 @@ async fn killed_before_the_finalize(case: &Case, upstream: &Upstream) -> Killed 
     Killed { service, key, body }
 }
 
-/// B29: only a retry recovers the key. No job runs.
+/// Only a retry recovers the key. No job runs.
 async fn recover_by_retry(case: &Case, upstream: &Upstream, killed: Killed) {
     let Killed { service, key, body } = killed;
     service.restart().await;
@@ -79,7 +79,7 @@ async fn recover_by_retry(case: &Case, upstream: &Upstream, killed: Killed) {
     case.expect_no_orphans(upstream, &service).await;
 }
 
-/// B29: only the release job recovers the key. No caller retries.
+/// Only the release job recovers the key. No caller retries.
 async fn run_release_job(case: &Case, upstream: &Upstream, on_absent: &str) {
     let setup = case.jobs(upstream).set("BOOKING_TIMEOUT", "10s").set("ON_ABSENT", on_absent);
     setup.arguments(["--once", "--job", "release"]).run().await.expect_success();
@@ -136,14 +136,12 @@ async fn killed_during_the_call_the_job_finds_the_booking(case: &Case) {
     expect_completed_by_job(case, &upstream, killed).await;
 }
 
-/// B34
 async fn killed_before_the_finalize_a_retry_finds_the_booking(case: &Case) {
     let upstream = case.upstream().await;
     let killed = killed_before_the_finalize(case, &upstream).await;
     recover_by_retry(case, &upstream, killed).await;
 }
 
-/// B34
 async fn killed_before_the_finalize_the_job_finds_the_booking(case: &Case) {
     let upstream = case.upstream().await;
     let killed = killed_before_the_finalize(case, &upstream).await;

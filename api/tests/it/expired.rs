@@ -12,7 +12,7 @@ tests!(both [
     a_key_claimed_again_during_its_deletion_survives,
 ]);
 
-/// B43. Set `ROWS`, for example to 2000000, for a larger backlog.
+/// Set `ROWS`, for example to 2000000, for a larger backlog.
 async fn a_large_backlog_is_deleted_in_batches_without_harm(case: &Case) {
     let rows: usize = std::env::var("ROWS").ok().and_then(|n| n.parse().ok()).unwrap_or(30_000);
     let postgres = case.engine == Engine::Postgres;
@@ -54,7 +54,7 @@ async fn a_large_backlog_is_deleted_in_batches_without_harm(case: &Case) {
     service.post(&kept.0, &kept.1).await.expect_replay_of(&first);
 }
 
-/// B43: many keys expire, and callers claim them again while the jobs delete them.
+/// Many keys expire, and callers claim them again while the jobs delete them.
 async fn a_key_claimed_again_survives_the_cleanup_job(case: &Case) {
     let upstream = case.upstream().await;
     // The test changes `expires_at_ms`, which a response in memory does not notice.
@@ -79,7 +79,7 @@ async fn a_key_claimed_again_survives_the_cleanup_job(case: &Case) {
     }
 }
 
-/// B43: a request finds the key expired while its deletion holds the row lock and waits.
+/// A request finds the key expired while its deletion holds the row lock and waits.
 async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
     let upstream = case.upstream().await;
     let setup = || case.api(&upstream).set("LEASE", "1s").set("SCHEDULER", "off");
@@ -115,7 +115,7 @@ async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
     service.post(&key, &other).await.expect_replay_of(&second);
 }
 
-/// B45: a success and a refusal expire. Then the first key gets a refusal and the second one a success.
+/// A success and a refusal expire. Then the first key gets a refusal and the second one a success.
 async fn an_expired_key_leaves_nothing_to_its_next_use(case: &Case) {
     let upstream = case.upstream().await;
     let setup =

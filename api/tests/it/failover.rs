@@ -132,7 +132,7 @@ async fn an_asynchronous_standby_may_miss_the_last_commits(case: &Case) {
     assert_eq!(upstream.bookings_of(&missed.1).len(), 2);
 }
 
-/// F11: for a while the address points to a server in recovery. Sessions opened in that time stay open.
+/// For a while the address points to a server in recovery. Sessions opened in that time stay open.
 async fn sessions_with_a_standby_are_replaced_by_the_primary(case: &Case) {
     let cluster = Cluster::start(Replication::Asynchronous).await;
     let (upstream, services) = start_services(case, &cluster).await;

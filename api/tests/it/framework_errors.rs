@@ -15,7 +15,6 @@ tests!(sqlite [
     a_wrong_method_gets_the_allowed_ones,
 ]);
 
-/// B53
 async fn every_error_is_a_problem_document(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let good = case.body().to_string();
@@ -54,7 +53,6 @@ async fn every_error_is_a_problem_document(case: &Case) {
     utf8.expect_created();
 }
 
-/// B53
 async fn a_wrong_method_gets_the_allowed_ones(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let id = format!("/reservations/{}", uuid::Uuid::now_v7());
@@ -91,7 +89,7 @@ async fn a_wrong_method_gets_the_allowed_ones(case: &Case) {
     }
 }
 
-/// B28: the server may respond before it has read the body. A connection reset must not lose that response.
+/// The server may respond before it has read the body. A connection reset must not lose that response.
 async fn a_refusal_is_readable_while_the_body_is_still_being_sent(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1").start().await;
@@ -129,7 +127,6 @@ async fn titles_use_the_language_of_the_caller(case: &Case) {
     }
 }
 
-/// B28
 async fn a_body_that_is_too_large_or_too_slow_is_refused(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BODY_LIMIT", "2KiB").set("BODY_TIMEOUT", "1s").start().await;
@@ -157,7 +154,7 @@ async fn a_body_that_is_too_large_or_too_slow_is_refused(case: &Case) {
     with_expect.expect_created();
 }
 
-/// B28: the refusal does not wait for the end of the body. `BODY_TIMEOUT` is longer than any test, so it cannot cause
+/// The refusal does not wait for the end of the body. `BODY_TIMEOUT` is longer than any test, so it cannot cause
 /// it.
 async fn an_endless_body_is_refused_at_the_first_byte_over_the_limit(case: &Case) {
     let upstream = case.upstream().await;

@@ -33,7 +33,6 @@ async fn a_key_is_the_same_over_both_protocols(case: &Case) {
     assert_eq!(upstream.bookings().len(), 2);
 }
 
-/// B27
 async fn a_reset_stream_or_a_cut_connection_does_not_stop_the_work(case: &Case) {
     let upstream = case.upstream().await;
     // The lease outlasts the test, so only the first attempt can complete the key.
@@ -77,7 +76,6 @@ async fn many_streams_of_one_connection_book_once(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// B53
 async fn an_error_ends_only_its_own_stream(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let h2 = H2::connect(&service).await;
@@ -102,7 +100,7 @@ async fn an_error_ends_only_its_own_stream(case: &Case) {
     h2.send("POST", "/reservations", &twice, &case.body().to_string()).await.expect_problem(400, "key-malformed");
 }
 
-/// B53, B28: the server reads a refused body to its end, so the connection stays usable.
+/// The server reads a refused body to its end, so the connection stays usable.
 async fn an_error_leaves_a_keep_alive_connection_usable(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let mut wire = Wire::connect(service.port()).await.unwrap();
@@ -140,7 +138,6 @@ async fn an_error_leaves_a_keep_alive_connection_usable(case: &Case) {
     Reply::new(wire.read(Unframed::UntilClose).await.unwrap()).expect_replay_of(&first);
 }
 
-/// B28
 async fn expect_continue_gets_100_or_the_refusal(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());
@@ -174,7 +171,6 @@ async fn expect_continue_gets_100_or_the_refusal(case: &Case) {
     h2.send("POST", "/reservations", &headers, &text).await.expect_replay_of(&first);
 }
 
-/// B59
 async fn a_sub_path_works_over_http_2(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("PUBLIC_URL", "http://localhost/booking").start().await;

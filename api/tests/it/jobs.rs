@@ -49,7 +49,6 @@ async fn a_run_fails_if_the_booking_system_does_not_answer(case: &Case) {
     }
 }
 
-/// B43, B45
 async fn cleanup_deletes_only_expired_keys(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
@@ -89,7 +88,6 @@ async fn without_a_booking_url_only_the_cleanup_runs(case: &Case) {
     jobs().arguments(["keys", "list"]).run().await.expect_success();
 }
 
-/// B38
 async fn concurrent_release_jobs_settle_each_key_once(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 12).await;
@@ -119,7 +117,6 @@ async fn the_jobs_run_as_a_separate_process(case: &Case) {
     assert_eq!(jobs.wait_for_exit().await, Some(0), "{}", jobs.log());
 }
 
-/// B39
 async fn a_scheduler_takes_over_from_a_dead_one(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 6).await;
@@ -134,7 +131,6 @@ async fn a_scheduler_takes_over_from_a_dead_one(case: &Case) {
     case.expect_no_orphans(&upstream, &two).await;
 }
 
-/// B40
 async fn a_scheduler_survives_a_database_outage(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 2).await;
@@ -164,7 +160,6 @@ async fn a_scheduler_survives_a_database_outage(case: &Case) {
     wait_until_completed(&service, &later).await;
 }
 
-/// B38
 async fn a_paused_scheduler_continues(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "15s").start().await;

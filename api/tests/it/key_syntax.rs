@@ -10,7 +10,6 @@ tests!(sqlite [
     strict_syntax_accepts_only_the_quoted_form,
 ]);
 
-/// B02
 async fn a_key_is_the_same_in_every_spelling(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());
@@ -32,7 +31,7 @@ async fn a_key_is_the_same_in_every_spelling(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// B02: the quotes are not part of the key, on any route.
+/// The quotes are not part of the key, on any route.
 async fn a_key_of_a_change_is_the_same_in_every_spelling(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let first = service.post(&case.key(), &case.body()).await;
@@ -54,7 +53,6 @@ async fn a_key_of_a_change_is_the_same_in_every_spelling(case: &Case) {
     assert_eq!(upstream.requests("PATCH").len(), 1);
 }
 
-/// B02
 async fn similar_keys_are_different(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let long = format!("\"{}\"", "k".repeat(255));

@@ -21,7 +21,7 @@ tests!(both [
 
 const IN_PROGRESS: &str = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress'";
 
-/// B29: the service is killed between claim and call, and between booking and finalize.
+/// The service is killed between claim and call, and between booking and finalize.
 async fn a_dead_worker_keeps_its_key_only_until_its_lease_lapses(case: &Case) {
     for booked in [false, true] {
         // The restart may take longer than a lease. Then a longer one shows more.
@@ -151,7 +151,7 @@ async fn a_claim_that_waits_for_a_lock_ends_with_its_process(case: &Case) {
     assert!(upstream.requests("PATCH").is_empty());
 }
 
-/// B34: writes fail for a while, but for less than the lease. The first caller still gets the response of the first
+/// Writes fail for a while, but for less than the lease. The first caller still gets the response of the first
 /// attempt.
 async fn a_response_is_stored_once_the_database_accepts_writes(case: &Case) {
     let upstream = case.upstream().await;
@@ -175,7 +175,7 @@ async fn a_response_is_stored_once_the_database_accepts_writes(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// B34: the schema rejects such a row. If someone has dropped the constraint, the service reports an error instead of
+/// The schema rejects such a row. If someone has dropped the constraint, the service reports an error instead of
 /// "in progress" or an empty success.
 async fn a_completed_key_without_a_response_is_reported_and_affects_no_other(case: &Case) {
     let upstream = case.upstream().await;
@@ -210,7 +210,6 @@ async fn a_completed_key_without_a_response_is_reported_and_affects_no_other(cas
     assert_eq!(upstream.request_count(), 3, "something was sent again");
 }
 
-/// B36
 async fn many_duplicates_retry_at_different_times_and_delay_no_other_caller(case: &Case) {
     const DUPLICATES: usize = 500;
     let upstream = case.upstream().await;

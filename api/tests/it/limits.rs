@@ -46,7 +46,6 @@ async fn a_long_request_gets_a_short_problem(case: &Case) {
     assert!(refused.body().len() < 64 * 1024, "{}", refused.body().len());
 }
 
-/// B28
 async fn slow_and_endless_senders_do_not_affect_other_callers(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BODY_TIMEOUT", "6s").start().await;
@@ -127,7 +126,6 @@ async fn slow_and_endless_senders_do_not_affect_other_callers(case: &Case) {
     assert!(peak_kib < idle_kib + 64 * 1024, "{idle_kib} KiB before, {peak_kib} KiB at the peak");
 }
 
-/// B18
 async fn the_rate_limit_counts_neither_replays_nor_refusals(case: &Case) {
     let upstream = case.upstream().await;
     let tokens = "acme:acme-token-1,other:other-token-1";

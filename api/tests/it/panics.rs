@@ -8,7 +8,6 @@ tests!(both [
     a_panic_in_a_job_costs_one_run,
 ]);
 
-/// B53
 async fn a_panic_before_the_work_returns_500(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("PANIC_AT", "list reservations:before").start().await;
@@ -28,7 +27,6 @@ async fn after_a_panic_during_the_work_the_lease_lapses(case: &Case) {
     assert_eq!((reply.status, upstream.posts(&body).len()), (201, 1));
 }
 
-/// B40
 async fn a_panic_in_a_job_costs_one_run(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("PANIC_AT", "take over:before").start().await;

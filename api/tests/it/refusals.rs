@@ -16,7 +16,6 @@ tests!(both [
     the_rate_limit_refuses_no_replay,
 ]);
 
-/// B21
 async fn a_refusal_is_final_stored_and_replayed(case: &Case) {
     let (upstream, service) = case.start_service().await;
     for status in [400, 402, 409, 410, 422] {
@@ -41,7 +40,7 @@ async fn a_refusal_is_final_stored_and_replayed(case: &Case) {
     assert_eq!(upstream.requests("GET").len(), 5, "each refusal is checked once");
 }
 
-/// F03: a proxy sends our request twice. The first copy books, the second is refused, and we get the response to the
+/// A proxy sends our request twice. The first copy books, the second is refused, and we get the response to the
 /// second.
 async fn a_refusal_of_a_duplicated_send_is_not_believed(case: &Case) {
     let (upstream, service) = case.start_service().await;
@@ -56,7 +55,6 @@ async fn a_refusal_of_a_duplicated_send_is_not_believed(case: &Case) {
     }
 }
 
-/// F03
 async fn a_refusal_is_stored_only_after_a_readable_lookup(case: &Case) {
     let upstream = case.upstream().await;
     let setup = |answer_within| case.api(&upstream).set("ANSWER_WITHIN", answer_within).set("ABSENT_AFTER", "1s").start();
@@ -98,7 +96,7 @@ async fn without_lookup_a_refusal_is_stored_at_once(case: &Case) {
     assert!(upstream.requests("GET").is_empty());
 }
 
-/// B21: a replay has the stored headers, a new `Date`, and `Idempotent-Replayed`.
+/// A replay has the stored headers, a new `Date`, and `Idempotent-Replayed`.
 async fn a_replay_has_the_stored_headers_and_a_new_date(case: &Case) {
     let (upstream, service) = case.start_service().await;
     for refused in [false, true] {
@@ -123,7 +121,6 @@ async fn a_replay_has_the_stored_headers_and_a_new_date(case: &Case) {
     }
 }
 
-/// B15, B18
 async fn a_send_without_effect_unclaims_the_key(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let script = [401, 403, 404, 405].map(|status| (Status(status), 502, "booking-system-misconfigured"));
@@ -149,7 +146,7 @@ async fn a_send_without_effect_unclaims_the_key(case: &Case) {
     service.post(&key, &body).await.expect_created();
 }
 
-/// B57: packets are dropped, not refused. A listener with a full queue behaves like this.
+/// Packets are dropped, not refused. A listener with a full queue behaves like this.
 async fn a_connect_timeout_unclaims_the_key(case: &Case) {
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
     socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
@@ -166,7 +163,6 @@ async fn a_connect_timeout_unclaims_the_key(case: &Case) {
     assert_eq!(service.key_state(&key).await, None);
 }
 
-/// B18
 async fn the_rate_limit_uses_up_no_key(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("RATE_LIMIT", "2/s").start().await;

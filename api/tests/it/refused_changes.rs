@@ -21,7 +21,6 @@ async fn start_with_short_timeouts(case: &Case, upstream: &Upstream) -> Service 
     setup.set("ABSENT_AFTER", "500ms").set("ANSWER_WITHIN", "5s").start().await
 }
 
-/// F03
 async fn a_refusal_of_a_duplicated_change_is_not_believed(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let first = reserve(case, &service).await;
@@ -51,7 +50,7 @@ async fn a_refusal_of_a_single_send_is_final_whatever_the_lookup_shows(case: &Ca
     assert_eq!(service.reservation(&first.id()).await.json(), first.json());
 }
 
-/// F10: the change is applied, its response is lost, and every repeated send is refused.
+/// The change is applied, its response is lost, and every repeated send is refused.
 async fn an_applied_change_is_never_stored_as_refused(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_with_short_timeouts(case, &upstream).await;
@@ -78,7 +77,7 @@ async fn an_applied_change_is_never_stored_as_refused(case: &Case) {
     service.patch(&first.id(), &case.key(), "*", &change).until_final().await.expect_problem(422, "booking-rejected");
 }
 
-/// F10: the outcome stays unknown until an operator settles it.
+/// The outcome stays unknown until an operator settles it.
 async fn an_inconclusive_lookup_leaves_the_outcome_unknown(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_with_short_timeouts(case, &upstream).await;

@@ -20,7 +20,6 @@ async fn a_request_without_a_key_is_refused_and_books_nothing(case: &Case) {
     assert_eq!(upstream.request_count(), 0);
 }
 
-/// B21
 async fn the_same_key_twice_gives_the_same_bytes_and_one_booking(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());
@@ -36,7 +35,6 @@ async fn the_same_key_twice_gives_the_same_bytes_and_one_booking(case: &Case) {
     assert_eq!(upstream.bookings_of(&body)[0].booking_id, reservation["booking_id"].as_str().unwrap());
 }
 
-/// B09
 async fn another_body_is_refused_but_another_member_order_is_not(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());
@@ -49,7 +47,6 @@ async fn another_body_is_refused_but_another_member_order_is_not(case: &Case) {
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
-/// B36
 async fn ten_at_once_under_one_key_book_once(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("LEASE", "10s").set("BOOKING_TIMEOUT", "9s").start().await;
@@ -98,7 +95,6 @@ async fn ten_keys_make_ten_reservations(case: &Case) {
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// B45
 async fn an_expired_key_counts_as_new_before_its_deletion(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("KEY_RETENTION", "7s").set("LEASE", "6s").set("SCHEDULER", "off").start().await;
@@ -120,7 +116,6 @@ async fn an_expired_key_counts_as_new_before_its_deletion(case: &Case) {
     assert_eq!(service.reservation(&first.id()).await.json()["status"], "confirmed");
 }
 
-/// B15, B16
 async fn a_failed_request_unclaims_its_key(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("LEASE", "20s").start().await;

@@ -19,7 +19,6 @@ async fn two_accounts(case: &Case) -> (Upstream, Service) {
     (upstream, service)
 }
 
-/// B06
 async fn accounts_cannot_see_each_other(case: &Case) {
     let (upstream, service) = two_accounts(case).await;
     let (key, body, other_body) = (case.key(), case.body(), case.body());
@@ -54,7 +53,6 @@ async fn tokens_of_one_account_share_its_keys(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// B06
 async fn a_key_is_separate_for_each_method_and_route(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let key = case.key();

@@ -22,7 +22,6 @@ tests!(both [
 
 const IN_PROGRESS: &str = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress'";
 
-/// B42
 async fn running_requests_finish_within_the_grace_period(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("SHUTDOWN_GRACE", "20s").set("BOOKING_TIMEOUT", "15s").set("LEASE", "20s");
@@ -93,7 +92,6 @@ async fn the_journal_is_complete_after_a_stop(case: &Case) {
     assert_eq!(case.database.number("SELECT count(*) AS n FROM attempt_journal WHERE what = 'attempt'").await, 3);
 }
 
-/// B42
 async fn a_request_that_outlasts_the_grace_period_is_recovered_later(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("SHUTDOWN_GRACE", "1s").set("BOOKING_TIMEOUT", "15s").set("LEASE", "3s");
@@ -112,7 +110,7 @@ async fn a_request_that_outlasts_the_grace_period_is_recovered_later(case: &Case
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
-/// B42: if a connection without a request used up the grace, this test would not end.
+/// If a connection without a request used up the grace, this test would not end.
 async fn idle_connections_do_not_delay_the_shutdown(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("SHUTDOWN_GRACE", "1h").start().await;
@@ -127,7 +125,7 @@ async fn idle_connections_do_not_delay_the_shutdown(case: &Case) {
     assert_eq!(service.wait_for_exit().await, Some(0), "{}", service.log());
 }
 
-/// B42: the booking system may have booked. So the key is neither unclaimed nor taken over before its lease lapses.
+/// The booking system may have booked. So the key is neither unclaimed nor taken over before its lease lapses.
 async fn an_abandoned_request_keeps_its_lease_until_it_lapses(case: &Case) {
     let upstream = case.upstream().await;
     let setup =
@@ -148,7 +146,6 @@ async fn an_abandoned_request_keeps_its_lease_until_it_lapses(case: &Case) {
     assert_eq!(upstream.request_count(), 1, "the booking system was called before the lease lapsed");
 }
 
-/// B42
 async fn a_second_signal_stops_the_service_at_once(case: &Case) {
     let upstream = case.upstream().await;
     // The timeouts are so long that only the second signal can stop the service during the test.
@@ -171,7 +168,7 @@ async fn a_second_signal_stops_the_service_at_once(case: &Case) {
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
-/// B42: SIGTERM arrives while the release job still has more keys to take over.
+/// SIGTERM arrives while the release job still has more keys to take over.
 async fn a_stopping_release_job_finishes_its_keys_and_takes_no_more(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 12).await;

@@ -36,7 +36,6 @@ async fn wait_for_log_line(service: &Service, words: &str) -> String {
     eventually(words, async || service.log().lines().find(|line| line.contains(words)).map(str::to_owned)).await
 }
 
-/// F12
 async fn a_start_that_waits_for_a_lock_names_its_holder_and_continues(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let lock = case.database.hold_lock(&format!("SET application_name = 'night dump'; {LOCK}")).await;
@@ -63,7 +62,6 @@ async fn a_start_that_waits_for_a_lock_names_its_holder_and_continues(case: &Cas
     }
 }
 
-/// F13
 async fn a_waiting_start_can_be_stopped(case: &Case) {
     let (upstream, service) = case.start_service().await;
     drop(service);

@@ -84,7 +84,7 @@ async fn a_waiting_duplicate_reads_less_and_less_often(case: &Case) {
     duplicate.await.unwrap().expect_replay_of(&first.await.unwrap());
 }
 
-/// B06, B20: a caller must not learn whether another account uses the same key. So the service sends the same number of
+/// A caller must not learn whether another account uses the same key. So the service sends the same number of
 /// statements in both cases.
 async fn a_key_used_by_another_account_costs_the_same_statements(case: &Case) {
     let upstream = case.upstream().await;

@@ -24,7 +24,7 @@ tests!(both [
     a_running_change_is_never_reported_as_not_sent,
 ]);
 
-/// B37: reads work, but every write fails.
+/// Reads work, but every write fails.
 async fn a_standby_is_not_ready(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "5s").start().await;
@@ -49,7 +49,6 @@ async fn a_standby_is_not_ready(case: &Case) {
     assert_eq!(service.settle(&key, &body).await.status, 201);
 }
 
-/// B37, B48
 async fn without_storage_nothing_is_booked(case: &Case) {
     let upstream = case.upstream().await;
     if case.engine == Engine::Postgres {
@@ -88,7 +87,7 @@ async fn without_storage_nothing_is_booked(case: &Case) {
     assert_eq!((reply.status, upstream.posts(&body).len()), (201, 1));
 }
 
-/// B37: a 202 would show the reservation, but the database is down. The error must not say that nothing was sent,
+/// A 202 would show the reservation, but the database is down. The error must not say that nothing was sent,
 /// because the change is under way. Its response arrives while the database is still down, and is stored later.
 async fn a_running_change_is_never_reported_as_not_sent(case: &Case) {
     let upstream = case.upstream().await;
@@ -113,7 +112,6 @@ async fn a_running_change_is_never_reported_as_not_sent(case: &Case) {
     assert_eq!(upstream.requests("PATCH").len(), 1);
 }
 
-/// B48
 async fn a_busy_database_delays_requests_but_fails_none(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("LEASE", "20s").start().await;
@@ -127,7 +125,7 @@ async fn a_busy_database_delays_requests_but_fails_none(case: &Case) {
     }
 }
 
-/// B34: the booking exists, but writes fail for longer than the lease.
+/// The booking exists, but writes fail for longer than the lease.
 async fn a_response_that_cannot_be_stored_yet_is_stored_later(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "2s").set("ANSWER_WITHIN", "2s").start().await;
@@ -151,7 +149,7 @@ async fn a_response_that_cannot_be_stored_yet_is_stored_later(case: &Case) {
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// B34: the database is down from before the booking response until after the lease. The caller gets 503 `outcome-pending` when the lease lapses.
+/// The database is down from before the booking response until after the lease. The caller gets 503 `outcome-pending` when the lease lapses.
 /// `ANSWER_WITHIN` is longer than any test. A retry gets the stored response.
 async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Case) {
     let upstream = case.upstream().await;
@@ -187,7 +185,7 @@ async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Cas
     service.reservation(&reply.id()).await.expect_same_reservation(&reply);
 }
 
-/// B34: the first process loses the database, its lease lapses, and another process takes over and finishes. The first
+/// The first process loses the database, its lease lapses, and another process takes over and finishes. The first
 /// caller gets either the stored response or `outcome-pending`.
 async fn after_a_lost_lease_the_caller_gets_the_stored_response_or_503(case: &Case) {
     let upstream = case.upstream().await;
@@ -223,7 +221,6 @@ async fn after_a_lost_lease_the_caller_gets_the_stored_response_or_503(case: &Ca
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// B52
 async fn no_database_connection_is_held_during_a_booking_call(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("DATABASE_POOL", "2").set("BOOKING_TIMEOUT", "100s").set("ANSWER_WITHIN", "100s");
@@ -252,7 +249,6 @@ async fn no_database_connection_is_held_during_a_booking_call(case: &Case) {
     }
 }
 
-/// B23
 async fn stored_responses_keep_their_bytes(case: &Case) {
     let upstream = case.upstream().await;
     let one = case.api(&upstream).start().await;
@@ -272,7 +268,7 @@ async fn stored_responses_keep_their_bytes(case: &Case) {
     one.post(&key, &body).await.expect_replay_of(&first);
 }
 
-/// B37: writes first block and then fail, as with a full disk or a standby. Reads continue, but no key can be claimed.
+/// Writes first block and then fail, as with a full disk or a standby. Reads continue, but no key can be claimed.
 async fn a_service_that_cannot_write_is_not_ready(case: &Case) {
     let upstream = case.upstream().await;
     if case.engine == Engine::Postgres {
@@ -325,7 +321,6 @@ async fn a_service_that_cannot_write_is_not_ready(case: &Case) {
     assert_eq!(service.get("/health/ready").await.json()["jobs"].to_string().matches("write-check").count(), 0);
 }
 
-/// B50
 async fn an_in_memory_database_is_refused(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_URL", "sqlite::memory:").spawn();

@@ -9,7 +9,7 @@ tests!(postgres [
     read_only_sessions_are_replaced_after_a_failover,
 ]);
 
-/// F09: such a database may be unable to store the response after the booking.
+/// Such a database may be unable to store the response after the booking.
 async fn a_database_that_is_not_utf8_is_refused_at_the_start(case: &Case) {
     let upstream = case.upstream().await;
     for encoding in ["LATIN1", "SQL_ASCII"] {
@@ -27,7 +27,7 @@ async fn a_database_that_is_not_utf8_is_refused_at_the_start(case: &Case) {
     service.post(&case.key(), &case.body()).await.expect_created();
 }
 
-/// F05: the role may not even write to the migrations table.
+/// The role may not even write to the migrations table.
 async fn a_role_with_only_row_rights_can_run_a_migrated_database(case: &Case) {
     let upstream = case.upstream().await;
     case.database.execute("ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC").await;
@@ -64,7 +64,7 @@ async fn a_role_with_only_row_rights_can_run_a_migrated_database(case: &Case) {
     assert!(ended.stderr.contains("idempotency_key") && ended.stderr.contains("UPDATE"), "{ended:?}");
 }
 
-/// F05: the database is empty.
+/// The database is empty.
 async fn a_missing_right_to_create_the_schema_is_named(case: &Case) {
     let upstream = case.upstream().await;
     let url = case.database.role_url().await;
@@ -79,7 +79,7 @@ async fn a_missing_right_to_create_the_schema_is_named(case: &Case) {
     assert_eq!(case.database.number("SELECT count(*) AS n FROM pg_tables WHERE schemaname = 'public'").await, 0);
 }
 
-/// F11: after a failover, old sessions stay open on a server that is now read-only. Meanwhile the service serves stored
+/// After a failover, old sessions stay open on a server that is now read-only. Meanwhile the service serves stored
 /// responses and sends nothing. Once the address points to a primary, the first request already succeeds.
 async fn read_only_sessions_are_replaced_after_a_failover(case: &Case) {
     let upstream = case.upstream().await;

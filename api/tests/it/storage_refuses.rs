@@ -28,7 +28,6 @@ async fn expect_normal_booking(service: &Service, upstream: &Upstream, key: &str
     service.post(key, body).await.expect_replay_of(&reply);
 }
 
-/// B37
 async fn a_read_only_database_books_nothing(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
@@ -42,7 +41,6 @@ async fn a_read_only_database_books_nothing(case: &Case) {
     expect_normal_booking(&service, &upstream, &key, &body).await;
 }
 
-/// B37
 async fn a_database_without_free_connections_books_nothing(case: &Case) {
     let upstream = case.upstream().await;
     let url = case.database.owner_url().await;
@@ -90,7 +88,7 @@ async fn a_disk_with_room_for_claims_only_stops_new_bookings(case: &Case) {
     expect_normal_booking(&service, &upstream, &key, &body).await;
 }
 
-/// B37, B34: the disk is full before the claim, and then between the booking and the finalize.
+/// The disk is full before the claim, and then between the booking and the finalize.
 async fn a_full_disk_causes_no_booking_and_no_loss(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "2s").set("ANSWER_WITHIN", "2s");
@@ -146,7 +144,6 @@ async fn a_database_file_can_be_replaced_while_the_service_runs(case: &Case) {
     }
 }
 
-/// B37
 async fn a_read_only_file_is_refused_at_the_start(case: &Case) {
     let (upstream, service) = case.start_service().await;
     service.post(&case.key(), &case.body()).await.expect_created();

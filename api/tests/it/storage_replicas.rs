@@ -13,7 +13,7 @@ tests!(both [
     a_key_claimed_by_one_process_is_in_progress_for_the_other,
 ]);
 
-/// B25. Set `ROUNDS`, for example to 50, for a longer run.
+/// Set `ROUNDS`, for example to 50, for a longer run.
 async fn two_hundred_duplicates_at_two_processes_book_once(case: &Case) {
     let upstream = case.upstream().await;
     let setup = || case.api(&upstream).set("LEASE", "30s").set("BOOKING_TIMEOUT", "20s");
@@ -47,7 +47,6 @@ async fn two_hundred_duplicates_at_two_processes_book_once(case: &Case) {
     eprintln!("{rounds} rounds of 200: one first response and one booking each, {conflicts} conflicts, {replays} replays");
 }
 
-/// B51
 async fn concurrent_starts_create_one_schema(case: &Case) {
     let upstream = case.upstream().await;
     let run_tools = || async {
@@ -69,7 +68,6 @@ async fn concurrent_starts_create_one_schema(case: &Case) {
     case.program("migration").arguments(["up"]).run().await.expect_success();
 }
 
-/// B51
 async fn a_killed_migration_is_never_half_applied(case: &Case) {
     let upstream = case.upstream().await;
     let migration = |url: &str| case.program("migration").set("DATABASE_URL", url).arguments(["up"]);
@@ -94,7 +92,7 @@ async fn a_killed_migration_is_never_half_applied(case: &Case) {
     eprintln!("{interrupted} of 12 migrations were interrupted");
 }
 
-/// B51: five processes start on an empty database, and one of them is killed during its start.
+/// Five processes start on an empty database, and one of them is killed during its start.
 async fn other_processes_start_while_one_dies_during_its_migration(case: &Case) {
     for round in 0..6 {
         let fresh = Case::new(case.engine).await;
@@ -122,7 +120,7 @@ async fn other_processes_start_while_one_dies_during_its_migration(case: &Case) 
     }
 }
 
-/// B51: one process works on a schema without the last migration. Two processes of the next release then start at once.
+/// One process works on a schema without the last migration. Two processes of the next release then start at once.
 async fn an_upgrade_under_load_fails_no_request(case: &Case) {
     let (upstream, old) = case.start_service().await;
     let database = case.database.connect().await;

@@ -25,7 +25,6 @@ fn reversed(body: &Value) -> String {
     format!("{{{}}}", members.join(","))
 }
 
-/// B10, B13, B16
 async fn an_invalid_body_lists_its_errors_and_claims_nothing(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let key = case.key();
@@ -80,7 +79,6 @@ async fn an_invalid_body_lists_its_errors_and_claims_nothing(case: &Case) {
     service.post(&key, &good).await.expect_created();
 }
 
-/// B09, B10, B13
 async fn a_request_is_the_same_in_every_spelling(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let key = case.key();
@@ -116,7 +114,6 @@ async fn a_request_is_the_same_in_every_spelling(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// B09, B13
 async fn a_body_with_another_meaning_is_another_request(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let key = case.key();
@@ -144,7 +141,7 @@ async fn a_body_with_another_meaning_is_another_request(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// B10, B13: the retry spells a number differently, or has an unknown or duplicate member. It is refused before the key
+/// The retry spells a number differently, or has an unknown or duplicate member. It is refused before the key
 /// lookup and does not affect the key.
 async fn an_invalid_retry_does_not_change_the_record(case: &Case) {
     let (upstream, service) = case.start_service().await;
@@ -193,7 +190,6 @@ async fn lengths_are_counted_in_characters(case: &Case) {
     service.post(&key, &body).await.expect_replay_of(&first);
 }
 
-/// B08
 async fn a_query_never_changes_the_meaning_of_a_request(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());

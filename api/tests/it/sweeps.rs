@@ -43,7 +43,6 @@ async fn age_ms(service: &Service, job: &str) -> Option<i64> {
     Some((line.rsplit(' ').next()?.parse::<f64>().ok()? * 1000.0) as i64)
 }
 
-/// B38
 async fn runs_of_a_job_never_overlap_and_missed_ones_are_skipped(case: &Case) {
     let upstream = case.upstream().await;
     let jobs = case.jobs(&upstream).set("RUST_LOG", "jobs=debug").spawn();
@@ -77,7 +76,7 @@ async fn runs_of_a_job_never_overlap_and_missed_ones_are_skipped(case: &Case) {
     }
 }
 
-/// B39: a dead process leaves nothing but its rows in the database.
+/// A dead process leaves nothing but its rows in the database.
 async fn a_new_scheduler_finishes_the_work_of_a_dead_one(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 4).await;
@@ -91,7 +90,7 @@ async fn a_new_scheduler_finishes_the_work_of_a_dead_one(case: &Case) {
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// B39: the database sessions of the release job end during its lookups. The process survives.
+/// The database sessions of the release job end during its lookups. The process survives.
 async fn a_release_job_survives_the_end_of_its_sessions(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 4).await;
@@ -109,7 +108,6 @@ async fn a_release_job_survives_the_end_of_its_sessions(case: &Case) {
     assert!(case.database.number(sessions).await > 0, "the release job has no new session");
 }
 
-/// B40 (a)
 async fn a_failing_cleanup_affects_nothing_else_and_catches_up(case: &Case) {
     let upstream = case.upstream().await;
     let url = match case.engine {
@@ -147,7 +145,7 @@ async fn a_failing_cleanup_affects_nothing_else_and_catches_up(case: &Case) {
     eventually("the metrics show the success", async || (age_ms(&service, CLEANUP).await? < 4000).then_some(())).await;
 }
 
-/// B40 (b): there are more corrupt rows than one batch holds, and they are due before the good ones.
+/// There are more corrupt rows than one batch holds, and they are due before the good ones.
 async fn unreadable_rows_do_not_delay_the_others(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 7).await;
@@ -173,7 +171,6 @@ async fn unreadable_rows_do_not_delay_the_others(case: &Case) {
     service.post(&keys[0].0, &keys[0].1).await.expect_problem(500, "internal");
 }
 
-/// B40 (c)
 async fn during_a_lock_the_service_reads_and_reports_no_successful_run(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").start().await;

@@ -21,7 +21,7 @@ async fn retention(service: &Service, key: &str) -> f64 {
     at("expires_at") - at("completed_at")
 }
 
-/// B41: the process has one time zone, and on PostgreSQL the database has another.
+/// The process has one time zone, and on PostgreSQL the database has another.
 async fn time_zones_do_not_matter(case: &Case) {
     if case.engine == Engine::Postgres {
         case.database.run_as_admin(&format!("ALTER DATABASE {} SET timezone = 'Asia/Kolkata'", case.database.name())).await;
@@ -44,7 +44,7 @@ async fn time_zones_do_not_matter(case: &Case) {
     }
 }
 
-/// B41: the test covers both clock changes in New York and the same night in Tokyo, which has none. One hour passes in
+/// The test covers both clock changes in New York and the same night in Tokyo, which has none. One hour passes in
 /// six seconds.
 async fn clock_changes_neither_skip_nor_repeat_a_run(case: &Case) {
     let upstream = case.upstream().await;

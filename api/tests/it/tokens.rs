@@ -32,7 +32,6 @@ async fn a_public_server_needs_a_token(case: &Case) {
     assert!(!local.output().contains("No token"), "{}", local.output());
 }
 
-/// B20
 async fn without_a_valid_token_nothing_else_is_checked(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1").start().await;
@@ -109,7 +108,6 @@ async fn the_list_shows_the_last_use_of_a_token(case: &Case) {
     assert!(used.starts_with("20") && unused == "-", "{used} {unused}");
 }
 
-/// B20
 async fn a_revoked_token_is_refused_and_stays_revoked(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1,acme:acme-token-2").start().await;
@@ -201,7 +199,6 @@ async fn the_operator_role_adds_no_rights_over_http(case: &Case) {
     assert_eq!(list.expect_success().stdout.matches(" operator ").count(), 2, "{}", list.stdout);
 }
 
-/// B20
 async fn checks_run_in_the_documented_order(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1").start().await;

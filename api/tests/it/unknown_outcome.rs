@@ -15,7 +15,7 @@ tests!(both [
     a_full_accept_queue_unclaims_the_key,
 ]);
 
-/// B32, B55, B57: faults that leave the outcome unknown although the booking was made.
+/// Faults that leave the outcome unknown although the booking was made.
 fn faults() -> Vec<Step> {
     vec![
         Silence,
@@ -160,7 +160,6 @@ async fn without_deduplication_a_404_is_trusted_only_after_absent_after(case: &C
     assert_eq!((upstream.posts(&late.1).len(), upstream.posts(&never.1).len()), (1, 2));
 }
 
-/// B55, B58
 async fn redirects_and_proxies_are_ignored(case: &Case) {
     let (upstream, other) = (case.upstream().await, Upstream::start(true, true).await);
     let mut setup = case.api(&upstream);
@@ -187,7 +186,7 @@ async fn redirects_and_proxies_are_ignored(case: &Case) {
     assert_eq!((other.connections(), other.request_count()), (0, 0));
 }
 
-/// B57: the listener's queue is full, so connection attempts get no response.
+/// The listener's queue is full, so connection attempts get no response.
 async fn a_full_accept_queue_unclaims_the_key(case: &Case) {
     let upstream = case.upstream().await;
     let socket = tokio::net::TcpSocket::new_v4().unwrap();
@@ -214,7 +213,6 @@ async fn a_full_accept_queue_unclaims_the_key(case: &Case) {
     case.api(&upstream).start().await.post(&key, &body).await.expect_created();
 }
 
-/// B57
 async fn an_endless_response_costs_no_memory(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "5s").set("LEASE", "4s").start().await;

@@ -9,7 +9,7 @@ tests!(both [
     retries_find_the_booking_with_lookup_only,
 ]);
 
-/// B32: the booking is made each time, but every response has one of these faults. Later calls meet the same fault for
+/// The booking is made each time, but every response has one of these faults. Later calls meet the same fault for
 /// a while.
 const FAULTS: [Step; 4] = [Silence, Status(500), Status(504), Half];
 

@@ -9,7 +9,7 @@ tests!(sqlite [
 
 const MIB: u64 = 1 << 20;
 
-/// F08: SQLite cannot shrink the log during a long read transaction.
+/// SQLite cannot shrink the log during a long read transaction.
 async fn the_write_ahead_log_shrinks_after_a_long_read(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let log = case.folder().join("reservations.db-wal");

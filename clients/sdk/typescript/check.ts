@@ -70,7 +70,7 @@ assert.equal(busy.error?.status, 503);
 assert.equal(busy.response.headers.get("Retry-After"), "1");
 assert.equal((await create(later, { note: "proxy: 503 once" })).response.status, 201);
 
-// B67: the response to the first attempt is lost, and `fetchAgain` retries.
+// The response to the first attempt is lost, and `fetchAgain` retries.
 const cut = await create(randomUUID(), { note: "proxy: cut once" });
 assert.equal(cut.response.status, 201);
 assert.equal(cut.response.headers.get("Idempotent-Replayed"), "true");

@@ -112,17 +112,11 @@ fn in_the_text(value: &impl ActiveEnum<Value = String>) -> Expr {
 
 impl Keys {
     /// Finds a key, even if it has expired ([`Record::is_expired`]).
-    ///
-    /// # Errors
-    /// [`StoreError`]
     pub async fn find(&self, digest: &KeyDigest) -> Result<Option<Record>, StoreError> {
         self.finds.commit(&self.db, Find(*digest)).await?
     }
 
     /// Finds the key that creates this reservation, if it belongs to `account` and has not expired.
-    ///
-    /// # Errors
-    /// [`StoreError`]
     pub async fn find_creation(&self, account: &str, reservation_id: &str) -> Result<Option<Record>, StoreError> {
         let of_account = Column::Account.eq(account).and(Column::Operation.eq(Operation::Create));
         let found = self.find_one("find creation", self.db.bytewise(Column::Reference).eq(reservation_id).and(of_account)).await?;
@@ -130,9 +124,6 @@ impl Keys {
     }
 
     /// Finds the change or cancellation of this reservation that is not settled yet. There is at most one.
-    ///
-    /// # Errors
-    /// [`StoreError`]
     pub async fn find_unsettled_change(&self, reservation_id: &str) -> Result<Option<Record>, StoreError> {
         let unsettled = Column::State.into_expr().is_in([in_the_text(&KeyState::InProgress), in_the_text(&KeyState::OutcomeUnknown)]);
         let change = Column::Operation.into_expr().ne(in_the_text(&Operation::Create)).and(unsettled);
@@ -140,17 +131,11 @@ impl Keys {
     }
 
     /// Finds a key by its reference, for any account and operation.
-    ///
-    /// # Errors
-    /// [`StoreError`]
     pub async fn find_by_reference(&self, reference: &str) -> Result<Option<Record>, StoreError> {
         self.find_one("find by reference", self.db.bytewise(Column::Reference).eq(reference)).await
     }
 
     /// Lists keys, oldest first. An unreadable row is skipped and logged.
-    ///
-    /// # Errors
-    /// [`StoreError`]
     pub async fn list(&self, filter: &KeyFilter) -> Result<Vec<Record>, StoreError> {
         let conditions = Condition::all()
             .add_option(filter.state.map(|state| Column::State.into_expr().eq(in_the_text(&state))))
@@ -164,9 +149,6 @@ impl Keys {
 
     /// Counts the keys that are not settled, and measures how long the oldest ones wait. The indexes answer this, however many keys are
     /// completed.
-    ///
-    /// # Errors
-    /// [`StoreError`]
     pub async fn backlog(&self) -> Result<Backlog, StoreError> {
         let rows = self.db.read(&BACKLOG, Vec::new()).await?;
         Ok(rows.first().map(|row| Backlog::from_query_result(row, "")).transpose()?.unwrap_or_default())

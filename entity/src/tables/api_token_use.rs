@@ -41,9 +41,6 @@ pub async fn note(db: &Database, token_sha256: &[u8], process: i64) -> Result<()
 }
 
 /// Returns the uses of all tokens.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn all(db: &Database) -> Result<Vec<Model>, StoreError> {
     db.all("list token uses", &Entity::find().into_query()).await
 }

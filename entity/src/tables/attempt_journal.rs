@@ -82,9 +82,6 @@ statement!(WRITE as BatchSql<11>, {
 });
 
 /// Writes at most [`BATCH`] entries in one statement.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn write(db: &Database, worker: &str, entries: &[Entry]) -> Result<(), StoreError> {
     if entries.is_empty() {
         return Ok(());
@@ -115,9 +112,6 @@ pub async fn write(db: &Database, worker: &str, entries: &[Entry]) -> Result<(),
 }
 
 /// Returns the newest `limit` entries for this reference, oldest first.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn of_reference(db: &Database, reference: &str, limit: u64) -> Result<Vec<Model>, StoreError> {
     let query = Entity::find().filter(Column::Reference.eq(reference)).order_by_desc(Column::Id).limit(limit).into_query();
     let mut entries: Vec<Model> = db.all("list journal", &query).await?;
@@ -128,9 +122,6 @@ pub async fn of_reference(db: &Database, reference: &str, limit: u64) -> Result<
 
 /// Finds the reference of the latest request that a caller knows by this `Request-Id`, or that had one of these keys and no effect. It reads the whole
 /// journal.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn find(db: &Database, request_id: Option<&str>, keys: &[KeyDigest]) -> Result<Option<String>, StoreError> {
     let digests = keys.iter().map(|digest| digest.as_bytes().to_vec());
     let known = Condition::any().add(Column::Unclaimed.is_in(digests)).add_option(request_id.map(|id| Column::RequestId.eq(id)));
@@ -149,9 +140,6 @@ statement!(DELETE as Sql, {
 
 /// Deletes at most `limit` entries that are older than `retention_ms` and whose key is gone, and returns their number. Several processes
 /// share the work; none waits for rows that another one deletes.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn delete_orphaned(db: &Database, retention_ms: i64, limit: u64) -> Result<u64, StoreError> {
     db.execute(&DELETE, vec![retention_ms.into(), i64::try_from(limit).unwrap_or(i64::MAX).into()]).await
 }

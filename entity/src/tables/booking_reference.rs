@@ -89,18 +89,12 @@ pub(crate) async fn note_adopted(tx: &Transaction<'_>, reservation_id: &str, ref
 }
 
 /// Finds the latest reference of this reservation's booking.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn latest(db: &Database, reservation_id: &str) -> Result<Option<String>, StoreError> {
     let query = Entity::find().filter(Column::ReservationId.eq(reservation_id)).order_by_desc(Column::Id).limit(1).into_query();
     Ok(db.all::<Model>("find reference", &query).await?.pop().map(|found| found.reference))
 }
 
 /// Deletes at most `limit` references older than `retention_ms` that have neither a reservation nor a key, and returns their number.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn delete_orphaned(db: &Database, retention_ms: i64, limit: u64) -> Result<u64, StoreError> {
     db.execute(&DELETE, vec![retention_ms.into(), i64::try_from(limit).unwrap_or(i64::MAX).into()]).await
 }

@@ -41,9 +41,6 @@ pub async fn note(db: &Database, origin: &str) -> Result<(), StoreError> {
 /// Names the booking system that this database was used with. `None`: it has seen the built-in sandbox at most.
 ///
 /// Releases before 0.4.0 noted nothing, so a booking id that no sandbox makes counts too. Only a database of the sandbox is read to its end.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     if let Some(origin) = noted(db).await? {
         return Ok(Some(format!("the booking system at {origin}")));

@@ -48,9 +48,6 @@ pub async fn add(db: &Database, counts: &BTreeMap<String, i64>) -> Result<(), St
 }
 
 /// Returns the numbers of all days since the one `ms` milliseconds ago, oldest first.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn since(db: &Database, ms: i64) -> Result<Vec<Model>, StoreError> {
     let query = Entity::find().filter(Expr::col(Column::Day).gte(db.ago(ms).div(DAY_MS)));
     db.all("read counts", &query.order_by_asc(Column::Day).order_by_asc(db.bytewise(Column::Name)).into_query()).await

@@ -40,17 +40,11 @@ statement!(SUCCEEDED as Sql, {
 });
 
 /// Notes that `job` has just succeeded.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn succeeded(db: &Database, job: &str, worker: &str) -> Result<(), StoreError> {
     db.execute(&SUCCEEDED, vec![job.into(), worker.into()]).await.map(|_| ())
 }
 
 /// Returns the last success of every job that ever succeeded.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn all(db: &Database) -> Result<Vec<LastSuccess>, StoreError> {
     let age = db.now().sub(Expr::col(Column::LastSuccessMs));
     let query = Entity::find().order_by_asc(db.bytewise(Column::Job)).expr_as(age, "age_ms").into_query();

@@ -68,9 +68,6 @@ impl OperatorAction {
 }
 
 /// Returns what operators did to the key of this reference, oldest first.
-///
-/// # Errors
-/// [`StoreError`]
 pub async fn of_reference(db: &Database, reference: &str) -> Result<Vec<Model>, StoreError> {
     let query = Entity::find().filter(Column::Reference.eq(reference)).order_by_asc(Column::AtMs).order_by_asc(Column::Id).into_query();
     db.all("list operator actions", &query).await

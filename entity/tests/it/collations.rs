@@ -57,7 +57,7 @@ async fn a_migration_that_waits_for_a_reader_blocks_no_request() {
     }
 }
 
-/// F04: the earlier release has filled the database, and one of its processes goes on with prepared statements while the next one migrates.
+/// The earlier release has filled the database, and one of its processes goes on with prepared statements while the next one migrates.
 #[tokio::test]
 async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     let url = Fresh::postgres_database().await;

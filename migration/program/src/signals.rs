@@ -20,9 +20,6 @@ pub struct Stopped(String);
 
 impl StopSignal {
     /// From now on, the signals no longer end the process by themselves.
-    ///
-    /// # Errors
-    /// The error of the operating system.
     pub fn receive() -> io::Result<Self> {
         Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
     }

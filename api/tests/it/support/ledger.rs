@@ -139,7 +139,7 @@ pub const RETRY: &[(&str, &[&str])] = &[
     ("never", &["booking-rejected"]),
 ];
 
-/// B53: every error is a problem document, its code and `retry` match, and it reveals no internals.
+/// Every error is a problem document, its code and `retry` match, and it reveals no internals.
 pub fn problem_fault(reply: &Reply) -> Option<String> {
     if reply.status < 400 {
         return None;

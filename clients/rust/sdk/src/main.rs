@@ -78,7 +78,7 @@ async fn main() {
     assert_eq!((busy.status, busy.retry_after, busy.problem.map(|problem| problem.retry)), (503, Some(1), Some(RetryAdvice::SameKey)));
     assert_eq!(create(client, &key("3"), "ROOM", 1, "proxy: 503 once", "wait=20").await.expect("then success").status().as_u16(), 201);
 
-    // B67: the response to the first attempt is lost. The second attempt with the same key gets it as a replay.
+    // The response to the first attempt is lost. The second attempt with the same key gets it as a replay.
     let mut cut = create(client, &key("6"), "ROOM", 1, "proxy: cut once", "wait=20").await;
     assert!(matches!(cut, Err(Error::CommunicationError(_))));
     cut = create(client, &key("6"), "ROOM", 1, "proxy: cut once", "wait=20").await;
