@@ -41,7 +41,8 @@ pub async fn respond(service: &Arc<Service>, request: &IdempotentRequest, prefer
             KeyedResponse::replay(content)
         }
         None => {
-            let response = respond_from_storage(service, request, &policy).await;
+            // On the heap, because every layer around this future copies it, also for a replay.
+            let response = Box::pin(respond_from_storage(service, request, &policy)).await;
             response
                 .inspect_err(|problem| count_conflict(service, problem))
                 .map_err(|problem| problems::nothing_sent(problem, operation))?

@@ -6,7 +6,7 @@ use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use entity::key::{KeyDigest, Record, State};
-use jobs::gate::{Lane, Priority, Ticket};
+use jobs::gate::{Kind, Lane, Priority, Ticket};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout_at};
 
@@ -132,7 +132,7 @@ fn lane(request: &IdempotentRequest, new: Option<&NewClaim>) -> Lane {
         Action::Create(details) => Some(details),
         Action::Change { .. } | Action::Cancel { .. } => new.and_then(|new| new.before.as_ref()).map(|before| &before.details),
     };
-    Lane::new(&request.account, details.map_or("", |details| &details.item_code))
+    Lane::new(&request.account, details.map_or("", |details| &details.item_code), Kind::Send)
 }
 
 async fn find(service: &Service, request: &IdempotentRequest) -> Result<Option<Record>, Problem> {

@@ -18,7 +18,7 @@ tests!(both [
 
 /// Returns keys whose bookings exist but whose worker was killed.
 pub(super) async fn abandoned_keys(case: &Case, upstream: &Upstream, count: usize) -> Vec<(String, Value)> {
-    let setup = case.api(upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "15s");
+    let setup = case.api(upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "15s").set("BOOKING_CONCURRENCY", "off");
     let service = setup.start().await;
     let keys: Vec<_> = (0..count).map(|_| (case.key(), case.body())).collect();
     let mut lost = Vec::new();

@@ -15,7 +15,7 @@ tests!(both [
 /// While the booking system hangs, its callers fill the memory. That is when operators need the console.
 async fn requests_that_fill_the_memory_lock_no_operator_out(case: &Case) {
     let upstream = case.upstream().await;
-    let setup = case.api(&upstream).set("REQUEST_MEMORY", "1MiB");
+    let setup = case.api(&upstream).set("REQUEST_MEMORY", "1MiB").set("BOOKING_CONCURRENCY", "off");
     let service = setup.set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s").start().await;
     let mut waiting = Vec::new();
     for _ in 0..10 {

@@ -224,7 +224,7 @@ async fn after_a_lost_lease_the_caller_gets_the_stored_response_or_503(case: &Ca
 async fn no_database_connection_is_held_during_a_booking_call(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("DATABASE_POOL", "2").set("BOOKING_TIMEOUT", "100s").set("ANSWER_WITHIN", "100s");
-    let service = setup.start().await;
+    let service = setup.set("BOOKING_CONCURRENCY", "off").start().await;
     let known = (case.key(), case.body());
     let first = service.post(&known.0, &known.1).await;
     first.expect_created();

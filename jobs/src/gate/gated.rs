@@ -31,7 +31,7 @@ impl Gated {
     /// `None`: there was no turn.
     async fn call<R: CallResult>(&self, call: impl Future<Output = R>) -> Option<R> {
         // No account has an empty name.
-        Some(self.gate.turn(Lane::new("", ""), self.priority, self.within).await?.call(call).await)
+        Some(self.gate.turn(Lane::new("", "", R::KIND), self.priority, self.within).await?.call(call).await)
     }
 
     async fn send<T>(&self, call: impl Future<Output = SendResult<T>>) -> SendResult<T> {

@@ -17,6 +17,8 @@ use std::time::Duration;
 use super::{Kind, Signal};
 
 const FIRST: usize = 8;
+/// Failures take no more turns than these from a system that answers other calls quickly: it loses some calls, but has no queue.
+const FLOOR: usize = 4;
 const MOST: usize = 10_000;
 /// So few calls make no queue worth measuring: their duration is the usual one.
 const FEW: usize = 2;
@@ -30,6 +32,8 @@ pub(super) struct Limit {
     usual: [Option<f64>; 2],
     /// No queue was seen yet, so the limit grows fast, as in the slow start of TCP.
     searching: bool,
+    /// The last call that was answered was so quick that `FLOOR` of them fit into half of the timeout.
+    is_quick: bool,
     /// For how many rounds calls have taken longer than usual.
     held: u64,
     /// The limit and the duration before the last trial.
@@ -57,6 +61,7 @@ impl Limit {
             timeout,
             usual: [None; 2],
             searching: true,
+            is_quick: false,
             held: 0,
             before_trial: (FIRST, 0.0),
             shrunk_in: 0,
@@ -81,11 +86,15 @@ impl Limit {
             Signal::Failed | Signal::Busy(_) if round >= self.shrunk_in => self.round.failures += 1,
             Signal::Answered(_) | Signal::Failed | Signal::Busy(_) | Signal::None => return,
         }
+        if let Signal::Answered(took) = signal {
+            self.is_quick = took.as_secs_f64() * (2 * FLOOR) as f64 <= self.timeout;
+        }
         let size = self.round.peak.min(self.value);
         let [sends, lookups] = [self.round.seconds[0].len(), self.round.seconds[1].len()];
         let factor = if self.round.failures * 10 > size {
             (self.searching, self.held) = (true, 0);
-            0.5
+            let floor = if self.is_quick && signal == Signal::Failed { FLOOR } else { 1 };
+            (floor as f64 / self.value as f64).clamp(0.5, 1.0)
         } else if sends + lookups >= size {
             // A lookup may be much quicker than a booking, so each is compared with its own kind.
             self.judge(if sends >= lookups { Kind::Send } else { Kind::Lookup })

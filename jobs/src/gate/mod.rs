@@ -52,13 +52,15 @@ pub enum Priority {
 pub struct Lane {
     account: u64,
     item: u64,
+    /// Lookups may work while the bookings of an item hang.
+    kind: Kind,
 }
 
 impl Lane {
     #[must_use]
-    pub fn new(account: &str, item_code: &str) -> Self {
+    pub fn new(account: &str, item_code: &str, kind: Kind) -> Self {
         static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
-        Self { account: HASHER.hash_one(account), item: HASHER.hash_one(item_code) }
+        Self { account: HASHER.hash_one(account), item: HASHER.hash_one(item_code), kind }
     }
 }
 
@@ -180,11 +182,6 @@ pub struct Ticket {
 }
 
 impl Ticket {
-    #[must_use]
-    pub const fn lane(&self) -> Lane {
-        self.place.lane
-    }
-
     pub fn has_turn(&mut self) -> bool {
         self.grant = self.grant.or_else(|| Some((self.receiver.try_recv().ok()?, self.since.elapsed())));
         self.grant.is_some()

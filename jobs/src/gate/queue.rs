@@ -1,11 +1,11 @@
 //! Chooses who gets the next turn. It uses no clock and no network.
 //!
-//! Calls wait in *lanes*, one per account and item. The account with the fewest calls under way goes first, and within it the item with the
+//! Calls wait in *lanes*, one per account, item and kind of call. The account with the fewest calls under way goes first, and within it the lane with the
 //! fewest. So a rush takes only the turns that nobody else wants.
 
 use std::collections::{BTreeMap, HashMap};
 
-use super::{Kind, Lane, Priority, Signal};
+use super::{Lane, Priority, Signal};
 
 /// After so many turns for settling, one goes to a new request.
 const SETTLING_IN_A_ROW: u32 = 3;
@@ -44,14 +44,14 @@ struct LaneState<W> {
     share: Share,
     /// By [`Priority`], in the order of arrival.
     waiting: [BTreeMap<u64, W>; 3],
-    /// The last call of this kind failed.
-    failing: Option<Kind>,
+    /// Its last call failed.
+    is_failing: bool,
 }
 
 /// Names one who waits.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place {
-    pub(super) lane: Lane,
+    lane: Lane,
     priority: Priority,
     number: u64,
 }
@@ -85,7 +85,7 @@ impl<W> Queue<W> {
         let share = Share { running: 0, since: self.counter };
         let state = self.lanes.entry(lane).or_insert_with(|| {
             self.accounts.entry(lane.account).or_insert(Account { share, lanes: 0 }).lanes += 1;
-            LaneState { share, waiting: Default::default(), failing: None }
+            LaneState { share, waiting: Default::default(), is_failing: false }
         });
         state.waiting[priority as usize].insert(self.counter, waiter);
         Place { lane, priority, number: self.counter }
@@ -119,8 +119,8 @@ impl<W> Queue<W> {
             return None;
         }
         // A failing lane gets one turn at a time, and all of them together half of the turns.
-        let may_go = |state: &LaneState<W>| match state.failing {
-            Some(_) if limit < usize::MAX => !is_full && state.share.running == 0 && self.suspects < (limit / 2).max(1),
+        let may_go = |state: &LaneState<W>| match state.is_failing {
+            true if limit < usize::MAX => !is_full && state.share.running == 0 && self.suspects < (limit / 2).max(1),
             _ => !is_full || state.share.running == 0,
         };
         let first_of = |priority: Priority| {
@@ -136,7 +136,7 @@ impl<W> Queue<W> {
 
         let (state, account) = (self.lanes.get_mut(&lane)?, self.accounts.get_mut(&lane.account)?);
         let (_, waiter) = state.waiting[priority as usize].pop_first()?;
-        let is_suspect = state.failing.is_some();
+        let is_suspect = state.is_failing;
         self.settling_in_a_row = if priority == Priority::Settling { self.settling_in_a_row.saturating_add(1) } else { 0 };
         self.counter += 1;
         self.waiting -= 1;
@@ -150,15 +150,12 @@ impl<W> Queue<W> {
     }
 
     /// Ends a turn that [`Queue::pop`] gave.
-    pub(super) fn ended(&mut self, lane: Lane, was_suspect: bool, kind: Kind, signal: Signal) {
+    pub(super) fn ended(&mut self, lane: Lane, was_suspect: bool, signal: Signal) {
         let (Some(state), Some(account)) = (self.lanes.get_mut(&lane), self.accounts.get_mut(&lane.account)) else { return };
-        // A lookup that succeeds does not show that the item can be booked again.
-        if kind == Kind::Send || state.failing != Some(Kind::Send) {
-            match signal {
-                Signal::Answered(_) => state.failing = None,
-                Signal::Failed => state.failing = Some(kind),
-                Signal::Busy(_) | Signal::None => {}
-            }
+        match signal {
+            Signal::Answered(_) => state.is_failing = false,
+            Signal::Failed => state.is_failing = true,
+            Signal::Busy(_) | Signal::None => {}
         }
         state.share.running -= 1;
         account.share.running -= 1;

@@ -74,10 +74,10 @@ impl<W> Schedule<W> {
     /// Ends a turn. `None`: it made no call.
     pub(super) fn ended(&mut self, grant: Grant, call: Option<Call>, now: Duration) {
         let Some(Call { kind, signal, requests }) = call else {
-            self.queue.ended(grant.lane, grant.is_suspect, Kind::Lookup, Signal::None);
+            self.queue.ended(grant.lane, grant.is_suspect, Signal::None);
             return self.pace.unused(grant.is_probe, now);
         };
-        self.queue.ended(grant.lane, grant.is_suspect, kind, signal);
+        self.queue.ended(grant.lane, grant.is_suspect, signal);
         if requests > 1 {
             self.pace.count(requests - 1, now);
         }

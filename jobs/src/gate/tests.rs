@@ -18,7 +18,7 @@ fn settings(concurrency: &str, rate: &str) -> GateSettings {
 }
 
 fn lane(item: &str) -> Lane {
-    Lane::new("shop", item)
+    Lane::new("shop", item, Kind::Send)
 }
 
 const fn send(signal: Signal) -> Option<Call> {
@@ -183,11 +183,24 @@ fn failures_halve_the_limit_once_and_only_a_used_limit_grows() {
     assert_eq!(schedule.limit(), Some(4));
 }
 
+#[test]
+fn failures_leave_four_turns_to_a_system_that_answers_other_calls_quickly() {
+    for (answered_in, limit) in [(ms(100), 4), (ms(3000), 1)] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        for signal in [Signal::Answered(answered_in)].into_iter().chain([Signal::Failed; 5]) {
+            schedule.queue.push(lane("seat"), Priority::New, ());
+            let ((), grant) = schedule.next(ms(0)).unwrap();
+            schedule.ended(grant, send(signal), ms(0));
+        }
+        assert_eq!(schedule.limit(), Some(limit));
+    }
+}
+
 /// The order in which these get their turns, one at a time.
 fn order(waiting: &[(&'static str, &'static str, Priority)]) -> String {
     let mut schedule = Schedule::new(&settings("1", "off"));
     for (account, item, priority) in waiting {
-        schedule.queue.push(Lane::new(account, item), *priority, *item);
+        schedule.queue.push(Lane::new(account, item, Kind::Send), *priority, *item);
     }
     let mut order = String::new();
     while let Some((item, grant)) = schedule.next(ms(0)) {
@@ -225,8 +238,12 @@ fn an_item_that_hangs_leaves_turns_to_the_others() {
     schedule.ended(grant, send(Signal::Answered(ms(1))), ms(0));
 
     hanging.into_iter().for_each(|(_, grant)| schedule.ended(grant, send(Signal::Failed), TIMEOUT));
-    let found = Some(Call { kind: Kind::Lookup, signal: Signal::Answered(ms(1)), requests: 1 });
-    for call in [send(Signal::Failed), found, send(Signal::Failed), send(Signal::Answered(ms(1)))] {
+    (0..2).for_each(|_| _ = schedule.queue.push(Lane::new("shop", "hangs", Kind::Lookup), Priority::Settling, "lookup"));
+    for (item, grant) in [schedule.next(TIMEOUT).unwrap(), schedule.next(TIMEOUT).unwrap()] {
+        assert_eq!(item, "lookup");
+        schedule.ended(grant, Some(Call { kind: Kind::Lookup, signal: Signal::Answered(ms(1)), requests: 1 }), TIMEOUT);
+    }
+    for call in [send(Signal::Failed), send(Signal::Failed), send(Signal::Answered(ms(1)))] {
         let (_, grant) = schedule.next(TIMEOUT).unwrap();
         assert!(schedule.next(TIMEOUT).is_none(), "one call at a time, until a send succeeds");
         assert_eq!(schedule.limit(), Some(4));

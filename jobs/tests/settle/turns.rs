@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
-use jobs::gate::{Gate, GateSettings, Lane, Priority};
+use jobs::gate::{Gate, GateSettings, Kind, Lane, Priority};
 use sea_orm::ConnectionTrait as _;
 
 use super::world::{DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, ends_in, start_worker};
@@ -12,7 +12,7 @@ use super::world::{DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World,
 /// Gives the world a gate whose only turn is taken for two seconds.
 fn block_the_gate(world: &mut World) {
     let gate = Gate::new(&GateSettings { concurrency: "1".parse().unwrap(), rate: None, timeout: Duration::from_secs(10) });
-    let ticket = gate.line_up(Lane::new("other", "item"), Priority::New);
+    let ticket = gate.line_up(Lane::new("other", "item", Kind::Send), Priority::New);
     tokio::spawn(async move {
         tokio::time::sleep(Duration::from_secs(2)).await;
         drop(ticket);

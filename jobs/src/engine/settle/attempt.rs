@@ -13,7 +13,7 @@ use super::policy::{self, Leave, Situation, Timing, Trigger};
 use super::{Outcome, SettleSettings, Settler};
 use crate::booking::{NoEffect, Unknown, unreadable};
 use crate::engine::representation::{self, UnreadableRequest};
-use crate::gate::{Lane, Priority, Ticket, Turn};
+use crate::gate::{Kind, Lane, Priority, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 use crate::process::telemetry::REQUEST_ID;
 
@@ -156,7 +156,7 @@ impl<'a> Attempt<'a> {
     }
 
     /// Waits for a turn at the gate. Minutes may pass, so everything that depends on the time is decided afterwards.
-    pub(super) async fn turn(&mut self) -> Option<Turn> {
+    async fn turn(&mut self, kind: Kind) -> Option<Turn> {
         if let Some(ticket) = self.ticket.take() {
             let turn = ticket.turn().await;
             self.answer_from = BootInstant::now();
@@ -165,12 +165,16 @@ impl<'a> Attempt<'a> {
         let item = representation::stored_details(&self.record).map(|details| details.item_code).unwrap_or_default();
         let left = self.answer_left_ms().map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
         let within = left.unwrap_or(self.settings().answer_within);
-        self.settler.gate().turn(Lane::new(&self.record.account, &item), Priority::Settling, within).await
+        self.settler.gate().turn(Lane::new(&self.record.account, &item, kind), Priority::Settling, within).await
+    }
+
+    pub(super) async fn turn_to_look_up(&mut self) -> Option<Turn> {
+        self.turn(Kind::Lookup).await
     }
 
     /// Every send is preceded by this.
     pub(super) async fn turn_to_send(&mut self) -> Option<Turn> {
-        let turn = self.turn().await?;
+        let turn = self.turn(Kind::Send).await?;
         self.has_time_to_send().await.then_some(turn)
     }
 

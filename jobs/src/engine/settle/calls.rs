@@ -76,7 +76,7 @@ impl Attempt<'_> {
             return None;
         }
         loop {
-            let Some(turn) = self.turn().await else { return Some(LookupResult::Unknown(Unknown::TimedOut)) };
+            let Some(turn) = self.turn_to_look_up().await else { return Some(LookupResult::Unknown(Unknown::TimedOut)) };
             let result = self.look_up(turn).await;
             let LookupResult::Unknown(why) = &result else { return Some(result) };
             self.log_unknown("look up", why);

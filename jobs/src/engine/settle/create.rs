@@ -41,7 +41,7 @@ impl Attempt<'_> {
 
     /// Looks up the booking. Each of these calls returns the outcome of the attempt, or its next step.
     async fn look_up_booking(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        let Some(turn) = self.turn().await else { return Continue(Step::Stop) };
+        let Some(turn) = self.turn_to_look_up().await else { return Continue(Step::Stop) };
         // The result is as old as the beginning of the lookup: a request may have arrived since.
         let began = self.situation();
         match self.look_up(turn).await {
