@@ -16,3 +16,4 @@ pub mod response;
 mod wait_policy;
 pub mod waiters;
 pub(crate) mod waiting_room;
+mod withdraw;

@@ -11,6 +11,7 @@ use super::fingerprint;
 use super::problems::reservation_busy;
 use super::request::{Action, IdempotentRequest};
 use super::response::{Content, KeyedResponse};
+use super::withdraw::withdraw;
 use crate::entity_tag::{Condition, MalformedCondition};
 use crate::found::Found;
 use crate::problem::{Code, FieldError, Problem};
@@ -45,7 +46,7 @@ pub(super) async fn of_new_key(service: &Service, request: &IdempotentRequest) -
             Found::Permanent(reservation) if reservation.status == Status::Confirmed => {
                 NewClaim { precondition: Some(of_cancellation(&reservation, if_match)?), before: Some(reservation) }
             }
-            Found::KeyOnly(creation) if !is_settled(&creation) => return Err(reservation_busy(None)),
+            Found::KeyOnly(creation) if !withdraw(service, &creation).await? => return Err(reservation_busy(None)),
             // Whatever version the caller named: there is no booking any more, as it asked.
             Found::Permanent(_) | Found::KeyOnly(_) => {
                 return Ok(Checked::Done(Content::new(&representation::cancelled(), public_base).into()));
@@ -107,7 +108,7 @@ fn too_late(id: &str, public_base: &str) -> Problem {
 }
 
 /// Rejected or finally released: there is no booking, and none can appear under this reference.
-fn is_settled(record: &Record) -> bool {
+pub(super) fn is_settled(record: &Record) -> bool {
     match record.state {
         State::Completed { .. } => true,
         State::Released { next_check_at_ms, .. } => next_check_at_ms.is_none(),

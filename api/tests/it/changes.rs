@@ -12,6 +12,8 @@ tests!(both [
     one_of_several_concurrent_changes_wins,
     a_duplicate_is_not_refused_because_of_the_first_one,
     a_repeated_cancellation_has_the_same_result,
+    a_repeated_cancellation_waits_only_for_the_rest_of_its_time,
+    a_late_retry_does_not_book_a_cancelled_release,
     a_cancellation_respects_if_match,
     only_a_json_response_settles_a_cancellation,
     a_page_with_status_200_settles_nothing,
@@ -397,4 +399,32 @@ async fn the_release_job_finishes_a_cancellation_after_a_crash(case: &Case) {
     .await;
     assert!(upstream.bookings()[0].cancelled);
     service.delete(&first.id()).await.expect_no_content();
+}
+
+async fn a_late_retry_does_not_book_a_cancelled_release(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("ANSWER_WITHIN", "1s").set("ABSENT_AFTER", "1h").start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Close]]);
+    let id = service.post(&key, &body).prefer("respond-async").await.id();
+    service.wait_for_state(&key, "released").await;
+    upstream.on_post(&body, [vec![Answer]]);
+    service.delete(&id).await.expect_problem(409, "reservation-busy");
+    case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 1").await;
+    eventually("the release is final", async || (service.delete(&id).await.status == 204).then_some(())).await;
+    service.post(&key, &body).await.expect_problem(422, "booking-rejected");
+    service.delete(&id).await.expect_no_content();
+    assert!(upstream.bookings().is_empty());
+}
+
+/// The second request waits for the first one, which has no effect, and then sends the cancellation itself.
+async fn a_repeated_cancellation_waits_only_for_the_rest_of_its_time(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("ANSWER_WITHIN", "6s").set("BOOKING_TIMEOUT", "6s").start().await;
+    let id = service.settle(&case.key(), &case.body()).await.id();
+    upstream.on_change([vec![Delay(4500), Status(429)], vec![Delay(4500)]]);
+    let _first = service.delete(&id).in_flight();
+    eventually("the first one is sent", async || upstream.requests("DELETE").pop()).await;
+    service.delete(&id).await.expect_problem(503, "outcome-pending");
+    service.delete(&id).until_final().await.expect_no_content();
 }

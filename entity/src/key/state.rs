@@ -44,7 +44,7 @@ pub enum Event {
     MarkUnknown,
     /// The release job asks again about an unknown key, under a lease of its own.
     Recheck,
-    /// The final check of a released key finds a late booking.
+    /// The final check of a released key finds a late booking, or its caller cancels it after that check.
     FindLate,
     /// The final check of a released key finds nothing, so the release is final.
     ConfirmAbsence,

@@ -106,7 +106,7 @@ impl Keys {
         Ok(if ours { Transition::Applied } else { Transition::NotApplied })
     }
 
-    /// Stores the response for a late booking that the final check found. A key that has moved since it was `seen` stays as it is.
+    /// Stores the response for a late booking that the final check found, or the refusal of a released reservation that is cancelled. A key that has moved since it was `seen` stays as it is.
     ///
     /// # Errors
     /// [`StoreError`]: the final check comes up again.
