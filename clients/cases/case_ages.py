@@ -156,6 +156,23 @@ def gateway_that_refuses_the_question(c: Case) -> None:
 
 
 @faults()
+def gateway_that_responds_404_for_a_moment(c: Case) -> None:
+    c.proxy.server.question_faults = [p.respond_with(404, b"no such page")] * 2
+    c.check(c.call(), "done", requests=1)
+    assert b"client_reference" in c.proxy.seen[0].body
+
+
+@faults(p.kill_after, forgetful=True)
+def gateway_that_hides_a_short_retention(c: Case) -> None:
+    c.proxy.server.policy = {}
+    assert c.call()["result"] == "killed"
+    c.let_a_day_pass()
+    c.proxy.server.ahead = 0
+    c.proxy.server.question_faults = [p.respond_with(404, b"no such page")] * 5
+    c.check(c.call(pause=0), "done", requests=4)
+
+
+@faults()
 def old_server_beside_a_new_one(c: Case) -> None:
     """The older server does not know `client_reference`. Another attempt reaches the new one."""
     c.proxy.server.faults = [UNKNOWN_REFERENCE, UNKNOWN_REFERENCE]

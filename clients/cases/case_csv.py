@@ -47,6 +47,15 @@ def a_refused_row_stops_no_other_order(c: Case) -> None:
 
 
 @faults()
+def an_invalid_row_stops_no_other_order(c: Case) -> None:
+    rows = f"1,ROOM-101,0,{c.caller} 1\n2,{'X' * 65},1,{c.caller} 2\n17,ROOM-101,1,{c.caller} 17\n0017,ROOM-101,1,{c.caller} 0017\n"
+    booked, error = book(c, (HEADER + rows).encode())
+    assert booked == [f"{c.caller} 17", f"{c.caller} 0017"], f"{booked} {error}"
+    first, second = error.splitlines()
+    assert "order-1" in first and "quantity" in first and "order-2" in second and "item_code" in second, error
+
+
+@faults()
 def csv_files_that_hide_an_order_are_refused(c: Case) -> None:
     files = {
         "a rounded order number": f"1,ROOM-101,1,{c.caller}\n2.02612E+11,ROOM-101,1,{c.caller}\n",

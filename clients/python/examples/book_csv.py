@@ -3,6 +3,7 @@
 python book_csv.py http://127.0.0.1:8000 reservations.csv [FOLDER FOR THE INTENTS]
 
 The file has the columns order, item_code, quantity and reserved_by. It is checked as a whole before anything is booked.
+An order number is text: 0017 and 17 are different orders, and a spreadsheet may turn one into the other.
 """
 
 import codecs
@@ -27,7 +28,10 @@ def main(base_url: str, file: str, intents: str = "intents") -> bool:
             # The intent must not depend on the row's position, which changes when somebody adds a row.
             try:
                 answer = client.create(f"order-{number}", wanted)
-            except Rejected as error:  # for instance sold out: this is final, and must not stop the orders after it
+            except ReservationError as error:
+                # A row that is sold out or invalid must not stop the orders after it.
+                if not (isinstance(error, Rejected) or error.fields):
+                    raise
                 print(f"book_csv: {error}", file=sys.stderr)
                 all_booked = False
             else:

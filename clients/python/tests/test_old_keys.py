@@ -57,8 +57,9 @@ def requests_for(record: Record, found: list[Any], token: str | None = "token") 
         ({"request": {"if_match": None, "body": ROOM}}, "token", "unknown"),
         ({"state": "correctable", "request": {"if_match": None, "body": ROOM}}, "another token", "POST /reservations"),
         ({"created_at_ms": 9_000_000_000_000}, "another token", "unknown"),
+        ({"created_at_ms": 0}, "another token", "unknown"),
     ],
-    ids=["same account", "another account", "restored server", "no reference", "refused", "from the future"],
+    ids=["same account", "another account", "restored server", "no reference", "refused", "from the future", "sent without a time"],
 )
 def test_an_unknown_key_is_sent_only_if_that_is_safe(change: Any, token: str, last: str) -> None:
     assert requests_for(OLD | change, [], token)[-1] == last

@@ -1,6 +1,8 @@
 """A program as its author wrote it for release 0.2.0, with strict types. It must still work, and pass the type checker."""
 
+import time
 from pathlib import Path
+from typing import Any
 
 import httpx
 import pytest
@@ -24,6 +26,17 @@ from reservation_client import (
 )
 
 ROOM = NewReservation(item_code="ROOM", quantity=1, reserved_by="taro")
+OPEN = Record(
+    intent="order",
+    key="k",
+    created_at_ms=int(time.time() * 1000),
+    method="POST",
+    path="/reservations",
+    request={"if_match": None, "body": dict(ROOM)},
+    replaced=[],
+    state="open",
+    answer=None,
+)
 
 
 class Table:
@@ -92,6 +105,8 @@ def test_the_final_record_of_another_program_stays() -> None:
         seen.append(request.method)
         return reservation(request)
 
+    table.rows["order"] = OPEN.copy()
+
     async def finish(response: httpx.Response) -> None:
         table.rows["order"] |= {"state": "final", "answer": {"status": 201, "etag": None, "body": RESERVATION}}
 
@@ -120,3 +135,28 @@ def test_errors_and_answers_are_built_as_before() -> None:
         assert (str(error), error.code, error.problem, error.attempts, error.intent) == ("why", "c", document, 2, None)
     made: Reservation = RESERVATION
     assert Answer(made, None, True, 3).attempts == 3
+
+
+class Update(Table):
+    """Updates only the columns that release 0.2.0 ever changed, and returns what its driver returns."""
+
+    def __init__(self, result: object = None) -> None:
+        super().__init__()
+        self._result = result
+
+    def save(self, intent: str, record: Record) -> Any:
+        self.rows[intent] = copy(record | {"created_at_ms": self.rows[intent]["created_at_ms"]})
+        return self._result
+
+
+@pytest.mark.parametrize("result", [1, True, [], object(), {"intent": "order", "state": "final"}])
+def test_save_may_return_the_result_of_its_driver(result: object) -> None:
+    with Shop(Update(result)) as shop:
+        assert [shop.create("order", ROOM).attempts for _ in range(2)] == [1, 0]
+
+
+def test_a_store_that_never_updates_the_time_gets_it_at_the_beginning() -> None:
+    store, before = Update(), time.time()
+    with Shop(store) as shop:
+        shop.create("order", ROOM)
+    assert store.rows["order"]["created_at_ms"] >= int(before) * 1000

@@ -1,12 +1,16 @@
 """Tests what happens between the connection and the request."""
 
 import asyncio
+import json
 import threading
+from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import httpx
 import pytest
+from server import RESERVATION
 
+from reservation_client import AsyncClient, MemoryStore, OutcomeUnknown
 from reservation_client._io import Request, _send
 from reservation_client._response import Inconclusive
 
@@ -22,9 +26,9 @@ def test_nothing_is_sent_if_the_machine_slept_while_it_connected() -> None:
 
     async def main() -> None:
         async with httpx.AsyncClient() as client:
-            await _send(client, Request("GET", f"{url}/1", {}, None, lambda: True), 20)
+            await _send(client, asyncio.Semaphore(), Request("GET", f"{url}/1", {}, None, lambda: True), 20)
             with pytest.raises(Inconclusive):
-                await _send(client, Request("GET", f"{url}/2", {}, None, lambda: False), 20)
+                await _send(client, asyncio.Semaphore(), Request("GET", f"{url}/2", {}, None, lambda: False), 20)
 
     with HTTPServer(("127.0.0.1", 0), Handler) as server:
         url = f"http://127.0.0.1:{server.server_port}"
@@ -32,3 +36,31 @@ def test_nothing_is_sent_if_the_machine_slept_while_it_connected() -> None:
         asyncio.run(main())
         server.shutdown()
     assert seen == ["/1"]
+
+
+@pytest.mark.parametrize("is_own", [False, True], ids=["default", "the caller's httpx client"])
+def test_the_client_recovers_after_the_server_hung(is_own: bool) -> None:
+    """More calls wait than httpx has connections by default, and all of them run into their time limit."""
+    together = asyncio.Barrier(50)
+
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with suppress(OSError, asyncio.IncompleteReadError):
+            head = await reader.readuntil(b"\r\n\r\n")
+            if b"/r-1" in head:
+                await together.wait()  # a client that has lost most of its connections never gets a response
+                writer.write(b"HTTP/1.1 200 OK\r\nConnection: close\r\n\r\n" + json.dumps(RESERVATION).encode())
+                writer.write_eof()
+            await reader.read()
+        writer.close()
+
+    async def main() -> None:
+        async with await asyncio.start_server(serve, "127.0.0.1", 0, backlog=500) as server:
+            url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+            async with AsyncClient(url, MemoryStore(), deadline=15, http=httpx.AsyncClient() if is_own else None) as client:
+                for _ in range(3):
+                    waiting = [asyncio.wait_for(client.get("hangs"), 0.5 + number / 2000) for number in range(250)]
+                    ended = await asyncio.gather(*waiting, return_exceptions=True)
+                    assert all(isinstance(error, TimeoutError | OutcomeUnknown) for error in ended)
+                await asyncio.gather(*[client.get("r-1") for _ in range(50)])
+
+    asyncio.run(main())

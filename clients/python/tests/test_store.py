@@ -3,12 +3,15 @@
 import errno
 import json
 import os
+import select
+import socket
 import sqlite3
+import threading
 import time
 import uuid
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing, contextmanager
+from contextlib import closing, contextmanager, suppress
 from importlib import import_module
 from pathlib import Path
 from typing import Any
@@ -28,6 +31,7 @@ from reservation_client import (
     Record,
     SqliteStore,
     Store,
+    _tables,
 )
 
 ROOM = NewReservation(item_code="ROOM", quantity=1, reserved_by="taro")
@@ -172,6 +176,49 @@ def test_a_role_without_the_right_to_create_tables_may_use_the_table() -> None:
         finally:
             owner.execute("DROP OWNED BY clerk")
             owner.execute("DROP ROLE clerk")
+
+
+# Python warns because the pool has threads. The child uses none of them.
+@pytest.mark.filterwarnings("ignore:.*fork:DeprecationWarning")
+def test_a_forked_process_has_connections_of_its_own() -> None:
+    with new_database() as url, closing(PostgresStore(url)) as store, psycopg.connect(url, autocommit=True) as observer:
+        observer.execute("ALTER TABLE reservation_intents ADD session INTEGER DEFAULT pg_backend_pid()")
+        before = set(observer.execute("SELECT pid FROM pg_stat_activity"))
+        if (child := os.fork()) == 0:
+            try:
+                store.begin("a", record("a", "1"))
+            finally:
+                os._exit(0)
+        os.waitpid(child, 0)
+        assert before.isdisjoint(observer.execute("SELECT session FROM reservation_intents"))
+        assert store.find("a") == record("a", "1")
+
+
+def test_a_connection_that_the_network_dropped_is_given_up(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(_tables, "_LONGEST_WAIT", 3, raising=False)
+    dropped = threading.Event()
+
+    def relay(near: socket.socket, far: socket.socket) -> None:
+        with near, far:
+            while data := (ready := select.select([near, far], [], [])[0][0]).recv(65536):
+                if b"INSERT" in data:
+                    dropped.set()
+                if not dropped.is_set():
+                    (far if ready is near else near).sendall(data)
+
+    def accept(port: int) -> None:
+        with suppress(OSError):
+            while near := listener.accept()[0]:
+                threading.Thread(target=relay, args=(near, socket.create_connection(("127.0.0.1", port))), daemon=True).start()
+
+    with new_database() as url, socket.create_server(("127.0.0.1", 0)) as listener:
+        threading.Thread(target=accept, args=(int(str(psycopg.conninfo.conninfo_to_dict(url)["port"])),), daemon=True).start()
+        near = psycopg.conninfo.make_conninfo(url, port=listener.getsockname()[1], sslmode="disable")
+        with closing(PostgresStore(near)) as store:
+            with pytest.raises(psycopg.OperationalError):
+                store.begin("a", record("a", "1"))
+            dropped.clear()
+            assert store.find("a") is None
 
 
 def test_one_of_many_concurrent_begins_wins(store: Store) -> None:

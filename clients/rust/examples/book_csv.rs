@@ -3,6 +3,7 @@
 //!     book_csv http://127.0.0.1:8000 reservations.csv [FOLDER FOR THE INTENTS]
 //!
 //! The file has the columns order, item_code, quantity and reserved_by. It is checked as a whole before anything is booked.
+//! An order number is text: 0017 and 17 are different orders, and a spreadsheet may turn one into the other.
 
 use std::collections::HashSet;
 use std::error::Error;
@@ -49,7 +50,7 @@ fn read(content: &[u8]) -> Result<Vec<(String, NewReservation)>, Box<dyn Error>>
         if !seen.insert(order.to_owned()) {
             return refuse(format!("order {order} is there twice"));
         }
-        let Some(quantity) = quantity.parse().ok().filter(|quantity| *quantity > 0) else {
+        let Some(quantity) = quantity.parse().ok().filter(|quantity| *quantity >= 0) else {
             return refuse(format!("the quantity must be a whole number, not {quantity:?}"));
         };
         let wanted = NewReservation { item_code: item_code.into(), quantity, reserved_by: reserved_by.into(), ..Default::default() };
@@ -111,8 +112,8 @@ async fn book() -> Result<bool, Box<dyn Error>> {
         // The intent must not depend on the row's position, which changes when somebody adds a row.
         match client.create(&format!("order-{order}"), &wanted).await {
             Ok(answer) => println!("{order} {}", answer.reservation.id),
-            // For instance sold out: this is final, and must not stop the orders after it.
-            Err(error @ reservation_client::Error::Rejected { .. }) => {
+            // A row that is sold out or invalid must not stop the orders after it.
+            Err(error) if matches!(error, reservation_client::Error::Rejected { .. }) || !error.fields().is_empty() => {
                 eprintln!("book_csv: {error}");
                 all_booked = false;
             }

@@ -48,7 +48,19 @@ impl Client {
         });
         // Fails before anything is stored if the request cannot be sent.
         request(&self.settings, &Outgoing::keyed(&unsent, None), self.settings.attempt_timeout)?;
-        let facts = self.server.remembered();
+        let mut call = Call::new(&self.settings);
+        let mut facts = self.server.remembered();
+        if facts.is_none() && self.store.is_earlier_store() && matches!(self.store.find_intent(intent), Ok(None)) {
+            // Such a store may never update the time of a record, so `begin` must get it.
+            let mut asking = call?;
+            while facts.is_none() {
+                match self.server.ask(&asking).await {
+                    Ok(told) => facts = Some(told),
+                    Err(failure) => asking.pause(failure).await?,
+                }
+            }
+            call = Ok(asking);
+        }
         let begun = facts.map_or_else(|| unsent.clone(), |facts| self.opened(&unsent, &wanted, facts));
         // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
         let record = self.checked(intent, self.store.begin_intent(&begun))?;
@@ -57,12 +69,13 @@ impl Client {
         }
         let ready = facts.filter(|_| record.key == begun.key);
         let prefer = (self.respond_async && method == "POST").then(|| "respond-async".to_owned());
-        self.continue_with(record, wanted, ready, prefer).await
+        self.continue_with(call, record, wanted, ready, prefer).await
     }
 
     /// Continues an intent with its stored request.
     pub(crate) async fn continue_with(
         &self,
+        call: Result<Call<'_>, Error>,
         record: IntentRecord,
         wanted: SavedRequest,
         ready: Option<Facts>,
@@ -74,7 +87,8 @@ impl Client {
         if let Some(answer) = record.record.answer {
             return finish(answer, false, 0);
         }
-        let call = Call::new(&self.settings).map_err(|error| self.located(error, &record))?;
+        let call = call.map_err(|error| self.located(error, &record))?;
+        self.expect_policy(&record);
         let is_fresh = ready.is_some() || record.state == State::Correctable;
         let mut task = Task { call, record, wanted, ready, is_fresh, prefer };
         loop {
@@ -97,6 +111,7 @@ impl Client {
             return finish(answer, false, 0).map(Some);
         }
         let mut call = Call::new(&self.settings).map_err(|error| self.located(error, &record))?;
+        self.expect_policy(&record);
         let answer = loop {
             match self.ask_once(&mut call, &record).await {
                 Ok(answer) => break answer,
@@ -108,6 +123,13 @@ impl Client {
         record.answer = answer;
         let stored = self.save(&record)?.record;
         stored.answer.map(|answer| finish(answer, false, call.attempts)).transpose()
+    }
+
+    /// A request with our reference shows that the policy could be read.
+    fn expect_policy(&self, record: &Record) {
+        if !is_unsent(record) && reference(&record.request) == Some(&record.intent) {
+            self.server.expect_policy();
+        }
     }
 
     async fn ask_once(&self, call: &mut Call<'_>, record: &IntentRecord) -> Result<Option<SavedAnswer>, Failure> {

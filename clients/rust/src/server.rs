@@ -1,18 +1,21 @@
 //! The server's clock, and what the server says about its keys.
 
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering::Relaxed};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use reqwest::Method;
 use serde::Deserialize as _;
 
-use crate::Record;
 use crate::call::{Call, Outgoing};
 use crate::models::Policy;
-use crate::response::{Failure, date, read};
+use crate::response::{Failure, Inconclusive, date, read};
+use crate::{Problem, Record};
 
 const REMEMBERED_FOR: Duration = Duration::from_secs(600);
 const RECENT: Duration = Duration::from_secs(60);
+/// So many refusals of the policy count as a passing fault of a gateway.
+const DOUBTS: usize = 2;
 /// Two clocks of the server, or of its machines, differ by less than this.
 pub(crate) const CLOCKS_DIFFER_MS: u64 = 3_600_000;
 
@@ -36,14 +39,23 @@ impl Facts {
     }
 }
 
-/// The last answer of the server.
 #[derive(Default)]
-pub(crate) struct Server(Mutex<Option<Facts>>);
+pub(crate) struct Server {
+    /// The last answer of the server.
+    facts: Mutex<Option<Facts>>,
+    /// The policy could be read before, so a gateway that refuses it has a passing fault.
+    has_policy: AtomicBool,
+    refusals: AtomicUsize,
+}
 
 impl Server {
+    pub(crate) fn expect_policy(&self) {
+        self.has_policy.store(true, Relaxed);
+    }
+
     /// The last answer, if it is at most 10 minutes old, as if we had asked just now.
     pub(crate) fn remembered(&self) -> Option<Facts> {
-        let facts = (*self.0.lock().unwrap_or_else(PoisonError::into_inner))?;
+        let facts = (*self.facts.lock().unwrap_or_else(PoisonError::into_inner))?;
         let asked_at = (SystemTime::now(), Instant::now());
         let age = asked_at.1.duration_since(facts.asked_at.1);
         (age < REMEMBERED_FOR).then(|| Facts { now_ms: facts.now_ms.saturating_add(to_ms(age)), asked_at, ..facts })
@@ -56,11 +68,17 @@ impl Server {
         let asked_at = (SystemTime::now(), Instant::now());
         let received = call.exchange(&question).await?;
         let status = received.status.as_u16();
-        // An old server or a gateway does not know the policy. Its clock is right all the same.
+        // A gateway may never let the policy pass. Its clock is right all the same.
         let policy = if (400..500).contains(&status) && status != 408 && status != 429 {
+            let is_gateway = serde_json::from_slice::<Problem>(&received.content).is_err();
+            if is_gateway && (self.has_policy.load(Relaxed) || self.refusals.fetch_add(1, Relaxed) < DOUBTS) {
+                return Err(Inconclusive::new("a gateway refused GET /idempotency-policy", None).into());
+            }
             None
         } else {
-            Policy::deserialize(read(200, is_expected, &received, call.attempts)?.answer.body).ok()
+            let found = read(200, is_expected, &received, call.attempts)?;
+            self.expect_policy();
+            Policy::deserialize(found.answer.body).ok()
         };
         let facts = Facts {
             now_ms: to_ms(date(&received.headers).duration_since(UNIX_EPOCH).unwrap_or_default()),
@@ -68,7 +86,7 @@ impl Server {
             has_references: policy.is_some_and(|policy| policy.client_reference),
             asked_at,
         };
-        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some(facts);
+        *self.facts.lock().unwrap_or_else(PoisonError::into_inner) = Some(facts);
         Ok(facts)
     }
 }

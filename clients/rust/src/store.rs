@@ -37,6 +37,11 @@ pub trait IntentStore: Send + Sync {
     /// # Errors
     /// If the records cannot be read.
     fn unfinished(&self) -> io::Result<Vec<String>>;
+
+    #[doc(hidden)]
+    fn is_earlier_store(&self) -> bool {
+        false
+    }
 }
 
 /// The interface of the first releases. Stores that implement it still work, but the client cannot list their intents.
@@ -117,6 +122,10 @@ impl<S: Store> IntentStore for EarlierStore<S> {
 
     fn unfinished(&self) -> io::Result<Vec<String>> {
         Err(io::Error::new(io::ErrorKind::Unsupported, "the store has no method unfinished"))
+    }
+
+    fn is_earlier_store(&self) -> bool {
+        true
     }
 }
 

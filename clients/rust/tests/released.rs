@@ -164,3 +164,25 @@ async fn a_program_of_the_release_works() {
         ["r-1 Confirmed None false 0", "r-1 Confirmed None false 0", "Some(\"done\") 422 booking-rejected Never Nothing was changed. 0",]
     );
 }
+
+/// Release 0.2.0 never changed `created_at_ms`, so its stores need not update that column.
+#[tokio::test]
+async fn a_store_of_the_release_gets_no_record_without_a_time() {
+    struct Dated(Table);
+    impl Store for Dated {
+        fn begin(&self, intent: &str, record: &Record) -> io::Result<Record> {
+            assert_ne!(record.created_at_ms, 0);
+            self.0.begin(intent, record)
+        }
+
+        fn save(&self, intent: &str, record: &Record) -> io::Result<()> {
+            self.0.save(intent, record)
+        }
+
+        fn find(&self, intent: &str) -> io::Result<Option<Record>> {
+            self.0.find(intent)
+        }
+    }
+    let [done, new] = create_twice(Dated(Table::default()), 201, serde_json::json!(confirmed())).await;
+    assert!(done.starts_with("r-1") && new.contains("unknown"), "{done} {new}");
+}

@@ -4,6 +4,7 @@
  *     node book-csv.js http://127.0.0.1:8000 reservations.csv [FOLDER FOR THE INTENTS]
  *
  * The file has the columns order, item_code, quantity and reserved_by. It is checked as a whole before anything is booked.
+ * An order number is text: 0017 and 17 are different orders, and a spreadsheet may turn one into the other.
  */
 import { isUtf8 } from "node:buffer";
 import { readFile } from "node:fs/promises";
@@ -11,7 +12,7 @@ import { argv, env } from "node:process";
 
 import { parse } from "csv-parse/sync";
 
-import { Client, type NewReservation, Rejected } from "../src/index.js";
+import { Client, type NewReservation, Rejected, ReservationError } from "../src/index.js";
 import { FileStore } from "../src/file-store.js";
 
 const COLUMNS = ["order", "item_code", "quantity", "reserved_by"];
@@ -63,8 +64,8 @@ async function main([baseUrl, file, intents = "intents"]: string[]): Promise<voi
       const answer = await client.create(`order-${order}`, wanted);
       console.log(order, answer.reservation.id);
     } catch (error) {
-      if (!(error instanceof Rejected)) throw error;
-      // For instance sold out: this is final, and must not stop the orders after it.
+      // A row that is sold out or invalid must not stop the orders after it.
+      if (!(error instanceof Rejected || (error instanceof ReservationError && Object.keys(error.fields).length > 0))) throw error;
       console.error(`book-csv: ${error.message}`);
       process.exitCode = 1;
     }

@@ -27,6 +27,7 @@ interface Task {
 export class Intents {
   readonly #settings: Settings;
   readonly #store: AnyStore;
+  readonly #isEarlierStore: boolean;
   readonly #server = new Server();
   readonly #token: Promise<string | null | undefined>;
   /** The last reservation that this client saw on the server. */
@@ -35,6 +36,7 @@ export class Intents {
   constructor(settings: Settings, store: AnyStore) {
     this.#settings = settings;
     this.#store = store;
+    this.#isEarlierStore = store.find !== undefined && store.unfinished === undefined;
     this.#token = fingerprint(settings.token);
   }
 
@@ -48,13 +50,18 @@ export class Intents {
       // Fails before anything is stored if the request is not valid JSON. Also drops undefined members, as stores do.
       const unsent = check(intent, JSON.parse(encode(draft)));
       const wanted = unsent.request;
-      const facts = this.#server.remembered();
+      const call = new Call(this.#settings);
+      let facts = this.#server.remembered();
+      if (facts === undefined && this.#isEarlierStore && (await this.#find(intent)) === undefined) {
+        // Such a store may never update the time of a record, so `begin` must get it.
+        facts = await call.repeat(() => this.#server.ask(call));
+      }
       // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
       const record = check(intent, await this.#store.begin(intent, facts ? await this.#opened(unsent, wanted, facts) : unsent));
       if (record.method !== method || record.path !== path) {
         throw new IntentMismatch("this intent was started with another operation; nothing was sent");
       }
-      return this.#settle(record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
+      return this.#settle(call, record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
     });
   }
 
@@ -64,7 +71,7 @@ export class Intents {
       // Throws for a damaged record, wanted or not: the program may not know the name under which it is listed.
       const record = await this.#find(intent);
       if (record === undefined || !isWanted) return undefined;
-      return this.#settle(record, record.request, { ready: undefined, respondAsync: false });
+      return this.#settle(new Call(this.#settings), record, record.request, { ready: undefined, respondAsync: false });
     });
   }
 
@@ -80,6 +87,7 @@ export class Intents {
       if (record === undefined || isUnsent(record)) return undefined;
       if (record.answer !== null) return finish(record.answer, false, 0);
       const call = new Call(this.#settings);
+      this.#expectPolicy(record);
       return this.#located(() => record, async () => {
         const answer = await call.repeat(async () => {
           const facts = await this.#server.ask(call);
@@ -98,10 +106,10 @@ export class Intents {
     if (status === "confirmed" || status === "cancelled") this.#witness = id;
   }
 
-  async #settle(record: IntentRecord, wanted: SavedRequest, options: { ready: ServerFacts | undefined; respondAsync: boolean }): Promise<Answer> {
+  async #settle(call: Call, record: IntentRecord, wanted: SavedRequest, options: { ready: ServerFacts | undefined; respondAsync: boolean }): Promise<Answer> {
     if (record.state !== "correctable") checkIsSame(record, wanted);
     if (record.answer !== null) return finish(record.answer, false, 0);
-    const call = new Call(this.#settings);
+    this.#expectPolicy(record);
     const task = { call, record, wanted, ready: options.ready, isFresh: options.ready !== undefined || record.state === "correctable" };
     const outgoing: Outgoing<Reservation> = {
       method: record.method,
@@ -118,6 +126,11 @@ export class Intents {
         return this.#finishStored(task, await this.#current(task), error);
       }
     });
+  }
+
+  /** A request with our reference shows that the policy could be read. */
+  #expectPolicy(record: IntentRecord): void {
+    if (!isUnsent(record) && referenceOf(record.request) === record.intent) this.#server.expectPolicy();
   }
 
   /** Sends the request once, after making sure that it cannot book twice. */
@@ -262,12 +275,18 @@ export class Intents {
 
   /** Returns the record that is now stored. It is another one if another call has stored the final response. */
   async #save(record: IntentRecord): Promise<IntentRecord> {
-    if (!this.#store.unfinished) {
-      // A store of an earlier release replaces final records too.
+    if (this.#isEarlierStore) {
+      // It replaces final records too.
       const stored = await this.#find(record.intent);
       if (stored?.state === "final") return stored;
     }
-    return check(record.intent, (await this.#store.save(record.intent, record)) ?? record);
+    const saved: unknown = await this.#store.save(record.intent, record);
+    try {
+      const stored = check(record.intent, saved);
+      return stored.state === "final" ? stored : record;
+    } catch {
+      return record; // a store of an earlier release returns nothing, or the result of its driver
+    }
   }
 
   /** Adds the place where the outcome can be seen to an `OutcomeUnknown` of `work`. */

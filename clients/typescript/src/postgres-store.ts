@@ -5,9 +5,12 @@ import { encode } from "./json.js";
 import type { IntentRecord, Store } from "./store.js";
 import { BEGIN, CREATE, FIND, recordOf, SAVE, UNFINISHED } from "./table.js";
 
+const LONGEST_WAIT = 30_000;
+// If the network drops the connection, the database must let go of the row, too.
 // The defaults of a database may be weaker: reads that miss a concurrent `begin`, or a commit that a crash can undo.
 const START = `
   BEGIN ISOLATION LEVEL READ COMMITTED;
+  SET LOCAL idle_in_transaction_session_timeout = ${LONGEST_WAIT};
   SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'`;
 
 type Query = (statement: string, ...values: string[]) => Promise<pg.QueryResult>;
@@ -19,7 +22,7 @@ export class PostgresStore implements Store {
 
   /** @param url such as `postgres://shop@localhost/shop` */
   constructor(url: string) {
-    this.#pool = new pg.Pool({ connectionString: url, max: 4 });
+    this.#pool = new pg.Pool({ connectionString: url, max: 4, connectionTimeoutMillis: LONGEST_WAIT, query_timeout: LONGEST_WAIT });
     // Without these listeners, a broken connection would end the program. The pool opens another one.
     this.#pool.on("error", () => {});
     this.#pool.on("connect", (connection) => connection.on("error", () => {}));

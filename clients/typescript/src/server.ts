@@ -1,7 +1,7 @@
 /** The server's clock, and what the server says about its keys. */
 import type { Call } from "./call.js";
-import { isPolicy } from "./models.js";
-import { dateOf, read } from "./response.js";
+import { isPolicy, isProblem } from "./models.js";
+import { dateOf, Inconclusive, read } from "./response.js";
 import type { IntentRecord } from "./store.js";
 
 const REMEMBERED_FOR = 600_000;
@@ -29,6 +29,12 @@ export function isRecent({ askedAt }: ServerFacts): boolean {
 
 export class Server {
   #facts: ServerFacts | undefined;
+  /** How many more refusals of the policy count as a passing fault of a gateway. */
+  #doubts = 2;
+
+  expectPolicy(): void {
+    this.#doubts = Infinity;
+  }
 
   /** The last answer, if it is at most 10 minutes old, as if we had asked just now. */
   remembered(): ServerFacts | undefined {
@@ -43,9 +49,11 @@ export class Server {
     const askedAt = clocks();
     const received = await call.exchange({ method: "GET", path: "/idempotency-policy" });
     const { status, headers } = received;
-    // An old server or a gateway does not know the policy. Its clock is right all the same.
+    // A gateway may never let the policy pass. Its clock is right all the same.
     const isRefused = status >= 400 && status < 500 && status !== 408 && status !== 429;
+    if (isRefused && !isProblem(received.body) && this.#doubts-- > 0) throw new Inconclusive("a gateway refused GET /idempotency-policy");
     const outcome = isRefused ? undefined : read(200, isPolicy, received);
+    if (outcome && "body" in outcome) this.expectPolicy();
     const policy = outcome && "body" in outcome ? outcome.body : { retention_ms: Infinity, client_reference: false };
     this.#facts = { now: dateOf(headers), retention: policy.retention_ms, hasReferences: policy.client_reference === true, askedAt };
     return this.#facts;

@@ -11,9 +11,9 @@ import { BEGIN, CREATE, FIND, recordOf, SAVE, UNFINISHED } from "./table.js";
 const LONGEST_WAIT = 30_000;
 
 /**
- * The file may be the one with your orders: the store opens a connection of its own.
+ * Give the store a file of its own. In the file of your orders, it would wait for your open cursors and transactions.
  *
- * Commit your own transaction before you call the client. SQLite has one writer, so the store would wait for you.
+ * If your program opens that file with another driver, the two break each other's locks, and keys get lost.
  */
 export class SqliteStore implements Store {
   readonly #database: Database.Database;

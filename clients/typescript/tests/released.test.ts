@@ -90,3 +90,26 @@ test("errors are built as before", () => {
   assert.ok(error instanceof ReservationError);
   assert.deepEqual([error.message, error.name, error.code, error.attempts, error.intent], ["why", "Rejected", "booking-rejected", 2, undefined]);
 });
+
+/** Updates only the columns that release 0.2.0 ever changed, and returns what its driver returns. */
+class Update extends Table {
+  result: any;
+
+  override async save(intent: string, record: IntentRecord): Promise<void> {
+    await super.save(intent, { ...record, created_at_ms: (this.rows.get(intent) ?? record).created_at_ms });
+    return this.result;
+  }
+}
+
+test("save may return the result of its driver", async () => {
+  for (const result of [1, true, [], { changes: 1 }, { intent: "order", state: "final" }]) {
+    const shop = new Shop(Object.assign(new Update(), { result }));
+    assert.deepEqual([(await shop.create("order", room)).attempts, (await shop.create("order", room)).attempts], [1, 0]);
+  }
+});
+
+test("a store that never updates the time gets it at the beginning", async () => {
+  const [store, before] = [new Update(), Date.now()];
+  await new Shop(store).create("order", room);
+  assert.ok(store.rows.get("order")!.created_at_ms >= before);
+});

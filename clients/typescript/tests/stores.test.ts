@@ -105,6 +105,22 @@ test("PostgresStore: a connection that breaks in a transaction does not end the 
   assert.equal(crash, undefined);
 });
 
+test("PostgresStore gives up a connection that the network dropped", { timeout: 60_000 }, async (t) => {
+  t.mock.timers.enable({ apis: ["setTimeout"] });
+  const READY = Buffer.from("R\0\0\0\x08\0\0\0\0Z\0\0\0\x05I"); // accepts the login
+  for (const logsIn of [false, true]) {
+    const silent = createServer((socket) => {
+      const timePasses = () => t.mock.timers.tick(30_000);
+      socket.once("data", () => (logsIn ? socket.once("data", timePasses).write(READY) : timePasses()));
+    });
+    await new Promise<void>((resolve) => silent.listen(0, "127.0.0.1", resolve));
+    const store = new PostgresStore(`postgres://shop@127.0.0.1:${(silent.address() as AddressInfo).port}/shop`);
+    await assert.rejects(store.find("order"), /timeout/);
+    await store.close();
+    silent.close();
+  }
+});
+
 test("the tables of Python and TypeScript are the same", async () => {
   const path = join(await newFolder(), "shop.db");
   const database = new Database(path);
@@ -161,7 +177,7 @@ test("FileStore says that a file system has no hard links", async () => {
 });
 
 test("a store of an earlier release keeps the final record of another program", async () => {
-  const records = new Map<string, IntentRecord>();
+  const records = new Map([["order", { ...OPEN, created_at_ms: Date.now() }]]);
   const store = {
     begin: async (intent: string, record: IntentRecord) => records.get(intent) ?? (records.set(intent, record), record),
     save: async (intent: string, record: IntentRecord) => void records.set(intent, record),

@@ -5,7 +5,7 @@ import random
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
-from typing import Any, TypeVar
+from typing import Any, Literal, TypeVar
 
 import httpx
 from tenacity import AsyncRetrying, RetryCallState, retry_if_exception_type, stop_before_delay
@@ -36,6 +36,8 @@ class Server:
     references: bool
     #: When we asked, by our wall clock and by our steady clock.
     asked: tuple[float, float]
+    #: Who responded: the server with its ``policy``, the server with a ``refusal``, or a ``gateway`` with a refusal.
+    source: Literal["policy", "refusal", "gateway"]
 
     def is_recent(self) -> bool:
         """False after a sleep of the machine. One of the two clocks shows it."""
@@ -103,12 +105,18 @@ class Call:
         asked = time.time(), time.monotonic()
         response = await self._io.send(Request("GET", self._settings.base + "/idempotency-policy", headers), self._seconds_left())
         policy: dict[str, Any] = {}
-        if not 400 <= response.status < 500 or response.status in (408, 429):
+        source: Literal["policy", "refusal", "gateway"] = "refusal"
+        try:
             found = read(200, is_policy, response.status, response.headers, response.content)
-            policy = found.body if isinstance(found, Success) else {}
+            if isinstance(found, Success):
+                policy, source = found.body, "policy"
+        except Inconclusive:
+            if not 400 <= response.status < 500 or response.status in (408, 429):
+                raise
+            source = "gateway"
         # An attempt may begin shortly before a key is old, and arrive much later.
         keep = min(self._settings.keep_for * 1000, policy.get("retention_ms", float("inf")) * 5 / 6)
-        return Server(int(date(response.headers).timestamp() * 1000), keep, policy.get("client_reference") is True, asked)
+        return Server(int(date(response.headers).timestamp() * 1000), keep, policy.get("client_reference") is True, asked, source)
 
     def _seconds_left(self) -> float:
         left = self._end - time.monotonic()

@@ -35,7 +35,9 @@ class _Client(Generic[AnyIo]):
         http: httpx.AsyncClient | None = None,
     ) -> None:
         settings = check_settings(base_url, store, http, token, deadline, attempt_timeout, pause, keep_for)
-        self._io: AnyIo = self._Io(http or httpx.AsyncClient())
+        # `_Io` limits the connections. A limit of the pool would also count those that a cancelled attempt left half open.
+        limits = httpx.Limits(max_connections=None, max_keepalive_connections=20)
+        self._io: AnyIo = self._Io(http or httpx.AsyncClient(limits=limits))
         self._operations = _Operations(Intents(settings, store, self._io))
 
 

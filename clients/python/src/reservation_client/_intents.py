@@ -1,21 +1,23 @@
 """What happens under an intent: one key, one request, one outcome."""
 
 import inspect
+import math
 import time
 import uuid
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any, cast
 from urllib.parse import quote
 
 from ._call import Call, Server
-from ._errors import IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, Rejected, ReservationError, refused
+from ._errors import DamagedRecord, IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, Rejected, ReservationError, refused
 from ._io import Io
 from ._json import decode, encode
 from ._lookup import find_out, is_old
 from ._models import Problem, Reservation
-from ._record import Record, SavedAnswer, SavedRequest, check, is_same, with_reference
+from ._record import Record, SavedAnswer, SavedRequest, check, is_same, is_unsent, with_reference
 from ._response import Inconclusive
 from ._settings import Settings
 from ._store import AnyStore
@@ -42,10 +44,13 @@ class Intents:
     def __init__(self, settings: Settings, store: AnyStore, io: Io) -> None:
         self._settings = settings
         self._store = store
+        self._is_earlier_store = hasattr(store, "find") and not hasattr(store, "unfinished")
         self._io = io
         # The last answer of the server about its time.
         self._server: Server | None = None
         self._witness: str | None = None
+        # How many more refusals of the policy count as a passing fault of a gateway.
+        self._doubts = 2.0
 
     def call(self) -> Call:
         return Call(self._io, self._settings)
@@ -75,6 +80,9 @@ class Intents:
             wanted = cast(Record, decode(encode(wanted)))
             given = wanted["request"]
             server = self._remembered_server()
+            if server is None and self._is_earlier_store and await self._find(intent) is None:
+                # Such a store may never update the time of a record, so `begin` must get it.
+                server = await call.repeat(partial(self._ask, call))
             if server is not None:
                 wanted = self._opened(wanted, given, server)
             # The key must be durable before the first attempt, so that a retry after a crash uses the same one.
@@ -105,8 +113,9 @@ class Intents:
             record = found
             if _is_final(record):
                 return self._finish(call, record, record["request"])
+            self._expect_policy(record)
             with self._located(lambda: record):
-                return await call.repeat(ask) if record["created_at_ms"] else None
+                return None if is_unsent(record) else await call.repeat(ask)
 
     async def unfinished(self) -> list[str]:
         found: list[str] = await self._io.call(self._method("unfinished"))
@@ -131,6 +140,7 @@ class Intents:
         """With ``ready``, the record was begun just now with the server's time, so its request can be sent at once."""
         if _is_final(record):
             return self._finish(call, record, given)
+        self._expect_policy(record)
         # True while the server cannot have accepted any request under this key.
         is_refused = ready is not None or record["state"] == "correctable"
         prefer = {"Prefer": "respond-async"} if respond_async else {}
@@ -146,7 +156,7 @@ class Intents:
                     if isinstance(found, dict):
                         return await self._conclude(call, record, given, found)
                     if found is None:
-                        record = record | {"created_at_ms": 0}
+                        record = record | {"state": "correctable", "created_at_ms": 0}
                 opened = self._opened(record, given, server)
                 record = record if opened == record else await self._save(opened)
                 if _is_final(record):
@@ -192,14 +202,14 @@ class Intents:
 
     def _opened(self, record: Record, given: SavedRequest, server: Server) -> Record:
         """The record as it must be stored before an attempt. ``created_at_ms`` is 0 if the key counts as new."""
-        if record["state"] == "open" and record["created_at_ms"]:
+        if record["state"] == "open":
             return record
-        intent, request, replaced, is_unsent = record["intent"], record["request"], record["replaced"], not record["created_at_ms"]
+        intent, request, replaced, is_new = record["intent"], record["request"], record["replaced"], not record["created_at_ms"]
         # The server may have gone back to a release that does not know the reference.
         is_unknown = not server.references and request["body"].get("client_reference") == intent
         # Otherwise a request that was sent keeps its body, because the server may have accepted it after all.
-        if is_unsent or is_unknown or not is_same(intent, request, given):
-            replaced = replaced if is_unsent else [*replaced, request]
+        if is_new or is_unknown or not is_same(intent, request, given):
+            replaced = replaced if is_new else [*replaced, request]
             request = with_reference(intent, given, server.references)
         return record | {
             "state": "open",
@@ -245,8 +255,19 @@ class Intents:
         return Answer(cast(Reservation, answer["body"]), answer["etag"], replayed, call.attempts)
 
     async def _ask(self, call: Call) -> Server:
-        self._server = await call.ask()
-        return self._server
+        server = await call.ask()
+        if server.source == "policy":
+            self._doubts = math.inf
+        elif server.source == "gateway" and self._doubts > 0:
+            self._doubts -= 1
+            raise Inconclusive("a gateway refused GET /idempotency-policy")
+        self._server = server
+        return server
+
+    def _expect_policy(self, record: Record) -> None:
+        """A request with our reference shows that the policy could be read."""
+        if not is_unsent(record) and record["request"]["body"].get("client_reference") == record["intent"]:
+            self._doubts = math.inf
 
     def _remembered_server(self) -> Server | None:
         """As if we had asked just now.
@@ -260,12 +281,15 @@ class Intents:
 
     async def _save(self, record: Record) -> Record:
         """Returns the record that is stored now: another call may have stored a final response first."""
-        if not hasattr(self._store, "unfinished"):  # a store of an earlier release replaces final records too
+        if self._is_earlier_store:  # it replaces final records too
             stored = await self._find(record["intent"])
             if stored is not None and stored["state"] == "final":
                 return stored
         saved = await self._io.call(self._store.save, record["intent"], record)
-        return record if saved is None else check(record["intent"], saved)
+        try:
+            return stored if _is_final(stored := check(record["intent"], saved)) else record
+        except DamagedRecord:  # a store of an earlier release returns nothing, or the result of its driver
+            return record
 
     async def _find(self, intent: str) -> Record | None:
         if not hasattr(self._store, "find"):

@@ -13,6 +13,9 @@ from ._response import Inconclusive
 
 T = TypeVar("T")
 _LARGEST_RESPONSE = 1 << 20
+# As many as an httpx client has by default. Further requests wait here, not in its pool: a request that is cancelled there can take
+# a slot with it, and then the pool fills up for good.
+_CONNECTIONS = 100
 _CLOSED = "this client is closed, or was created before a fork; create one in each process"
 
 
@@ -50,9 +53,10 @@ class AsyncIo:
 
     def __init__(self, client: httpx.AsyncClient) -> None:
         self._client = client
+        self._slots = asyncio.Semaphore(_CONNECTIONS)
 
     async def send(self, request: Request, seconds: float) -> Response:
-        return await _send(self._client, request, seconds)
+        return await _send(self._client, self._slots, request, seconds)
 
     async def call(self, function: Callable[..., T], *arguments: Any) -> T:
         return await asyncio.to_thread(function, *arguments)
@@ -73,6 +77,7 @@ class BlockingIo:
 
     def __init__(self, client: httpx.AsyncClient) -> None:
         self._client = client
+        self._slots = asyncio.Semaphore(_CONNECTIONS)
         self._closed = threading.Event()
         self._lock = threading.Lock()
         self._loop = asyncio.new_event_loop()
@@ -83,7 +88,7 @@ class BlockingIo:
         with self._lock:  # `close` stops the loop only after everything that began before it
             if self._closed.is_set() or not self._thread.is_alive():
                 raise RuntimeError(_CLOSED)
-            sending = asyncio.run_coroutine_threadsafe(_send(self._client, request, seconds), self._loop)
+            sending = asyncio.run_coroutine_threadsafe(_send(self._client, self._slots, request, seconds), self._loop)
         try:
             return sending.result()
         except CancelledError:
@@ -127,7 +132,7 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
     raise AssertionError("the coroutine waits for an event loop")
 
 
-async def _send(client: httpx.AsyncClient, request: Request, seconds: float) -> Response:
+async def _send(client: httpx.AsyncClient, slots: asyncio.Semaphore, request: Request, seconds: float) -> Response:
     async def trace(event: str, _: object) -> None:
         if event.endswith("send_request_headers.started") and request.may_send is not None and not request.may_send():
             raise Inconclusive("the machine slept before the request was sent")
@@ -135,6 +140,7 @@ async def _send(client: httpx.AsyncClient, request: Request, seconds: float) -> 
     try:
         async with (
             asyncio.timeout(seconds),
+            slots,
             # A redirect would send the body to another address, or turn the POST into a GET.
             client.stream(
                 request.method,

@@ -8,7 +8,7 @@ from urllib.parse import quote
 from ._call import Call, Server
 from ._errors import NeedsCorrection, OutcomeUnknown
 from ._models import Problem, is_key_status, is_list, is_reservation
-from ._record import Record, SavedAnswer, has
+from ._record import Record, SavedAnswer, has, is_unsent
 from ._response import Success
 
 # Two clocks of the server, or of its machines, may differ by less than this.
@@ -27,7 +27,7 @@ _REJECTED = Problem(
 def is_old(record: Record, server: Server) -> bool:
     """Whether the server may have forgotten the key, and would book again. A time far in the future comes from a wrong clock."""
     age = server.now_ms - record["created_at_ms"]
-    return record["created_at_ms"] != 0 and not -_CLOCKS_DIFFER_MS <= age < server.keep_ms
+    return not is_unsent(record) and not -_CLOCKS_DIFFER_MS <= age < server.keep_ms
 
 
 async def find_out(call: Call, record: Record, server: Server, token: str | None) -> SavedAnswer | str | None:

@@ -64,6 +64,11 @@ def check(intent: str, value: Any, place: str = "the store") -> Record:
     return cast(Record, value)
 
 
+def is_unsent(record: Record) -> bool:
+    """An ``open`` record without a time was sent: its store did not keep the time."""
+    return record["state"] == "correctable" and record["created_at_ms"] == 0
+
+
 def is_same(intent: str, one: SavedRequest, other: SavedRequest) -> bool:
     """Whether the server would treat both as the same request. The client may have added the intent as the reference."""
     bodies = [

@@ -1,16 +1,19 @@
 """Stores for intents in a table of SQLite or PostgreSQL. Both helpers that have them, Python and TypeScript, use the same table."""
 
 import os
+import socket
 import sqlite3
+import threading
 from abc import ABC, abstractmethod
 from collections.abc import Iterator
-from contextlib import AbstractContextManager, closing, contextmanager
+from contextlib import AbstractContextManager, closing, contextmanager, suppress
 from typing import Any
 
 from ._errors import DamagedRecord
 from ._json import decode, encode
 from ._record import Record
 
+_LONGEST_WAIT = 30
 _TABLE = """
     CREATE TABLE IF NOT EXISTS reservation_intents (
         intent TEXT PRIMARY KEY,
@@ -72,9 +75,10 @@ class _TableStore(ABC):
 
 
 class SqliteStore(_TableStore):
-    """Keeps intents in the table ``reservation_intents`` of an SQLite file, which may be the one with your orders.
+    """Keeps intents in the table ``reservation_intents`` of an SQLite file. Give it a file of its own.
 
-    Commit your own transaction before you call the client. SQLite has one writer, so the store would wait for you.
+    In the file of your orders, the store would wait for your open cursors and transactions.
+    If your program opens that file with another copy of SQLite, the two break each other's locks, and keys get lost.
     """
 
     def __init__(self, path: str | os.PathLike[str]) -> None:
@@ -88,7 +92,7 @@ class SqliteStore(_TableStore):
     @contextmanager
     def _transaction(self) -> Iterator[sqlite3.Connection]:
         # A new connection takes a fraction of the time of a commit, and is safe in any thread and after a fork.
-        with closing(sqlite3.connect(self._path, timeout=30, isolation_level=None)) as connection:
+        with closing(sqlite3.connect(self._path, timeout=_LONGEST_WAIT, isolation_level=None)) as connection:
             connection.execute("PRAGMA synchronous = FULL")
             try:
                 connection.execute("BEGIN IMMEDIATE")
@@ -109,16 +113,9 @@ class PostgresStore(_TableStore):
     """
 
     def __init__(self, conninfo: str) -> None:
-        from psycopg_pool import ConnectionPool
-
-        self._pool = ConnectionPool(
-            conninfo,
-            min_size=1,
-            max_size=4,
-            open=True,
-            check=ConnectionPool.check_connection,
-            kwargs={"prepare_threshold": None},  # PgBouncer may give each transaction another session
-        )
+        self._conninfo = conninfo
+        # One pool per process. A child keeps the pool of its parent untouched, because both have the same sockets.
+        self._pools: dict[int, Any] = {}
         with self._transaction() as connection:
             # Not even `IF NOT EXISTS` is allowed to a role that may not create tables.
             if self._run(connection, "SELECT to_regclass('reservation_intents')")[0][0] is None:
@@ -127,16 +124,53 @@ class PostgresStore(_TableStore):
                 connection.execute(_INDEX)
 
     def close(self) -> None:
-        self._pool.close()
+        self._pool().close()
+
+    def _pool(self) -> Any:
+        from psycopg_pool import ConnectionPool
+
+        def check(connection: Any) -> None:
+            with _time_limit(connection):
+                ConnectionPool.check_connection(connection)
+
+        if os.getpid() not in self._pools:
+            options = {"prepare_threshold": None}  # PgBouncer may give each transaction another session
+            pool = ConnectionPool(self._conninfo, min_size=1, max_size=4, open=False, check=check, kwargs=options)
+            self._pools.setdefault(os.getpid(), pool)
+        return self._pools[os.getpid()]
 
     @contextmanager
     def _transaction(self) -> Iterator[Any]:
-        with self._pool.connection() as connection:
+        pool = self._pool()
+        pool.open()
+        with pool.connection() as connection, _time_limit(connection):
             # The defaults of a database may be weaker: a commit that a crash can undo, or reads that miss a concurrent `begin`.
             connection.execute("SET TRANSACTION ISOLATION LEVEL READ COMMITTED")
             connection.execute("SELECT set_config('synchronous_commit', 'on', true) WHERE current_setting('synchronous_commit') = 'off'")
+            # If the network drops the connection, the database must let go of the row, too.
+            connection.execute(f"SET LOCAL idle_in_transaction_session_timeout = '{_LONGEST_WAIT}s'")
             yield connection
+            connection.commit()
 
     def _run(self, connection: Any, statement: str, *values: str) -> list[Any]:
         found: list[Any] = connection.execute(statement.replace("?", "%s"), values).fetchall()
         return found
+
+
+@contextmanager
+def _time_limit(connection: Any) -> Iterator[None]:
+    """Breaks the connection when the time is up. psycopg would wait forever for a reply that the network has dropped."""
+
+    def shut_down() -> None:
+        with suppress(OSError):  # it has broken already
+            copy.shutdown(socket.SHUT_RDWR)
+
+    with socket.socket(fileno=socket.dup(connection.fileno())) as copy:
+        timer = threading.Timer(_LONGEST_WAIT, shut_down)
+        timer.daemon = True
+        timer.start()
+        try:
+            yield
+        finally:
+            timer.cancel()
+            timer.join()
