@@ -15,7 +15,7 @@ pub enum Condition {
 
 /// The header is neither `*` nor a list of entity tags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("must be `*` or a list of entity tags")]
+#[error("must be `*` or a list of entity tags; send the ETag with its double quotes")]
 pub struct MalformedCondition;
 
 impl Condition {

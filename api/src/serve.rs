@@ -16,6 +16,7 @@ use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
 use jobs::process::telemetry::worker_id;
 use jobs::scheduled::{self, Patience, scheduler::Scheduler};
+use poem::EndpointExt as _;
 use program::terminal::say;
 use program::{StopSignal, tell_systemd_ready};
 use reqwest::Url;
@@ -25,6 +26,7 @@ use tokio_util::task::TaskTracker;
 
 use crate::body::BodyLimits;
 use crate::config::{SchedulerMode, Settings};
+use crate::openapi::swagger_ui::UsesSandbox;
 use crate::sandbox;
 use crate::server::app::{AppSettings, app};
 use crate::server::middleware::is_loopback_name;
@@ -106,7 +108,8 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
             public_base: settings.keys.public_base(),
             stopping: draining.clone(),
         },
-    );
+    )
+    .data(UsesSandbox(sandbox.is_some()));
     let grace = settings.schedule.shutdown_grace;
     let limits = Limits { idle_timeout: settings.http.idle_timeout, ..Limits::default() };
     let listening = tokio::spawn(listener::serve(api_listener, app, limits, stop_serving.clone(), drain::for_work(grace)));

@@ -6,6 +6,7 @@ import { launch } from "./chromium.mjs";
 import { freePort, startProxy, startService, TOKEN } from "./service.mjs";
 
 const CREATE = "#operations-Reservations-createReservation";
+const CHANGE = "#operations-Reservations-changeReservation";
 const PICTURES = process.env.SCREENSHOTS;
 
 let browser;
@@ -41,26 +42,26 @@ async function authorize(page) {
   await page.click(".modal-ux .btn-done");
 }
 
-async function tryItOut(page) {
-  await page.click(`${CREATE} .opblock-summary-control`);
-  await page.click(`${CREATE} .try-out__btn`);
+async function tryItOut(page, operation = CREATE) {
+  await page.click(`${operation} .opblock-summary-control`);
+  await page.click(`${operation} .try-out__btn`);
 }
 
-const keyInput = (page) => page.locator(`${CREATE} input[placeholder="Idempotency-Key"]`);
+const keyInput = (page, operation = CREATE) => page.locator(`${operation} input[placeholder="Idempotency-Key"]`);
 
-async function setBody(page, change) {
-  const text = page.locator(`${CREATE} textarea.body-param__text`);
+async function setBody(page, change, operation = CREATE) {
+  const text = page.locator(`${operation} textarea.body-param__text`);
   await text.fill(JSON.stringify({ ...JSON.parse(await text.inputValue()), ...change }, null, 2));
 }
 
 /** Presses Execute and returns the request as sent and the response as the page shows it. */
-async function execute(page) {
-  const clear = page.locator(`${CREATE} .btn-clear`);
+async function execute(page, operation = CREATE) {
+  const clear = page.locator(`${operation} .btn-clear`);
   if (await clear.isVisible()) await clear.click(); // otherwise this would read the previous response
-  const responded = page.waitForResponse((response) => response.request().method() === "POST");
-  await page.click(`${CREATE} .btn.execute`);
+  const responded = page.waitForResponse((response) => response.request().method() !== "GET");
+  await page.click(`${operation} .btn.execute`);
   const response = await responded;
-  const shown = page.locator(`${CREATE} .live-responses-table`);
+  const shown = page.locator(`${operation} .live-responses-table`);
   await shown.waitFor();
   return {
     request: response.request(),
@@ -90,6 +91,7 @@ test("the steps suggested on the page work", async () => {
   try {
     const { page, faults } = await open(`${service.url}/docs`);
     await picture(page, "docs-light");
+    assert.match(await page.innerText(".try"), /^(?!.*really books).*SLOW-8/s);
     await authorize(page);
     await tryItOut(page);
 
@@ -113,7 +115,7 @@ test("the steps suggested on the page work", async () => {
     assert.match(other.text, /key-reused/);
     assert.match(other.text, /\/quantity/);
 
-    await page.click("#new-key");
+    await page.click(`${CREATE} .new-key`);
     assert.notEqual(await keyInput(page).inputValue(), key);
     await setBody(page, { item_code: "SLOW-8" });
     const prefer = page.locator(`${CREATE} input[placeholder="Prefer"]`);
@@ -141,6 +143,10 @@ test("the page is dark if the user's system is", async () => {
   try {
     const { page, faults } = await open(`${service.url}/docs/`, { colorScheme: "dark" });
     await picture(page, "docs-dark");
+    await page.click(".auth-wrapper .authorize");
+    const dialog = await page.locator(".modal-ux").boundingBox();
+    assert.ok(dialog.y >= 0 && dialog.y + dialog.height <= page.viewportSize().height, `the dialog is at ${dialog.y}`);
+    await page.click(".modal-ux .close-modal");
     await authorize(page);
     await tryItOut(page);
     await execute(page);
@@ -150,6 +156,51 @@ test("the page is dark if the user's system is", async () => {
     await page.close();
   } finally {
     await service.stop();
+  }
+});
+
+test("a change takes its id and If-Match from the last response, and has a key of its own", async () => {
+  const service = await startService();
+  try {
+    const { page, faults } = await open(`${service.url}/docs`);
+    await authorize(page);
+    await tryItOut(page);
+    const made = await execute(page);
+    await tryItOut(page, CHANGE);
+    const first = await execute(page, CHANGE);
+    assert.equal(first.status, 200);
+    assert.ok(first.request.url().endsWith(made.headers["location"]));
+    assert.match((await execute(page, CHANGE)).text, /idempotent-replayed: true/);
+
+    await page.click(`${CHANGE} .new-key`);
+    assert.equal(await keyInput(page).inputValue(), await made.request.headerValue("idempotency-key"));
+    await setBody(page, { quantity: 7 }, CHANGE);
+    const second = await execute(page, CHANGE);
+    assert.deepEqual([second.status, await second.request.headerValue("if-match")], [200, first.headers["etag"]]);
+
+    const ifMatch = page.locator(`${CHANGE} input[placeholder="If-Match"]`);
+    const unquoted = second.headers["etag"].replaceAll('"', "");
+    await ifMatch.fill(unquoted);
+    await page.click(`${CHANGE} .new-key`);
+    await execute(page); // does not replace what the user typed
+    assert.match((await execute(page, CHANGE)).text, /with its double quotes/);
+    assert.deepEqual(faults, []);
+    await page.close();
+  } finally {
+    await service.stop();
+  }
+});
+
+test("with a booking system of its own, the page says that it really books", async () => {
+  const other = await startService();
+  const service = await startService({ BOOKING_URL: other.bookingUrl });
+  try {
+    const { page } = await open(`${service.url}/docs`);
+    assert.match(await page.innerText(".try"), /Execute really books(?!.*SLOW-8)/s);
+    await page.close();
+  } finally {
+    await service.stop();
+    await other.stop();
   }
 });
 

@@ -3,7 +3,7 @@
 use std::sync::LazyLock;
 
 use poem::http::header;
-use poem::{Endpoint, IntoEndpoint, Response, Route, endpoint::make_sync, get};
+use poem::{Endpoint, IntoEndpoint, Request, Response, Route, endpoint::make_sync, get};
 
 use crate::openapi::document;
 
@@ -17,9 +17,13 @@ const CONTENT_SECURITY_POLICY: &str = "default-src 'self'; script-src 'self' 'un
 /// poem-openapi has the assets only inside its own page, and that page embeds the document without our corrections.
 static BUNDLED: LazyLock<String> = LazyLock::new(|| document::service().swagger_ui_html());
 
+/// Data of a request: whether the booking system is the built-in sandbox. Otherwise the page warns that it really books.
+#[derive(Clone, Copy)]
+pub(crate) struct UsesSandbox(pub bool);
+
 pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     Route::new()
-        .at("/", get(make_sync(|request| page(if request.original_uri().path().ends_with('/') { ".." } else { "." }))))
+        .at("/", get(make_sync(|request| page(&request))))
         .at("/swagger-ui.css", asset("text/css; charset=utf-8", STYLE))
         .at("/swagger-ui-bundle.js", asset("text/javascript; charset=utf-8", SCRIPT))
 }
@@ -32,9 +36,11 @@ fn asset(content_type: &'static str, (begin, end): (&'static str, &'static str))
     }))
 }
 
-/// `root` is the relative address of the service's root.
-fn page(root: &str) -> Response {
-    let html = include_str!("swagger_ui.html").replace("{root}", root);
+fn page(request: &Request) -> Response {
+    // The relative address of the service's root.
+    let root = if request.original_uri().path().ends_with('/') { ".." } else { "." };
+    let booking = if matches!(request.data(), Some(UsesSandbox(true))) { "sandbox" } else { "real" };
+    let html = include_str!("swagger_ui.html").replace("{root}", root).replace("{booking}", booking);
     Response::builder()
         .content_type("text/html; charset=utf-8")
         .header(header::CACHE_CONTROL, "no-cache")
