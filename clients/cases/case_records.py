@@ -147,7 +147,7 @@ def settings_are_checked(c: Case) -> None:
 
 @faults()
 def records_of_earlier_releases_are_read(c: Case) -> None:
-    """The folder `records` holds what the first two releases stored. The first one called the state `correctable` `mendable`."""
+    """The folder `records` holds what each release stored: 0.1.0 in `mendable`, 0.2.0 in `correctable`, 0.3.0 in `numbered`."""
     for folder in (Path(__file__).parent / "records").iterdir():
         shutil.copytree(folder, c.store, dirs_exist_ok=True)
         written = c.record("order-open")["created_at_ms"] / 1000
@@ -160,7 +160,7 @@ def records_of_earlier_releases_are_read(c: Case) -> None:
         assert c.call(intent="order-open", body=body | {"quantity": 2})["result"] == "intent-mismatch"
         key = c.record("order-open")["key"]
         assert c.call(intent="order-open", body=body)["result"] == "done" and c.proxy.seen[-1].key == f'"{key}"'
-        assert b"client_reference" not in c.proxy.seen[-1].body
+        assert (b"client_reference" in c.proxy.seen[-1].body) == (folder.name == "numbered")
         assert c.call(intent="order-refused", body=body)["result"] == "done"
         for file in c.store.iterdir():
             file.unlink()

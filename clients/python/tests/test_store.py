@@ -305,3 +305,12 @@ def test_a_file_with_another_intents_record_is_damaged(tmp_path: Path) -> None:
     file.write_text(json.dumps(record("order-2", "1")))
     with pytest.raises(DamagedRecord, match="intent"):
         create(FileStore(tmp_path))
+
+
+def test_the_table_of_release_0_3_0_is_read(tmp_path: Path) -> None:
+    with closing(sqlite3.connect(tmp_path / "shop.db")) as connection:
+        connection.executescript((Path(__file__).parents[2] / "cases/intents-0.3.0.sql").read_text())
+    with Client(NO_SERVER, SqliteStore(tmp_path / "shop.db"), deadline=0) as client:
+        assert client.create("order-final", ROOM | {"item_code": "ROOM-101", "note": "by the window"}).reservation["status"] == "confirmed"
+        outcomes = {intent: type(outcome) for intent, outcome in client.resume(lambda _: True)}
+    assert outcomes == {"order-open": OutcomeUnknown, "order-refused": OutcomeUnknown}

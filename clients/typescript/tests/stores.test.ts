@@ -1,7 +1,7 @@
 /** What every store must do. The test of PostgreSQL needs TEST_DATABASE_URL; `.ci/with-postgres` sets it. */
 import assert from "node:assert/strict";
 import { promises } from "node:fs";
-import { mkdir, readdir, stat, utimes, writeFile } from "node:fs/promises";
+import { mkdir, readdir, readFile, stat, utimes, writeFile } from "node:fs/promises";
 import { syncBuiltinESMExports } from "node:module";
 import { connect, createServer, type AddressInfo, type Socket } from "node:net";
 import { join } from "node:path";
@@ -130,6 +130,14 @@ test("the tables of Python and TypeScript are the same", async () => {
   const store = new SqliteStore(path);
   assert.deepEqual(await store.begin("order", OPEN), FINAL);
   await assert.rejects(store.find("broken"), DamagedRecord);
+});
+
+test("the table of release 0.3.0 is read", async () => {
+  const path = join(await newFolder(), "shop.db");
+  new Database(path).exec(await readFile(new URL("../../../cases/intents-0.3.0.sql", import.meta.url), "utf8"));
+  const store = new SqliteStore(path);
+  const states = await Promise.all(["final", "rejected", "refused", "open"].map(async (name) => (await store.find(`order-${name}`))?.state));
+  assert.deepEqual(states, ["final", "final", "correctable", "open"]);
 });
 
 test("SqliteStore waits for the program's own transaction", async () => {

@@ -1,0 +1,14 @@
+-- What SqliteStore of release 0.3.0 stored. PostgresStore has the same table.
+BEGIN TRANSACTION;
+CREATE TABLE reservation_intents (
+        intent TEXT PRIMARY KEY,
+        state  TEXT NOT NULL,
+        record TEXT NOT NULL
+    );
+INSERT INTO "reservation_intents" VALUES('order-final','final','{"intent":"order-final","key":"27d7e657-b623-47a4-ba4c-edf58642d193","created_at_ms":1798223813000,"method":"POST","path":"/reservations","request":{"if_match":null,"body":{"item_code":"ROOM-101","quantity":1,"reserved_by":"taro","note":"by the window","client_reference":"order-final"}},"replaced":[],"state":"final","answer":{"status":201,"etag":"\"76affedb5fafed18bfc175d219a3af3e\"","body":{"id":"01a2ae7d-dd14-70e0-b5f6-601eb70ff002","status":"confirmed","item_code":"ROOM-101","quantity":1,"reserved_by":"taro","starts_at":null,"ends_at":null,"note":"by the window","client_reference":"order-final","booking_id":"BK-0587b81b36de","created_at":"2026-12-25T18:36:53.909Z","updated_at":"2026-12-25T18:36:53.909Z"}},"token":null,"witness":null}');
+INSERT INTO "reservation_intents" VALUES('order-rejected','final','{"intent":"order-rejected","key":"5b7ca253-4390-45a5-94f6-12c93e2b1101","created_at_ms":1798223813112,"method":"POST","path":"/reservations","request":{"if_match":null,"body":{"item_code":"SOLD-OUT","quantity":1,"reserved_by":"taro","note":"by the window","client_reference":"order-rejected"}},"replaced":[],"state":"final","answer":{"status":422,"etag":null,"body":{"type":"/problems/booking-rejected","title":"Booking rejected","status":422,"detail":"The booking system refused this request for good. Sending it again gives this answer again.","instance":"/reservations/01a2ae7d-dd77-7346-8f51-fd68e3b50bf9","code":"booking-rejected","retry":"never","reason":"sold_out","reason_text":"The item is sold out."}},"token":null,"witness":"01a2ae7d-dd14-70e0-b5f6-601eb70ff002"}');
+INSERT INTO "reservation_intents" VALUES('order-refused','correctable','{"intent":"order-refused","key":"8507d998-e028-44f3-bdb4-4fd48f9b9039","created_at_ms":1798223813185,"method":"POST","path":"/reservations","request":{"if_match":null,"body":{"item_code":"ROOM-101","quantity":0,"reserved_by":"taro","note":"by the window","client_reference":"order-refused"}},"replaced":[],"state":"correctable","answer":null,"token":null,"witness":"01a2ae7d-dd14-70e0-b5f6-601eb70ff002"}');
+INSERT INTO "reservation_intents" VALUES('order-open','open','{"intent":"order-open","key":"2f5557db-ff21-473d-b6af-8c2d17d5dfb1","created_at_ms":1798223813257,"method":"POST","path":"/reservations","request":{"if_match":null,"body":{"item_code":"ROOM-101","quantity":1,"reserved_by":"taro","note":"by the window","client_reference":"order-open"}},"replaced":[],"state":"open","answer":null,"token":null,"witness":"01a2ae7d-dd14-70e0-b5f6-601eb70ff002"}');
+CREATE INDEX reservation_intents_unfinished ON reservation_intents (intent) WHERE state <> 'final'
+;
+COMMIT;
