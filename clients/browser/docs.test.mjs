@@ -143,12 +143,14 @@ test("the page is dark if the user's system is", async () => {
   try {
     const { page, faults } = await open(`${service.url}/docs/`, { colorScheme: "dark" });
     await picture(page, "docs-dark");
+    await tryItOut(page); // makes the page much higher than the window
     await page.click(".auth-wrapper .authorize");
+    await page.locator(".modal-ux").waitFor();
+    await page.evaluate(() => scrollTo(0, 0)); // a dialog stays in the window
     const dialog = await page.locator(".modal-ux").boundingBox();
     assert.ok(dialog.y >= 0 && dialog.y + dialog.height <= page.viewportSize().height, `the dialog is at ${dialog.y}`);
     await page.click(".modal-ux .close-modal");
     await authorize(page);
-    await tryItOut(page);
     await execute(page);
     await execute(page);
     await pictureOfResponse(page, "docs-replayed-dark");
