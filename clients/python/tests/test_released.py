@@ -26,7 +26,7 @@ from reservation_client import (
 )
 
 ROOM = NewReservation(item_code="ROOM", quantity=1, reserved_by="taro")
-OPEN = Record(
+REFUSED = Record(
     intent="order",
     key="k",
     created_at_ms=int(time.time() * 1000),
@@ -34,7 +34,7 @@ OPEN = Record(
     path="/reservations",
     request={"if_match": None, "body": dict(ROOM)},
     replaced=[],
-    state="open",
+    state="correctable",
     answer=None,
 )
 
@@ -105,10 +105,10 @@ def test_the_final_record_of_another_program_stays() -> None:
         seen.append(request.method)
         return reservation(request)
 
-    table.rows["order"] = OPEN.copy()
+    table.rows["order"] = REFUSED.copy()
 
     async def finish(response: httpx.Response) -> None:
-        table.rows["order"] |= {"state": "final", "answer": {"status": 201, "etag": None, "body": RESERVATION}}
+        table.rows["order"] = REFUSED | {"state": "final", "answer": {"status": 201, "etag": None, "body": RESERVATION}}
 
     transport = http(book)
     transport.event_hooks = {"response": [finish]}

@@ -280,10 +280,7 @@ impl Client {
     pub async fn resume_one(&self, intent: &str) -> Result<Option<Answer>, Error> {
         let Some(record) = self.stored(intent)? else { return Ok(None) };
         let request = record.request.clone();
-        self.continue_with(Call::new(&self.settings), record, request, None, None)
-            .await
-            .map(Some)
-            .map_err(|error| error.with_intent(intent))
+        self.continue_with(None, record, request, None, None).await.map(Some).map_err(|error| error.with_intent(intent))
     }
 
     fn stored(&self, intent: &str) -> Result<Option<IntentRecord>, Error> {

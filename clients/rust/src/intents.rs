@@ -48,18 +48,18 @@ impl Client {
         });
         // Fails before anything is stored if the request cannot be sent.
         request(&self.settings, &Outgoing::keyed(&unsent, None), self.settings.attempt_timeout)?;
-        let mut call = Call::new(&self.settings);
+        let mut call = None;
         let mut facts = self.server.remembered();
         if facts.is_none() && self.store.is_earlier_store() && matches!(self.store.find_intent(intent), Ok(None)) {
             // Such a store may never update the time of a record, so `begin` must get it.
-            let mut asking = call?;
+            let mut asking = Call::new(&self.settings)?;
             while facts.is_none() {
                 match self.server.ask(&asking).await {
                     Ok(told) => facts = Some(told),
                     Err(failure) => asking.pause(failure).await?,
                 }
             }
-            call = Ok(asking);
+            call = Some(asking);
         }
         let begun = facts.map_or_else(|| unsent.clone(), |facts| self.opened(&unsent, &wanted, facts));
         // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
@@ -75,7 +75,7 @@ impl Client {
     /// Continues an intent with its stored request.
     pub(crate) async fn continue_with(
         &self,
-        call: Result<Call<'_>, Error>,
+        call: Option<Call<'_>>,
         record: IntentRecord,
         wanted: SavedRequest,
         ready: Option<Facts>,
@@ -87,7 +87,7 @@ impl Client {
         if let Some(answer) = record.record.answer {
             return finish(answer, false, 0);
         }
-        let call = call.map_err(|error| self.located(error, &record))?;
+        let call = call.map_or_else(|| Call::new(&self.settings), Ok).map_err(|error| self.located(error, &record))?;
         self.expect_policy(&record);
         let is_fresh = ready.is_some() || record.state == State::Correctable;
         let mut task = Task { call, record, wanted, ready, is_fresh, prefer };

@@ -50,10 +50,11 @@ export class Intents {
       // Fails before anything is stored if the request is not valid JSON. Also drops undefined members, as stores do.
       const unsent = check(intent, JSON.parse(encode(draft)));
       const wanted = unsent.request;
-      const call = new Call(this.#settings);
+      let asking: Call | undefined;
       let facts = this.#server.remembered();
       if (facts === undefined && this.#isEarlierStore && (await this.#find(intent)) === undefined) {
         // Such a store may never update the time of a record, so `begin` must get it.
+        const call = (asking = new Call(this.#settings));
         facts = await call.repeat(() => this.#server.ask(call));
       }
       // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
@@ -61,7 +62,7 @@ export class Intents {
       if (record.method !== method || record.path !== path) {
         throw new IntentMismatch("this intent was started with another operation; nothing was sent");
       }
-      return this.#settle(call, record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
+      return this.#settle(asking ?? new Call(this.#settings), record, wanted, { ready: record.key === key ? facts : undefined, respondAsync });
     });
   }
 

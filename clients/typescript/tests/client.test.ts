@@ -49,7 +49,7 @@ test("absent, null and undefined are the same request", async () => {
 test("anything but a record is damaged", async () => {
   for (const found of [undefined, null, {}, [], "order-1"]) {
     const record = found as unknown as IntentRecord;
-    const store = { begin: async () => record, save: async () => {}, find: async () => record };
+    const store = { begin: async () => record, save: async () => {}, find: async () => record, unfinished: async () => [] };
     await assert.rejects(new Client(NO_SERVER, store).create("order-1", ROOM), (error) => {
       return error instanceof DamagedRecord && error.message.includes('intent "order-1" in the store');
     });

@@ -185,7 +185,7 @@ test("FileStore says that a file system has no hard links", async () => {
 });
 
 test("a store of an earlier release keeps the final record of another program", async () => {
-  const records = new Map([["order", { ...OPEN, created_at_ms: Date.now() }]]);
+  const records = new Map<string, IntentRecord>([["order", { ...OPEN, state: "correctable", created_at_ms: Date.now() }]]);
   const store = {
     begin: async (intent: string, record: IntentRecord) => records.get(intent) ?? (records.set(intent, record), record),
     save: async (intent: string, record: IntentRecord) => void records.set(intent, record),
