@@ -85,6 +85,8 @@ try:
 except httpx.HTTPStatusError as error:
     assert error.response.status_code == 502 and error.response.text == "Bad Gateway\n"
 
+assert is_a(Reservation, create(str(uuid.uuid4()), note="proxy: new member").parsed).status.value == "confirmed"
+
 assert is_a(Reservation, get_reservation.sync(reservation.id, client=client)).id == reservation.id
 changed = change_reservation.sync_detailed(
     reservation.id,

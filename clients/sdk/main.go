@@ -1,4 +1,4 @@
-// Uses the SDK that openapi-generator generates for Go against a running server: check URL TOKEN.
+// Uses the SDK that openapi-generator generates for Go against a running server: check URL TOKEN NAME.
 package main
 
 import (
@@ -33,7 +33,7 @@ func must(holds bool, what string, found ...interface{}) {
 }
 
 func body(item string, quantity int32, note string) sdk.CreateReservation {
-	body := sdk.NewCreateReservation(item, quantity, "go")
+	body := sdk.NewCreateReservation(item, quantity, os.Args[3])
 	body.SetNote(note)
 	return *body
 }
@@ -106,6 +106,15 @@ func main() {
 	_, response, err = create(newKey(), body("ROOM", 1, "proxy: text 502"), "wait=20")
 	must(err != nil && response.StatusCode == 502 && problem(err).Code == "", "text 502", err)
 
+	_, _, err = create(newKey(), body("SOLD-OUT", 1, ""), "wait=20")
+	found = problem(err)
+	must(found.Code == "booking-rejected" && found.HasReason(), "refusal", err)
+
+	for _, note := range []string{"proxy: new member", "proxy: new value"} {
+		_, _, err = create(newKey(), body("ROOM", 1, note), "wait=20")
+		must((err != nil) == (os.Args[3] == "go-released"), note, err)
+	}
+
 	read, _, err := client.ReservationsAPI.GetReservation(background, made.Id).Execute()
 	must(err == nil && read.Id == made.Id, "get", err)
 	change := sdk.NewChangeReservation()
@@ -113,10 +122,16 @@ func main() {
 	changing := client.ReservationsAPI.ChangeReservation(background, made.Id)
 	changed, _, err := changing.IdempotencyKey(`"` + newKey() + `"`).IfMatch(etag).ChangeReservation(*change).Execute()
 	must(err == nil && changed.Quantity == 3, "change", err)
+	_, _, err = changing.IdempotencyKey(`"` + newKey() + `"`).IfMatch(etag).ChangeReservation(*change).Execute()
+	must(problem(err).Code == "version-stale", "412", err)
 	page, _, err := client.ReservationsAPI.ListReservations(background).Limit(100).Execute()
 	must(err == nil && len(page.Items) > 0, "list", err)
 	state, _, err := client.IdempotencyAPI.GetIdempotencyKey(background, key).Execute()
 	must(err == nil && state.State == "completed", "key", err)
 	response, err = client.ReservationsAPI.CancelReservation(background, made.Id).Execute()
 	must(err == nil && response.StatusCode == 204, "cancel", err)
+	read, _, err = client.ReservationsAPI.GetReservation(background, made.Id).Execute()
+	must(err == nil && read.Status == "cancelled", "cancelled", err)
+	_, _, err = client.IdempotencyAPI.GetIdempotencyKey(background, newKey()).Execute()
+	must(problem(err).Code == "not-found", "404", err)
 }

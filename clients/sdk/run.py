@@ -1,6 +1,6 @@
 """Generates an SDK in each language from openapi.yaml, checks its list of operations and uses it against the server.
 
-    python run.py [python|typescript|rust|go ...]
+    python run.py [python|typescript|rust|go|go-released ...]
 
 A warning from a generator counts as a failure. The SDKs go to clients/.build, or next to the program that uses them.
 """
@@ -24,6 +24,7 @@ import proxy as p  # noqa: E402
 from service import ROOT, Service, target  # noqa: E402
 
 DOCUMENT = ROOT / "openapi.yaml"
+RELEASED = HERE / "released/openapi-0.3.0.yaml"
 BUILD = CLIENTS / ".build/sdk"
 TOKEN = "a-token-for-this-run-only-0123456789"
 
@@ -100,33 +101,43 @@ def rust(url: str, token: str) -> None:
     run(target(folder) / "debug/reservation-sdk", url, token)
 
 
-def openapi_generator(language: str, properties: str, *more: str) -> Path:
+def openapi_generator(language: str, properties: str, *more: str, source: Path = DOCUMENT) -> Path:
     """Returns the folder whose subfolder `generated` holds the SDK."""
-    folder = BUILD / language
+    folder = BUILD / (language if source == DOCUMENT else f"{language}-released")
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     # This generator warns about a relative server address. The programs set the address anyway.
     document = folder / "openapi.yaml"
-    document.write_text(re.sub(r'(?m)^(\s+(?:- )?url: )"\."$', r'\1"http://localhost"', DOCUMENT.read_text()))
+    document.write_text(re.sub(r'(?m)^(\s+(?:- )?url: )"\."$', r'\1"http://localhost"', source.read_text()))
     generate = ["openapi-generator-cli", "generate", "-g", language, "-i", document, "-o", folder / "generated"]
     run(*generate, "--additional-properties", properties, *more)
     return folder
 
 
-def go(url: str, token: str) -> None:
+def build_go(source: Path, options: str) -> Path:
     only = "apis,models,supportingFiles=client.go:configuration.go:response.go:utils.go"
     only += ",apiTests=false,modelTests=false,apiDocs=false,modelDocs=false"
-    folder = openapi_generator("go", "packageName=reservations,withGoMod=false,enumClassPrefix=true", "--global-property", only)
+    folder = openapi_generator("go", f"packageName=reservations,withGoMod=false,{options}", "--global-property", only, source=source)
     (folder / "generated").rename(folder / "reservations")
     (folder / "go.mod").write_text("module check\n\ngo 1.19\n")
     shutil.copy(HERE / "main.go", folder)
     run("go", "vet", "./...", cwd=folder)
     run("go", "build", "-o", "check", ".", cwd=folder)
+    return folder
+
+
+def go(url: str, token: str) -> None:
+    folder = build_go(DOCUMENT, "enumClassPrefix=true,enumUnknownDefaultCase=true")
     found = re.findall(
         r"^func \(a \*\w+Service\) (\w+)Execute\(", "".join(file.read_text() for file in folder.glob("reservations/api_*.go")), re.MULTILINE
     )
     compare(found, [name[0].upper() + name[1:] for name in operations()])
-    run(folder / "check", url, token)
+    run(folder / "check", url, token, "go")
+
+
+def go_released(url: str, token: str) -> None:
+    """This SDK fails on any member or value that release 0.3.0 did not have. An account that uses nothing new must see none."""
+    run(build_go(RELEASED, "enumClassPrefix=true") / "check", url, token, "go-released")
 
 
 def scripted(x: p.Exchange) -> None:
@@ -138,11 +149,21 @@ def scripted(x: p.Exchange) -> None:
         p.cut_after(x)
     elif b"proxy: 503 once" in x.body and [seen.key for seen in x.server.seen].count(key) == 1:
         p.problem(503, "booking-system-busy", "same_key", 1)(x)
+    elif b"proxy: new member" in x.body or b"proxy: new value" in x.body:
+        status, headers, content = x.forward()
+        new = {"of_a_later_release": 1} if b"new member" in x.body else {"status": "of_a_later_release"}
+        x.respond(status, headers, json.dumps(json.loads(content) | new).encode())
     else:
         p.pass_through(x)
 
 
-SDKS: dict[str, Callable[[str, str], None]] = {"python": python, "typescript": typescript, "rust": rust, "go": go}
+SDKS: dict[str, Callable[[str, str], None]] = {
+    "python": python,
+    "typescript": typescript,
+    "rust": rust,
+    "go": go,
+    "go-released": go_released,
+}
 
 
 def main() -> None:
@@ -159,7 +180,7 @@ def main() -> None:
             SDKS[name](proxy.url, TOKEN)
             cut = [booking for booking in service.bookings(name) if booking["note"] == "proxy: cut once"]
             assert len(cut) == 1, f"{name}: {len(cut)} bookings after a lost response, expected 1"
-            print(f"{name}: no warnings, all {len(operations())} operations, every response as expected", flush=True)
+            print(f"{name}: no warnings, all operations, every response as expected", flush=True)
     print(f"{len(chosen)} passed, 0 failed")
 
 
