@@ -1,10 +1,17 @@
 /** Requests and responses of the API, generated from openapi.yaml, with checks for response bodies. */
 import type { components } from "./schema.js";
 
+/** Drops the index signature that stands for members of later releases. With it, a misspelt member would compile. */
+type Known<T> = T extends (infer Item)[]
+  ? Known<Item>[]
+  : T extends object
+    ? { [Name in keyof T as string extends Name ? never : Name]: Known<T[Name]> }
+    : T;
+
 export type NewReservation = components["schemas"]["CreateReservation"];
 export type ChangeReservation = components["schemas"]["ChangeReservation"];
-export type Reservation = components["schemas"]["Reservation"];
-export type Problem = components["schemas"]["Problem"];
+export type Reservation = Known<components["schemas"]["Reservation"]>;
+export type Problem = Known<components["schemas"]["Problem"]>;
 
 export function isObject(value: unknown): value is Record<string, unknown> {
   return typeof value === "object" && value !== null && !Array.isArray(value);
