@@ -171,8 +171,7 @@ async fn a_store_of_the_release_gets_no_record_without_a_time() {
     struct Dated(Table);
     impl Store for Dated {
         fn begin(&self, intent: &str, record: &Record) -> io::Result<Record> {
-            assert_ne!(record.created_at_ms, 0);
-            self.0.begin(intent, record)
+            self.0.begin(intent, record).inspect(|stored| assert_ne!(stored.created_at_ms, 0))
         }
 
         fn save(&self, intent: &str, record: &Record) -> io::Result<()> {
