@@ -32,15 +32,14 @@ impl Operator {
         }
     }
 
-    /// Finds the reservations and requests that name somebody similar, and that [`Operator::erase`] leaves: the same name in other letters or another
-    /// order, or a note that contains it. It reads everything.
+    /// Finds the reservations and requests that name somebody similar, and that [`Operator::erase`] leaves: the same name in other letters, in another
+    /// order or with other spaces, or a note that contains it. It reads everything.
     ///
     /// # Errors
     /// [`OperatorError`]
     pub async fn similar(&self, name: &str) -> Result<Vec<Similar>, OperatorError> {
         const PAGE: u64 = 1000;
-        let words = plain(name);
-        let words: Vec<_> = words.split_whitespace().collect();
+        let name_words = words(name);
         let mut found = BTreeSet::new();
         let mut look_at = |id: &str, details: &Details| {
             // A reservation of exactly this name is erased with its note.
@@ -48,8 +47,7 @@ impl Operator {
                 return;
             }
             for text in [&details.reserved_by].into_iter().chain(&details.note) {
-                let plain = plain(text);
-                if !words.is_empty() && words.iter().all(|word| plain.contains(word)) {
+                if mentions(&words(text), &name_words) {
                     found.insert((id.to_owned(), text.clone()));
                 }
             }
@@ -87,7 +85,30 @@ impl Operator {
     }
 }
 
-/// Lower case, without the differences between forms of Unicode that look the same.
-fn plain(text: &str) -> String {
-    text.nfkc().flat_map(char::to_lowercase).nfkc().collect()
+/// The words of a text in lower case, without the differences between forms of Unicode that look the same.
+fn words(text: &str) -> Vec<String> {
+    let plain: String = text.nfkc().flat_map(char::to_lowercase).nfkc().collect();
+    let is_gap = |c: char| c.is_whitespace() || matches!(c, ',' | '-' | '・' | '、');
+    plain.split(is_gap).filter(|word| !word.is_empty()).map(Into::into).collect()
+}
+
+/// Whether a text has all words of a name. Japanese names are written with and without a space, so gaps do not count.
+fn mentions(text: &[String], name: &[String]) -> bool {
+    let joined = text.concat();
+    let backwards: String = text.iter().rev().map(String::as_str).collect();
+    !name.is_empty() && (name.iter().all(|word| joined.contains(word)) || backwards == name.concat())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_name_is_similar_with_and_without_its_gaps() {
+        let spellings = ["佐藤花子", "佐藤 花子", "佐藤\u{3000}花子", "佐藤・花子", "花子 佐藤"];
+        for (text, name) in spellings.iter().flat_map(|text| spellings.map(|name| (text, name))) {
+            assert!(mentions(&words(text), &words(name)), "{text} {name}");
+        }
+        assert!(!mentions(&words("佐藤 太郎"), &words("佐藤花子")) && !mentions(&words("x"), &words(" ")));
+    }
 }
