@@ -27,7 +27,8 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
             let kept = replaced.map_or_else(String::new, |replaced| format!("the replaced one is now {}\n", replaced.display()));
             Ok(format!(
                 "the database is restored from {}\n{kept}\
-                 it knows nothing newer than the backup: read \"After a restore\" in docs/backups.md before callers return",
+                 it knows nothing newer than the backup, and has erased names and deleted webhooks again: \
+                 read \"After a restore\" in docs/backups.md before callers return",
                 file.display()
             ))
         }
