@@ -1,6 +1,6 @@
 /** Plays an incident in the operator's console: responses of the booking system are lost, and a person settles the keys. */
 import assert from "node:assert/strict";
-import { readFile } from "node:fs/promises";
+import { readdir, readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 
@@ -165,16 +165,28 @@ test("it works on a phone, in the dark and in Japanese", async () => {
   const overflow = await page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
   assert.ok(overflow <= 0, `the page is ${overflow} px too wide`);
   // Every text stands in both languages, and every name in the page has a text.
-  assert.deepEqual(await page.evaluate(() => [
-    ...Object.entries(TEXTS).filter(([, texts]) => texts.length !== 2 || !texts.every(Boolean)).map(([name]) => name),
-    ...[...document.querySelectorAll("[data-text], [data-label], [data-placeholder]")].flatMap(({ dataset }) => [dataset.text, dataset.label, dataset.placeholder]).filter((name) => name && !Object.hasOwn(TEXTS, name)),
-  ]), []);
-  // So does every reason why keys stay as they are. The server has these words, and a later time counts for all keys.
-  const server = (await Promise.all(["many", "mod", "resolve"].map((name) => readFile(new URL(`../../jobs/src/operator/${name}.rs`, import.meta.url), "utf8")))).join();
-  const [reasons, lines] = await page.evaluate(() => [REASONS.map(([english]) => english), stays([
-    ...["2031-05-01T10:00:00.5Z", "2031-05-01T09:00:00Z"].map((at) => `only a complete list that was made after ${at} can tell`), "the key is completed",
-  ])]);
-  assert.deepEqual(reasons.flatMap((reason) => reason.split(/{\w+}|: /)).filter((words) => !server.includes(words)), []);
+  assert.deepEqual(await page.evaluate(async () => {
+    const [{ TEXTS }, { CAUSES }] = [await import("./console/texts.js"), await import("./console/causes.js")];
+    return [
+      ...[TEXTS, CAUSES].flatMap(Object.entries).filter(([, texts]) => texts.length !== 2 || !texts.every(Boolean)).map(([name]) => name),
+      ...[...document.querySelectorAll("[data-text], [data-label], [data-placeholder]")].flatMap(({ dataset }) => [dataset.text, dataset.label, dataset.placeholder]).filter((name) => name && !Object.hasOwn(TEXTS, name)),
+    ];
+  }), []);
+  // So does every code of the server. Its sentences do not matter, and a later time counts for all keys.
+  const folder = new URL("../../jobs/src/operator/", import.meta.url);
+  const files = (await readdir(folder, { recursive: true })).filter((name) => name.endsWith(".rs"));
+  const server = (await Promise.all(files.map((name) => readFile(new URL(name, folder), "utf8")))).join();
+  const codes = [...server.matchAll(/(?:(?:Cause|Self)::(?:new|about)\(\s*|code: |=> \()"([a-z]+_[a-z_]+)"/g)].map(([, code]) => code);
+  const [known, lines] = await page.evaluate(async () => {
+    const { CAUSES, stays } = await import("./console/causes.js");
+    return [Object.keys(CAUSES), stays([
+      ...["2031-05-01T10:00:00.5Z", "2031-05-01T09:00:00Z"].map((value) => ({ cause: { code: "needs_later_list", value }, sentence: value })),
+      { cause: { code: "key_not_unknown", value: "completed" }, sentence: "other words" }, { cause: { code: "of_a_later_release" }, sentence: "its own words" },
+    ])];
+  });
+  assert.ok(codes.length > 30, codes.join());
+  assert.deepEqual(codes.filter((code) => !known.includes(code)), []);
+  assert.match(lines.pop(), /its own words/);
   assert.equal(lines.length, 2);
   assert.match(lines[0], /^2 件: .*:01 .*より後に/);
   assert.match(lines[1], /^1 件: .*「完了」/);
@@ -187,6 +199,107 @@ test("it works on a phone, in the dark and in Japanese", async () => {
   await page.getByRole("button", { name: "English" }).click();
   await page.getByText("Keys that need attention").waitFor();
   assert.deepEqual(problems, []);
+});
+
+async function signedIn(options) {
+  const opened = await open(options);
+  await opened.page.locator("#login input").fill(service.operatorToken);
+  await opened.page.keyboard.press("Enter");
+  return opened;
+}
+
+/** Makes a key whose outcome is unknown, and returns its reference. The booking system has booked. */
+async function lose() {
+  const { instance } = await (await book(`lost-${Math.random()}`, "ERROR")).json();
+  return instance.split("/").pop();
+}
+
+for (const [name, options, words] of [
+  ["a desk", { locale: "en-GB", viewport: { width: 1100, height: 1000 } }, ["the list has 番号, 照合, 氏名, 区分", "Line 4 is skipped", "booked as ", "unclear: its booking has the status “<b>保留</b>”"]],
+  ["a phone", { locale: "ja-JP", viewport: { width: 390, height: 844 } }, ["一覧の列: 番号, 照合, 氏名, 区分", "4 行目を読み取れません", "予約あり: ", "不明: 予約システムでの状態は「<b>保留</b>」"]],
+]) {
+  test(`at ${name}, the operator names the columns of a list, and sees what it says about each key`, async () => {
+    const [booked, waiting] = [await lose(), await lose()];
+    const { page, problems } = await signedIn(options);
+    for (const reference of [booked, waiting]) await page.locator("#keys tbody tr", { hasText: reference }).locator("input").waitFor();
+    const { booking_id: id } = await (await fetch(`${service.bookingUrl}/bookings/${booked}`)).json();
+    const list = `番号,照合,氏名,区分\n${id},${booked},佐藤,成立\nBK-2,${waiting},鈴木,<b>保留</b>\nBK-3,,Sato, Hanako,成立\n`;
+    const form = page.locator("#by-list");
+    const preview = () => form.locator(".buttons button").click();
+    for (const summary of await form.locator("summary").all()) await summary.click();
+    await form.locator("[name=list]").setInputFiles({ name: "bookings.csv", mimeType: "text/csv", buffer: Buffer.from(list, "utf16le") });
+    await form.locator("[name=reason]").fill("their list");
+    await form.locator("[name=encoding]").fill("utf-16le");
+    await preview();
+    await page.locator("#message", { hasText: words[0] }).waitFor();
+    for (const [field, value] of Object.entries({ reference_column: "照合", booking_id_column: "番号", status_column: "区分", confirmed_status: "成立" })) {
+      await form.locator(`[name=${field}]`).fill(value);
+    }
+    await preview();
+    const evidence = page.locator("#evidence");
+    await evidence.locator(".skipped li", { hasText: words[1] }).waitFor();
+    assert.deepEqual((await evidence.locator("dd").allTextContents()).slice(0, 3), ["照合", "番号", "区分"]);
+    await evidence.locator("li", { hasText: booked }).getByText(words[2] + id).waitFor();
+    await evidence.locator("li", { hasText: waiting }).getByText(words[3]).waitFor();
+    await page.locator("#yes").click();
+    await page.locator("#keys tbody tr", { hasText: booked }).waitFor({ state: "detached" });
+    assert.equal(await page.locator("#keys tbody tr", { hasText: waiting }).count(), 1);
+    assert.deepEqual(problems, []);
+  });
+}
+
+test("what cannot be read is shown as unknown", async () => {
+  const { page, problems } = await signedIn({ locale: "en-GB" });
+  await page.locator("#filter [name=account]").fill("nobody");
+  await page.keyboard.press("Tab");
+  await page.getByText("No key matches the filter").waitFor();
+  await page.getByText("Database: works").waitFor();
+  const needsDatabase = /\/(operator\/|health\/ready)/;
+  const isUnknown = async (database) => {
+    await page.getByText(`Database: ${database}`).waitFor();
+    await page.locator("#none", { hasText: "could not be read" }).waitFor();
+    assert.deepEqual(await page.locator("#states strong").allTextContents(), Array(4).fill("unknown"));
+  };
+  // The service answers so while its database is away.
+  await page.route(needsDatabase, (route) => route.fulfill({ status: 503, json: { code: "storage-unavailable", detail: "away" } }));
+  await isUnknown("cannot store requests");
+  await page.reload();
+  await isUnknown("cannot store requests");
+  await page.route(/./, (route) => route.abort());
+  await isUnknown("unknown");
+  await page.getByText("Booking system: unknown").waitFor();
+  await page.unrouteAll();
+  await page.getByText("Database: works").waitFor();
+  await page.locator("#message:empty").waitFor({ state: "attached" });
+  assert.deepEqual(problems, []);
+});
+
+test("a page that was just opened knows the calls that failed before", async () => {
+  await lose();
+  const { page } = await signedIn({ locale: "en-GB" });
+  assert.match(await page.locator("#health li", { hasText: "Booking system" }).textContent(), /\d+ of \d+ calls failed/);
+});
+
+test("a key that a filter hides is no longer selected", async () => {
+  const reference = await lose();
+  const { page } = await signedIn({ locale: "en-GB" });
+  await page.getByRole("checkbox", { name: reference }).check();
+  await page.getByText("1 selected").waitFor();
+  await page.locator("#filter [name=older]").selectOption("86400");
+  await page.locator("#keys").waitFor({ state: "hidden" });
+  assert.equal(await page.locator("#many").isVisible(), false);
+});
+
+test("on a phone, nothing covers the heading of a key", async () => {
+  const reference = await lose();
+  const { page } = await signedIn({ locale: "en-GB", viewport: { width: 390, height: 600 } });
+  await page.getByRole("button", { name: reference }).click();
+  await page.locator("#name", { hasText: reference }).waitFor();
+  const onTop = await page.evaluate(() => {
+    const { left, top } = document.getElementById("name").getBoundingClientRect();
+    return document.elementFromPoint(left + 5, top + 5).id;
+  });
+  assert.equal(onTop, "name");
 });
 
 test("a caller's token opens nothing", async () => {

@@ -1,19 +1,11 @@
 // The charts of the console: the differences between two readings of /metrics.
-"use strict";
+import { $, element, t } from "./page.js";
 
 const POINTS = 60;
 const charts = { answers: [], failures: [], calls: [], latency: [] };
 let before = null;
-const readings = []; // calls to the booking system, and those that failed
 
-/** Calls of the last three minutes. */
-function lately() {
-  const [first, last] = [readings[0], readings.at(-1)];
-  return first ? { calls: last.calls - first.calls, failed: last.failed - first.failed } : { calls: 0, failed: 0 };
-}
-
-async function readMetrics() {
-  const text = await (await fetch(`${ROOT}/metrics`)).text();
+export function chartMetrics(text) {
   const sum = (name, matches = () => true) => text.split("\n")
     .filter((line) => line.startsWith(`reservation_api_${name}`) && matches(line))
     .reduce((total, line) => total + Number(line.slice(line.lastIndexOf(" ") + 1)), 0);
@@ -21,8 +13,6 @@ async function readMetrics() {
     at: performance.now(), answers: sum("http_answers_total{", (line) => /method="(POST|PATCH|DELETE)"/.test(line)), failures: sum("http_answers_total{", (line) => /status="5/.test(line)),
     calls: sum("booking_calls_total{"), time: sum("booking_call_seconds_sum{"),
   };
-  readings.push({ calls: now.calls, failed: sum("booking_calls_total{", (line) => /result="(unknown|no connection|busy|not accepted)"/.test(line)) });
-  readings.splice(0, readings.length - POINTS - 1);
   if (before) {
     const seconds = (now.at - before.at) / 1000;
     const rate = (name) => Math.max(0, (now[name] - before[name]) / seconds);

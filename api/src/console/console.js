@@ -1,23 +1,14 @@
 // The console. Everything that comes from the server is shown as text, never as HTML.
-"use strict";
+import { explain, explainProblem, resultOf, stays } from "./causes.js";
+import { chartMetrics } from "./charts.js";
+import { READ_WITHIN_MS, showHealth } from "./health.js";
+import { listPreview } from "./list-preview.js";
+import { $, duration, element, fill, language, ROOT, save, saved, switchLanguage, t, time } from "./page.js";
 
-const ROOT = document.currentScript.dataset.root;
 const EVERY_MS = 3000;
 
-const $ = (id) => document.getElementById(id);
-const saved = (name) => { try { return sessionStorage.getItem(name); } catch { return null; } };
-const save = (name, value) => { try { sessionStorage.setItem(name, value); } catch { /* private mode */ } };
-
-let language = saved("language") ?? (navigator.language.startsWith("ja") ? "ja" : "en");
 let token = saved("token");
 let shown = null; // the key in the detail section
-const t = (name) => (Object.hasOwn(TEXTS, name) ? TEXTS[name][language === "ja" ? 1 : 0] : name);
-
-function element(tag, text, properties = {}) {
-  const made = Object.assign(document.createElement(tag), properties);
-  if (text !== undefined) made.textContent = text;
-  return made;
-}
 
 function translate() {
   document.documentElement.lang = language;
@@ -36,20 +27,23 @@ function say(text, good = false) {
   $("message").className = good ? "good" : "";
 }
 
-async function ask(path, body) {
+async function ask(path, body, signal) {
   const headers = token ? { Authorization: `Bearer ${token}` } : {};
   const isFile = body instanceof Blob;
   if (body) headers["Content-Type"] = isFile ? "application/octet-stream" : "application/json";
-  const response = await fetch(`${ROOT}/operator/${path}`, { headers, method: body ? "POST" : "GET", body: isFile ? body : body && JSON.stringify(body) })
+  const response = await fetch(`${ROOT}/operator/${path}`, { headers, signal, method: body ? "POST" : "GET", body: isFile ? body : body && JSON.stringify(body) })
     .catch(() => { throw new Error(t("away")); });
-  const answer = await response.json().catch(() => ({}));
-  if (response.ok) return answer;
+  const answer = await response.json().catch(() => null);
+  if (response.ok && answer) return answer;
   // Before the sign-in only its form is shown, so nobody types a token into another field.
   if ([401, 403].includes(response.status)) showSignedIn(false);
   if (response.status === 401 && !token) throw new Error(t("signInFirst"));
   if (response.status === 404) throw new Error(t(path.startsWith("deliveries") ? "noEvent" : "notFound"));
-  throw new Error(answer.detail ?? `${response.status}`);
+  throw new Error(answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`);
 }
+
+/** For what the page reads again and again: without a limit, it would show the last values for as long as the server hangs. */
+const read = (path) => ask(path, undefined, AbortSignal.timeout(READ_WITHIN_MS));
 
 /** A query without the empty values. */
 const query = (values) => `${new URLSearchParams(Object.entries(values).filter(([, value]) => value !== ""))}`;
@@ -60,19 +54,9 @@ function showSignedIn(yes) {
   $("search").hidden = !yes;
 }
 
-function duration(seconds) {
-  for (const [unit, length] of [["days", 86400], ["hours", 3600], ["minutes", 60]]) {
-    if (seconds >= 2 * length) return `${Math.floor(seconds / length)} ${t(unit)}`;
-  }
-  return `${Math.max(0, Math.floor(seconds))} ${t("seconds")}`;
-}
-
 const age = (time) => duration((Date.now() - Date.parse(time)) / 1000);
 
 const state = (key) => t(key.state === "released" && !key.next_at ? "final" : key.state);
-// The same in every region: 2026-12-20 10:42:20, and the time zone of this computer.
-const time = (at) => `${new Date(at).toLocaleString("sv-SE")} ${new Date(at).toLocaleTimeString("en", { timeZoneName: "short" }).split(" ").pop()}`;
-const fill = (name, values) => Object.entries(values).reduce((text, [key, value]) => text.replace(`{${key}}`, () => value), t(name));
 
 const until = (time) => (Date.parse(time) > Date.now() ? duration((Date.parse(time) - Date.now()) / 1000) : t("due"));
 
@@ -81,28 +65,17 @@ function nextStep(key) {
   return `${t("release_job")}: ${until(key.next_at)}`;
 }
 
+/** An empty summary could not be read. */
 function showStates(summary) {
   const oldest = { lapsed: summary.oldest_lapsed_s, outcome_unknown: summary.oldest_unknown_s };
   $("states").replaceChildren(...["in_progress", "lapsed", "outcome_unknown", "released"].map((state) => {
     const bad = summary[state] > 0 && (state === "outcome_unknown" || oldest[state] > 30);
     const item = element("li", undefined, { className: bad ? "bad" : summary[state] > 0 ? "busy" : "" });
-    item.append(element("strong", summary[state]), t(state));
+    item.append(element("strong", summary[state] ?? t("notRead")), t(state));
     if (oldest[state] != null) item.append(element("small", `${t("oldest")}: ${duration(oldest[state])}`));
     item.append(element("small", t(`${bad ? "fix" : "then"}_${state}`)));
     return item;
   }));
-}
-
-/** Booking system, database and jobs: whether each works at this moment. */
-async function showHealth() {
-  const ready = await fetch(`${ROOT}/health/ready`).then((response) => response.ok && response.json(), () => false);
-  const { calls, failed } = lately();
-  const parts = [
-    ["bookingSystem", failed > calls / 5, calls === 0 ? t("noCalls") : failed > 0 ? fill("failing", { n: failed, all: calls }) : t("good")],
-    ["database", !ready, t(ready ? "good" : "stands")],
-    ...(ready ? ready.jobs : []).map((job) => [job.job, job.overdue, `${t("job")} ${duration(job.last_success_age_ms / 1000)} ${t("ago")}`]),
-  ];
-  $("health").replaceChildren(...parts.map(([name, bad, text]) => element("li", `${t(name)}: ${text}`, { className: bad ? "bad" : "" })));
 }
 
 const PAGE = 100;
@@ -135,12 +108,28 @@ function showPageButtons(table, items, id) {
 
 const button = (text, onclick) => element("button", text, { type: "button", onclick });
 
+/** `rows` is absent if they could not be read. */
+function showEmptiness(id, rows, text) {
+  $(id).hidden = rows?.length > 0;
+  $(id).textContent = t(rows ? text : "listNotRead");
+}
+
+function showUnread(table, note) {
+  showEmptiness(note);
+  showPageButtons(table, [], "");
+  showRows(table, []);
+}
+
 async function readKeys() {
   const filter = $("filter").elements;
-  const list = (state, older) => ask(`keys?${query({ state, account: filter.account.value.trim(), older_than_s: older, after: after.keys, limit: PAGE })}`);
+  const chosen = () => [filter.state.value, filter.account.value.trim(), filter.older.value, after.keys].filter(Boolean).join();
+  const asked = chosen();
+  const list = (state, older) => read(`keys?${query({ state, account: filter.account.value.trim(), older_than_s: older, after: after.keys, limit: PAGE })}`);
   const keys = await list(filter.state.value || "outcome_unknown", filter.older.value);
   const running = filter.state.value || after.keys ? [] : await list("in_progress", Math.max(30, filter.older.value));
-  $("none").hidden = keys.length + running.length > 0;
+  if (asked !== chosen()) return;
+  showEmptiness("none", [...keys, ...running], asked ? "noMatch" : "none");
+  keepSelected(keys);
   showPageButtons("keys", keys, "reference");
   showRows("keys", [...keys, ...running], "reference", (key) => {
     const box = key.state === "outcome_unknown" && element("input", undefined, { type: "checkbox", checked: selected.has(key.reference), ariaLabel: key.reference });
@@ -151,6 +140,14 @@ async function readKeys() {
   $("all").checked = boxes.length > 0 && boxes.every((box) => box.checked);
 }
 
+/** An action must never reach a key that the operator does not see. */
+function keepSelected(visible) {
+  for (const reference of selected.keys()) {
+    if (!visible.some((key) => key.reference === reference && key.state === "outcome_unknown")) selected.delete(reference);
+  }
+  showSelection();
+}
+
 function showSelection() {
   $("many").hidden = selected.size === 0;
   $("selected").textContent = fill("selected", { n: selected.size });
@@ -159,8 +156,8 @@ function showSelection() {
 /** Nobody pays for this list while it is closed. */
 async function readDeliveries() {
   if (!$("webhooks").open) return;
-  const events = await ask(`deliveries?${query({ undelivered: $("which").elements.undelivered.value, before: after.deliveries, limit: PAGE })}`);
-  $("no-deliveries").hidden = events.length > 0;
+  const events = await read(`deliveries?${query({ undelivered: $("which").elements.undelivered.value, before: after.deliveries, limit: PAGE })}`);
+  showEmptiness("no-deliveries", events, "noDeliveries");
   showPageButtons("deliveries", events, "id");
   showRows("deliveries", events, "id", (event) => [
     t(event.event_type.replace("reservation.", "")), button(event.client_reference ?? event.reservation_id, () => show(event.reservation_id)), `${event.webhook} · ${event.account}`, age(event.created_at),
@@ -183,12 +180,14 @@ async function sendSince({ webhook, since }) {
 
 async function show(name, keepFocus = false) {
   try {
-    const detail = await ask(`keys/${encodeURIComponent(name)}`);
+    const detail = await (keepFocus ? read : ask)(`keys/${encodeURIComponent(name)}`);
+    // The operator has opened another key meanwhile.
+    if (keepFocus && name !== $("name").textContent) return;
     shown = detail.key;
     $("detail").hidden = false;
     $("name").textContent = detail.reference;
     const facts = [
-      ["state", shown ? state(shown) : t("expired")], ["next", shown && nextStep(shown)], ["nothingDone", detail.nothing_done], ["reservation", detail.reservation_status && t(detail.reservation_status)],
+      ["state", shown ? state(shown) : !detail.nothing_done && t("expired")], ["next", shown && nextStep(shown)], ["nothingDone", explain(detail.nothing_done_cause, detail.nothing_done)], ["reservation", detail.reservation_status && t(detail.reservation_status)],
       ["booking", detail.booking_id], ["operation", shown && t(shown.operation)], ["account", shown?.account], ["attempt", shown?.attempt],
       ["created", shown && time(shown.created_at)], ["maybeSent", shown?.maybe_sent_until && time(shown.maybe_sent_until)],
       ...Object.entries(detail.request ?? {}).map(([name, value]) => [name, `${value}`]),
@@ -199,10 +198,8 @@ async function show(name, keepFocus = false) {
     $("settle").querySelector("[value=look-again]").hidden = !shown?.next_at;
     $("history").replaceChildren(...detail.history.map((event) => {
       const what = { confirm: "confirm_call", cancel: "cancel_call", attempt: "attempt_end" }[event.what] ?? event.what;
-      // What an operator wrote stays as it is.
-      const result = event.duration_ms == null ? event.result : event.result.split(": ").map(t).join(": ");
-      const parts = [time(event.at), t(what), result, event.status, event.duration_ms && `${event.duration_ms} ms`, event.by];
-      return element("li", parts.filter(Boolean).join(" · "), { className: event.result.startsWith("unknown") ? "failed" : "" });
+      const parts = [time(event.at), t(what), resultOf(event), event.status, event.duration_ms && `${event.duration_ms} ms`, event.by];
+      return element("li", parts.filter(Boolean).join(" · "), { className: event.result_code === "unknown" ? "failed" : "" });
     }));
     if (keepFocus) return;
     // It would belong to the key that was shown before.
@@ -213,12 +210,18 @@ async function show(name, keepFocus = false) {
     $("detail").scrollIntoView({ block: "start" });
     say("");
   } catch (error) {
-    if (!keepFocus) $("detail").hidden = true;
+    if (keepFocus) {
+      $("facts").replaceChildren(element("dt", t("state")), element("dd", t("notRead")));
+      $("settle").hidden = true;
+      throw error;
+    }
+    $("detail").hidden = true;
     say(error.message);
   }
 }
 
-function confirmed(question) {
+function confirmed(question, evidence = []) {
+  $("evidence").replaceChildren(...evidence);
   $("question").textContent = question;
   const dialog = $("confirm");
   dialog.returnValue = "no";
@@ -256,29 +259,8 @@ async function settle(action) {
 
 const count = (results) => results.reduce((all, name) => all.set(name, (all.get(name) ?? 0) + 1), new Map());
 
-/** A line for each reason why keys stay as they are. Reasons that differ only in a time are one, with the latest. */
-function stays(reasons) {
-  const lines = new Map();
-  for (const reason of reasons) {
-    const parts = (text) => text.split(/{\w+}/);
-    const fits = ([begin, end]) => (end === undefined ? reason === begin : reason.startsWith(begin) && reason.endsWith(end));
-    const texts = REASONS.find(([english]) => fits(parts(english))) ?? [reason, reason];
-    const [begin, end = ""] = parts(texts[0]);
-    const value = reason.slice(begin.length, reason.length - end.length);
-    const name = /{(time|seconds)}/.test(texts[0]) ? texts[0] : reason;
-    const line = lines.get(name) ?? { texts, value, n: 0 };
-    const isLater = value.localeCompare(line.value, "en", { numeric: true }) > 0;
-    lines.set(name, { texts, value: isLater ? value : line.value, n: line.n + 1 });
-  }
-  return [...lines.values()].map(({ texts, value, n }) => {
-    // A list that is made in this very second would still be too early.
-    const shown = texts[0].includes("{time}") ? time(Math.ceil(Date.parse(value) / 1000) * 1000) : t(value);
-    return fill("stays", { n, why: texts[language === "ja" ? 1 : 0].replace(/{\w+}/, () => shown) });
-  });
-}
-
 /** Shows what would happen, asks once, and does it. Each key is guarded by its attempt: one that has changed meanwhile stays as it is. */
-async function settleMany(decisions, reason, question) {
+async function settleMany(decisions, reason, question, evidence) {
   const send = async (dry_run) => {
     const results = [];
     for (let from = 0; from < decisions.length; from += 500) {
@@ -289,13 +271,13 @@ async function settleMany(decisions, reason, question) {
   const would = await send(true);
   const lines = [
     ...[...count(would.filter((one) => one.state).map((one) => one.state))].map(([state, n]) => fill("wouldBe", { n, state: t(state) })),
-    ...stays(would.filter((one) => one.left).map((one) => one.left)),
+    ...stays(would.filter((one) => one.left).map(({ cause, left }) => ({ cause, sentence: left }))),
   ];
   if (!would.some((one) => one.state)) return say([t("nothingToDo"), ...lines].join(" "));
-  if (!(await confirmed([question, ...lines].filter(Boolean).join("\n")))) return undefined;
+  if (!(await confirmed([question, ...lines].filter(Boolean).join("\n"), evidence))) return undefined;
   const done = await send(false);
-  selected.clear();
-  showSelection();
+  keepSelected([]);
+  $("list-preview").replaceChildren();
   await refresh();
   const left = done.filter((one) => one.left).length;
   return say(fill("manyDone", { n: done.length - left, left }), true);
@@ -307,38 +289,50 @@ async function settleSelected(action, reason) {
 }
 
 /** Asks what the booking system's own list says about every unknown key that matches the filter. */
-async function settleByList({ list, complete, reason }) {
+async function settleByList(form) {
+  const { list, complete, reason } = form;
+  const format = Object.fromEntries(["reference_column", "booking_id_column", "status_column", "confirmed_status", "encoding"].map((name) => [name, form[name].value.trim()]));
+  say("");
+  $("list-preview").replaceChildren();
+  const reading = await ask(`lists/preview?${query(format)}`, list.files[0]);
   const { account, older } = $("filter").elements;
   const proposals = [];
   for (let after = "", page; !page || page.length === 500; after = page.at(-1)?.key.reference) {
-    const which = { account: account.value.trim(), older_than_s: older.value, after, limit: 500, complete_at: complete.value && new Date(complete.value).toISOString() };
+    const which = { ...format, account: account.value.trim(), older_than_s: older.value, after, limit: 500, complete_at: complete.value && new Date(complete.value).toISOString() };
     page = await ask(`settle/preview?${query(which)}`, list.files[0]);
     proposals.push(...page);
   }
   const clear = proposals.filter((one) => one.booking_id || one.not_booked);
-  const unclear = stays(proposals.filter((one) => one.unclear).map((one) => one.unclear));
-  if (clear.length === 0) return say([t("nothingToDo"), ...unclear].join(" "));
+  const unclear = stays(proposals.filter((one) => one.unclear).map(({ cause, unclear }) => ({ cause, sentence: unclear })));
+  // It stays on the page, so that the operator can correct the list.
+  $("list-preview").replaceChildren(...listPreview(reading, proposals));
+  if (clear.length === 0) return say(t("nothingToDo"));
   const decisions = clear.map(({ key, booking_id, not_booked }) => ({ reference: key.reference, attempt: key.attempt, ...(booking_id ? { booking_id } : { not_booked }) }));
-  return settleMany(decisions, reason.value, unclear.join("\n"));
+  return settleMany(decisions, reason.value, unclear.join("\n"), listPreview(reading, proposals));
 }
 
 let complaint = ""; // of the last refresh
 
+/** Each part is read by itself, and shows "unknown" if that fails. */
 async function refresh() {
-  try {
-    const summary = await ask("summary");
-    showSignedIn(true);
-    if ($("message").textContent === complaint) say("");
-    showStates(summary);
-    await readKeys();
-    await readDeliveries();
-    if (!$("detail").hidden) await show($("name").textContent, true);
-    await readMetrics();
-    await showHealth();
-  } catch (error) {
-    complaint = error.message;
-    say(complaint);
+  const errors = [];
+  const part = (reading, unread) => reading.catch((error) => { errors.push(error); unread?.(); });
+  const health = showHealth().then((metrics) => metrics && chartMetrics(metrics));
+  const summary = await part(read("summary"));
+  if (summary) showSignedIn(true);
+  // Without its database the server cannot check the token either, and that is when the operator needs this page.
+  if ($("login").hidden) {
+    $("main").hidden = false;
+    showStates(summary ?? {});
+    await Promise.all([
+      part(readKeys(), () => { showUnread("keys", "none"); keepSelected([]); }),
+      part(readDeliveries(), () => showUnread("deliveries", "no-deliveries")),
+      $("detail").hidden || part(show($("name").textContent, true)),
+    ]);
   }
+  if (errors.length > 0) say(complaint = errors[0].message);
+  else if ($("message").textContent === complaint) say("");
+  await health;
 }
 
 const handle = (id, act) => $(id).addEventListener("submit", (event) => {
@@ -355,9 +349,10 @@ handle("many", ({ reason }, action) => settleSelected(action, reason.value));
 handle("by-list", settleByList);
 handle("since", sendSince);
 for (const [filter, table] of [["filter", "keys"], ["which", "deliveries"]]) {
-  $(filter).addEventListener("change", () => { after[table] = ""; refresh(); });
+  $(filter).addEventListener("change", () => { after[table] = ""; if (table === "keys") keepSelected([]); refresh(); });
   $(filter).addEventListener("submit", (event) => event.preventDefault());
 }
+$("by-list").addEventListener("input", () => $("list-preview").replaceChildren());
 $("webhooks").addEventListener("toggle", refresh);
 $("all").addEventListener("change", (event) => {
   for (const box of $("keys").tBodies[0].querySelectorAll("input")) if (box.checked !== event.target.checked) box.click();
@@ -365,6 +360,7 @@ $("all").addEventListener("change", (event) => {
 $("login").addEventListener("submit", (event) => {
   event.preventDefault();
   token = event.target.elements.token.value.trim();
+  $("login").hidden = true;
   save("token", token);
   event.target.reset();
   refresh();
@@ -373,11 +369,10 @@ $("login").addEventListener("submit", (event) => {
 $("settle").addEventListener("submit", (event) => { event.preventDefault(); settle(event.submitter?.value); });
 $("settle").querySelector("[value=ask]").addEventListener("click", () => settle("ask"));
 $("language").addEventListener("click", () => {
-  language = language === "en" ? "ja" : "en";
-  save("language", language);
+  switchLanguage();
+  $("list-preview").replaceChildren();
   translate();
   refresh();
-  if (shown) show(shown.reference, true);
 });
 
 /** A link names a key. Whoever opens it may have to sign in first. */

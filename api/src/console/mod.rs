@@ -8,10 +8,14 @@ const POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self';
      form-action 'none'; frame-ancestors 'none'";
 
 /// Path, media type and text.
-const FILES: [(&str, &str, &str); 4] = [
+const FILES: [(&str, &str, &str); 8] = [
     ("/console.css", "text/css; charset=utf-8", include_str!("console.css")),
     ("/console.js", "text/javascript; charset=utf-8", include_str!("console.js")),
     ("/charts.js", "text/javascript; charset=utf-8", include_str!("charts.js")),
+    ("/causes.js", "text/javascript; charset=utf-8", include_str!("causes.js")),
+    ("/health.js", "text/javascript; charset=utf-8", include_str!("health.js")),
+    ("/list-preview.js", "text/javascript; charset=utf-8", include_str!("list-preview.js")),
+    ("/page.js", "text/javascript; charset=utf-8", include_str!("page.js")),
     ("/texts.js", "text/javascript; charset=utf-8", include_str!("texts.js")),
 ];
 

@@ -1,7 +1,6 @@
 // The texts of the console, each in English and in Japanese.
-"use strict";
 
-const TEXTS = {
+export const TEXTS = {
   title: ["Reservation console", "予約コンソール"], search: ["Key, reference, booking id, request id or order number", "キー、参照番号、予約 ID、リクエスト ID、注文番号など"],
   find: ["Find", "検索"], token: ["Operator token", "運用担当者用トークン"], signIn: ["Sign in", "ログイン"], now: ["Keys now", "現在のキー"],
   waiting: ["Keys that need attention", "対応が必要なキー"], none: ["None. Every key is settled or has a worker.", "ありません。すべてのキーが確定しているか、処理中です。"],
@@ -35,7 +34,7 @@ const TEXTS = {
   fix_lapsed: ["Does a scheduler run? Start api with SCHEDULER=embedded, or start jobs.", "スケジューラーは動いていますか？ api を SCHEDULER=embedded で起動するか、jobs を起動してください。"],
   fix_outcome_unknown: ["Open the keys below. Never guess: a wrong “not booked” can book twice.", "下のキーを開いてください。推測で登録しないでください。誤って「予約なし」とすると二重に予約されることがあります。"],
   not_booked: ["not booked", "予約なし"], held: ["on hold", "仮予約"], rejected: ["rejected", "拒否"], unknown: ["no clear answer", "回答を読み取れません"],
-  pending: ["ended, outcome still unknown", "終了（結果は不明のまま）"], nothingDone: ["Nothing was booked", "予約されていません"], attention: ["needs attention", "対応が必要"],
+  pending: ["ended, outcome still unknown", "終了（結果は不明のまま）"], nothingDone: ["Nothing was done", "何も行われていません"], attention: ["needs attention", "対応が必要"],
   olderThan: ["Older than", "経過時間"], any: ["any age", "すべて"], firstPage: ["First page", "最初のページ"], nextPage: ["Next page", "次のページ"],
   selectAll: ["Select all on this page", "このページをすべて選択"], selected: ["{n} selected", "{n} 件を選択中"],
   byList: ["Settle by the booking system's list", "予約システムの一覧でまとめて登録"],
@@ -50,14 +49,12 @@ const TEXTS = {
   failing: ["{n} of {all} calls failed in the last 3 min", "直近 3 分の {all} 回のうち {n} 回が失敗"], stands: ["cannot store requests", "リクエストを保存できません"],
   book: ["book", "予約"], "look up": ["look up", "照会"], confirm_call: ["confirm", "確定"], change: ["change", "変更"], cancel_call: ["cancel", "キャンセル"],
   attempt_end: ["attempt", "試行"], done: ["done", "成功"], refused: ["refused", "拒否"], "no connection": ["no connection", "接続できない"],
-  "not accepted": ["not accepted", "受け付けない"], busy: ["busy", "混雑"], found: ["found", "予約あり"], "not found": ["not found", "予約なし"], "on hold": ["on hold", "仮予約"],
-  "hold expired": ["hold expired", "仮予約の期限切れ"], "hold cancelled": ["hold cancelled", "仮予約を取り消し"], unclaimed: ["unclaimed", "キーを解除"],
-  lease_lost: ["lease_lost", "リースを失った"], "no response in time": ["no response in time", "時間内に応答なし"], "the connection broke": ["the connection broke", "接続が切れた"],
-  "an unreadable response": ["an unreadable response", "読み取れない応答"], "no decision yet": ["no decision yet", "未確定"],
-  "a change that the booking does not show": ["a change that the booking does not show", "変更が予約に反映されていない"], "not booked": ["not booked", "予約なし"],
-  "booked as": ["booked as", "予約あり:"], "look again": ["look again", "再確認"], createReservation: ["createReservation", "予約の作成"],
+  no_connection: ["no connection", "接続できない"], not_accepted: ["not accepted", "受け付けない"], busy: ["busy", "混雑"], found: ["found", "予約あり"], not_found: ["not found", "予約なし"], on_hold: ["on hold", "仮予約"],
+  hold_expired: ["hold expired", "仮予約の期限切れ"], hold_cancelled: ["hold cancelled", "仮予約を取り消し"], unclaimed: ["unclaimed", "キーを解除"],
+  lease_lost: ["lease lost", "リースを失った"],
+  createReservation: ["createReservation", "予約の作成"],
   changeReservation: ["changeReservation", "予約の変更"], cancelReservation: ["cancelReservation", "予約のキャンセル"], confirmed: ["confirmed", "確定"],
-  cancelled: ["cancelled", "キャンセル済み"], "partly cancelled": ["partly cancelled", "一部キャンセル済み"], item_code: ["item_code", "商品"], quantity: ["quantity", "数量"], reserved_by: ["reserved_by", "予約者"],
+  cancelled: ["cancelled", "キャンセル済み"], item_code: ["item_code", "商品"], quantity: ["quantity", "数量"], reserved_by: ["reserved_by", "予約者"],
   starts_at: ["starts_at", "開始"], ends_at: ["ends_at", "終了"], note: ["note", "メモ"], client_reference: ["client_reference", "注文番号など"],
   "release-stale-leases": ["Release job", "解放ジョブ"], "delete-expired-keys": ["Cleanup job", "削除ジョブ"], "deliver-webhooks": ["Webhook job", "Webhook ジョブ"],
   deliveries: ["Webhook deliveries", "Webhook の配信"], undelivered: ["not delivered", "未配信"], all: ["all", "すべて"],
@@ -67,22 +64,14 @@ const TEXTS = {
   sendSince: ["Send all events of a webhook again", "ある Webhook のイベントをまとめて再送"], webhookNumber: ["Number of the webhook", "Webhook の番号"], since: ["Created since", "この日時以降に作成"],
   askSince: ["Send all events of webhook {webhook} since {since} again, also the delivered ones?", "Webhook {webhook} の {since} 以降のイベントを、配信済みも含めてすべて再送しますか？"],
   sentAgain: ["The webhook job sends {n} again.", "Webhook ジョブが {n} 件を再送します。"],
+  notRead: ["unknown", "不明"], jobs: ["Jobs", "ジョブ"], noMatch: ["No key matches the filter.", "条件に合うキーはありません。"],
+  listNotRead: ["Unknown: the list could not be read.", "不明です。一覧を取得できませんでした。"], notDone: ["{why}. Nothing was done.", "{why}。何も変更していません。"],
+  databaseAway: ["The server cannot use its database now.", "現在、サーバーがデータベースを利用できません。"],
+  listFormat: ["Columns and encoding, if they are not the usual ones", "列名と文字コード（通常と異なる場合）"], encoding: ["Encoding", "文字コード"],
+  referenceColumn: ["Column of references", "参照番号の列"], bookingIdColumn: ["Column of booking ids", "予約システムの ID の列"], statusColumn: ["Column of the status", "状態の列"],
+  confirmedStatus: ["Word for “confirmed”", "「確定」を表す語"], noStatusColumn: ["none: every row counts as booked", "なし（すべての行を予約ありとみなします）"],
+  rows: ["Rows", "行"], rowCounts: ["{ours} ours, {others} of other sales channels, {skipped} skipped", "このサービス {ours} 行、他の販売経路 {others} 行、読み取り不可 {skipped} 行"],
+  period: ["Made from, to", "作成された期間"], skippedLine: ["Line {n} is skipped: {why}", "{n} 行目を読み取れません: {why}"], skippedObject: ["Booking {n} is skipped: {why}", "{n} 件目を読み取れません: {why}"],
+  verdicts: ["What the list says about each key", "キーごとの判定"], bookedAs: ["booked as {id}", "予約あり: {id}"], notCancelled: ["not cancelled", "キャンセルされていない"],
+  unclearBecause: ["unclear: {why}", "不明: {why}"],
 };
-
-// Why a key stays as it is: the words of the server, and the same in Japanese.
-const REASONS = [
-  ["the key changed, or the release job is working on it", "キーが変わったか、解放ジョブが処理中です"], ["the key is {value}", "キーの状態は「{value}」です"],
-  ["there is no such key", "該当するキーはありません"], ["the key has expired", "キーは期限切れです"], ["the database failed", "データベースでエラーが発生しました"],
-  ["a request for this key may still reach the booking system in the next {seconds} s", "このキーのリクエストが、あと {seconds} 秒は予約システムに届く可能性があります"],
-  ["the booking system supports neither lookups nor deduplication (BOOKING_LOOKUP, BOOKING_IDEMPOTENT)", "予約システムが照会にも重複排除にも対応していません"],
-  ["the booking system does not confirm this: it has the booking {value}", "予約システムには予約 {value} があります"],
-  ["the booking system does not confirm this: it has no such booking", "予約システムにこの予約はありません"],
-  ["the booking system does not confirm this: it holds the booking and waits for a confirmation", "予約システムで仮予約のまま、確定を待っています"],
-  ["the booking system does not confirm this: it gave no clear answer ({value})", "予約システムの回答を読み取れません（{value}）"],
-  ["the booking system does not confirm this: its booking shows the change", "予約システムでは変更済みです"],
-  ["the booking system does not confirm this: its booking does not show the change", "予約システムでは変更されていません"],
-  ["a list does not show whether a booking was changed", "予約が変更されたかどうかは、一覧では分かりません"], ["its booking is cancelled there", "予約システムではキャンセル済みです"],
-  ["its booking has the status {value} there", "予約システムでの状態は「{value}」です"], ["the list has several bookings for it: {value}", "一覧に複数の予約があります: {value}"],
-  ["its reservation is older than the list", "予約が一覧の期間より前のものです"],
-  ["only a complete list that was made after {time} can tell", "{time} より後に作成した、すべての予約を含む一覧でなければ分かりません"],
-];

@@ -13,6 +13,7 @@ pub fn complete(mut document: Value) -> Value {
         allow_null(schema);
     }
     responses::add_problem(schemas);
+    schemas["Problem"]["properties"]["cause"] = json!({"$ref": "#/components/schemas/Cause"});
     for operation in operations(&mut document) {
         responses::add(operation, &[(403, "`forbidden`: the token has another role"), (404, "`not-found`")], &Value::Null);
     }

@@ -16,9 +16,9 @@ use entity::lifecycle::KeyFilter;
 use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 use jobs::booking::{LookupResult, is_booking_id};
-use jobs::operator::booking_list::{self, ListFormat};
+use jobs::operator::booking_list::{self, Export, ExportFormat, ListFormat};
 use jobs::operator::many::Decision;
-use jobs::operator::{Finding, Found, KeyName, Operator, OperatorError};
+use jobs::operator::{Cause, Finding, KeyName, KeyTrace, Operator, OperatorError};
 use poem::http::HeaderValue;
 use poem::{Endpoint, EndpointExt, IntoEndpoint, Request, Result, Route, get};
 use poem_openapi::param::{Path, Query};
@@ -34,13 +34,16 @@ use crate::query::QueryParameters;
 use crate::state::Service;
 use crate::storage::storage_problem;
 use schemas::{
-    ActionBody, BookingBody, DecisionBody, DoneBody, KeyBody, KeyDetailBody, ProposalBody, ResolveBody, SettleBody, SettledBody,
-    SummaryBody,
+    ActionBody, BookingBody, DecisionBody, DoneBody, KeyBody, KeyDetailBody, ListReadingBody, ProposalBody, ResolveBody, SettleBody,
+    SettledBody, SummaryBody,
 };
 use webhooks::WebhooksApi;
 
 /// Keys on one page at most.
 const LIST_LIMIT: u64 = 500;
+
+/// The query parameters that say how to read a list.
+const LIST_FORMAT: [&str; 5] = ["encoding", "reference_column", "booking_id_column", "status_column", "confirmed_status"];
 
 pub struct OperatorApi;
 
@@ -126,8 +129,8 @@ impl OperatorApi {
         let (service, _) = lenient_operator(request)?;
         let found = service.operator.find(&KeyName::Any(name.0)).await.map_err(problem)?;
         let id = match &found {
-            Found::Key(key) => key.reservation_id.clone(),
-            Found::Reservation(_) | Found::Journal(_) => found.reference().to_owned(),
+            KeyTrace::Key(key) => key.reservation_id.clone(),
+            KeyTrace::Reservation(_) | KeyTrace::Journal(_) => found.reference().to_owned(),
         };
         let db = service.db().clone();
         let reservation = service.storage(async move { entity::tables::reservation::find_any(&db, &id).await }).await?;
@@ -182,6 +185,30 @@ impl OperatorApi {
         Ok(Json(DoneBody { state: KeyState::OutcomeUnknown.to_string(), done: !body.0.dry_run }))
     }
 
+    /// Show how the booking system's list is read
+    ///
+    /// Send the file as it is: CSV or JSON. The response names the columns that count and the rows that are skipped. Nothing changes.
+    #[oai(path = "/lists/preview", method = "post", operation_id = "previewList")]
+    async fn preview_list(
+        &self,
+        request: &Request,
+        /// Encoding of the list, if it is neither UTF-8 nor has a byte order mark.
+        encoding: Query<Option<String>>,
+        /// Name of the column with our references, if it is not `reference`.
+        reference_column: Query<Option<String>>,
+        /// Name of the column with the booking ids, if it is not `booking_id`.
+        booking_id_column: Query<Option<String>>,
+        /// Name of the column with the status. Others that only look like one are then ignored.
+        status_column: Query<Option<String>>,
+        /// Status of a booking that stands, if it is another word than `confirmed`.
+        confirmed_status: Query<Option<String>>,
+        list: Binary<Vec<u8>>,
+    ) -> Result<Json<ListReadingBody>> {
+        operator(request, &LIST_FORMAT)?;
+        let format = list_format(encoding.0, reference_column.0, booking_id_column.0, status_column.0, confirmed_status.0)?;
+        Ok(Json(read_list(list.0, format, false).await?.into()))
+    }
+
     /// Show what the booking system's list says about the unknown keys
     ///
     /// Send the file as it is: CSV or JSON. Nothing changes. To settle the keys, send those with a `booking_id` or `not_booked` to `settleKeys`.
@@ -194,6 +221,14 @@ impl OperatorApi {
         complete_at: Query<Option<String>>,
         /// Encoding of the list, if it is neither UTF-8 nor has a byte order mark.
         encoding: Query<Option<String>>,
+        /// Name of the column with our references, if it is not `reference`.
+        reference_column: Query<Option<String>>,
+        /// Name of the column with the booking ids, if it is not `booking_id`.
+        booking_id_column: Query<Option<String>>,
+        /// Name of the column with the status. Others that only look like one are then ignored.
+        status_column: Query<Option<String>>,
+        /// Status of a booking that stands, if it is another word than `confirmed`.
+        confirmed_status: Query<Option<String>>,
         /// Only keys of this account.
         account: Query<Option<String>>,
         /// Only keys made at least this many seconds ago.
@@ -204,17 +239,15 @@ impl OperatorApi {
         after: Query<Option<String>>,
         list: Binary<Vec<u8>>,
     ) -> Result<Json<Vec<ProposalBody>>> {
-        let (service, _) = operator(request, &["complete_at", "encoding", "account", "older_than_s", "limit", "after"])?;
+        let (service, _) = operator(request, &[&LIST_FORMAT[..], &["complete_at", "account", "older_than_s", "limit", "after"]].concat())?;
         let complete_at = complete_at.0.map(|at| Timestamp::parse(&at)).transpose();
         let complete_at = complete_at.map_err(|error| refused(format!("`complete_at` is {error}.")))?;
-        let encoding = encoding.0.map(|name| booking_list::encoding(&name)).transpose();
-        let encoding = encoding.map_err(|error| refused(format!("`encoding` is {error}.")))?;
-        let list = booking_list::read(&list.0, &ListFormat { encoding, ..ListFormat::default() });
-        let list = list.map_err(|error| refused(format!("The list cannot be used: {error}.")))?;
-        let evidence = service.operator.evidence(&list, complete_at).await.map_err(problem)?;
+        let format = list_format(encoding.0, reference_column.0, booking_id_column.0, status_column.0, confirmed_status.0)?;
+        let export = read_list(list.0, format, complete_at.is_some()).await?;
+        let evidence = service.operator.evidence_of(&export, complete_at).await.map_err(problem)?;
         let (keys, filter) = (service.keys.clone(), filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0));
         let page = service.storage(async move { keys.list(&filter).await }).await?;
-        let proposals = service.operator.settle_by(&evidence, page, None).await;
+        let proposals = service.operator.settle_with_causes(&evidence, page, None).await;
         Ok(Json(proposals.into_iter().map(ProposalBody::from).collect()))
     }
 
@@ -262,6 +295,25 @@ fn filter(
 ) -> KeyFilter {
     let older_than_ms = older_than_s.map(|seconds| i64::from(seconds) * 1000);
     KeyFilter { state, account, older_than_ms, after, limit: u64::from(limit.unwrap_or(100)).min(LIST_LIMIT) }
+}
+
+fn list_format(
+    encoding: Option<String>,
+    reference_column: Option<String>,
+    booking_id_column: Option<String>,
+    status_column: Option<String>,
+    confirmed_status: Option<String>,
+) -> Result<ExportFormat, Problem> {
+    let encoding = encoding.map(|name| booking_list::encoding(&name)).transpose();
+    let encoding = encoding.map_err(|error| refused(format!("`encoding` is {error}.")))?;
+    Ok(ExportFormat { list: ListFormat { encoding, reference_column, booking_id_column, confirmed_status }, status_column })
+}
+
+/// A long list takes seconds, for which callers' requests must not wait.
+async fn read_list(bytes: Vec<u8>, format: ExportFormat, complete: bool) -> Result<Export, Problem> {
+    let read =
+        tokio::task::spawn_blocking(move || booking_list::examine(&bytes, &format, complete)).await.map_err(|_| Problem::internal())?;
+    read.map_err(|error| refused(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error)))
 }
 
 fn finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding, Problem> {
@@ -313,9 +365,12 @@ fn refused(why: impl Into<String>) -> Problem {
 }
 
 fn problem(error: OperatorError) -> Problem {
-    match error {
+    if let OperatorError::Store(error) = &error {
+        return storage_problem(error);
+    }
+    let cause = Cause::from(&error);
+    let problem = match error {
         OperatorError::NotFound => Problem::new(Code::NotFound, "There is no such key, reference or reservation."),
-        OperatorError::Store(error) => storage_problem(&error),
         OperatorError::Unreadable(error) => {
             tracing::error!(%error, "cannot read the request that is stored with a key");
             Problem::internal()
@@ -326,5 +381,6 @@ fn problem(error: OperatorError) -> Problem {
         }
         OperatorError::Changed => refused("The key has changed, or the release job is working on it. Read it again."),
         other => refused(format!("{other}. Nothing was done.")),
-    }
+    };
+    problem.cause(&cause)
 }

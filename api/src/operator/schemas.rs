@@ -5,10 +5,28 @@ use entity::lifecycle::Backlog;
 use entity::tables::job_run::LastSuccess;
 use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
-use jobs::operator::{Finding, Found, History, OperatorError};
+use jobs::booking::Unknown;
+use jobs::operator::booking_list::{Export, Place};
+use jobs::operator::{Cause, Finding, History, KeyTrace, OperatorError};
 use poem_openapi::Object;
 use poem_openapi::types::Any;
 use serde_json::Value;
+
+/// What the sentence beside it says, for programs.
+#[derive(Debug, Object)]
+#[oai(rename = "Cause")]
+pub struct CauseBody {
+    /// Such as `key_changed`. Show the sentence for a code that you do not know.
+    code: String,
+    /// The part of the sentence that varies, such as a booking id or a time.
+    value: Option<String>,
+}
+
+impl From<&Cause> for CauseBody {
+    fn from(cause: &Cause) -> Self {
+        Self { code: cause.code.into(), value: cause.value.clone() }
+    }
+}
 
 /// Keys of all accounts that are not settled.
 #[derive(Debug, Object)]
@@ -103,6 +121,8 @@ pub struct KeyDetailBody {
     key: Option<KeyBody>,
     /// Says that the last request had no effect, and why; its key is deleted, so the caller may send it again.
     nothing_done: Option<String>,
+    #[oai(skip_serializing_if_is_none)]
+    nothing_done_cause: Option<CauseBody>,
     /// `confirmed` or `cancelled`; absent if there is no reservation.
     reservation_status: Option<String>,
     booking_id: Option<String>,
@@ -121,6 +141,11 @@ pub struct EventBody {
     /// `book`, `confirm`, `look up`, `change`, `cancel`, `attempt` or `operator`.
     what: String,
     result: String,
+    /// The class of `result`, such as `done`, `no_connection` or `unknown`; absent for an operator.
+    result_code: Option<String>,
+    /// Why the result is `unknown`.
+    #[oai(skip_serializing_if_is_none)]
+    cause: Option<CauseBody>,
     /// The HTTP status of the booking system.
     status: Option<i64>,
     duration_ms: Option<i64>,
@@ -129,11 +154,14 @@ pub struct EventBody {
 }
 
 impl KeyDetailBody {
-    pub(super) fn new(found: &Found, reservation: Option<Reservation>, history: History) -> Self {
-        let nothing_done = history.nothing_done().filter(|_| matches!(found, Found::Journal(_)));
+    pub(super) fn new(found: &KeyTrace, reservation: Option<Reservation>, history: History) -> Self {
+        let nothing_done = history.why_nothing_was_done().filter(|_| matches!(found, KeyTrace::Journal(_)));
         let calls = history.journal.into_iter().map(|entry| {
             let (status, duration_ms) = (entry.status, Some(entry.duration_ms));
+            let (class, why) = entry.result.split_once(": ").unwrap_or((&entry.result, ""));
             let event = EventBody {
+                result_code: Some(class.replace(' ', "_")),
+                cause: why_unknown(why),
                 at: at(entry.at_ms),
                 attempt: entry.attempt,
                 what: entry.what,
@@ -146,22 +174,38 @@ impl KeyDetailBody {
         });
         let actions = history.actions.into_iter().map(|action| {
             let result = format!("{}: {}", action.said, action.reason);
-            let (at, what) = (at(action.at_ms), "operator".into());
-            (action.at_ms, EventBody { at, attempt: action.attempt, what, result, status: None, duration_ms: None, by: action.operator })
+            let (at, attempt, what, by) = (at(action.at_ms), action.attempt, "operator".into(), action.operator);
+            (action.at_ms, EventBody { at, attempt, what, result, result_code: None, cause: None, status: None, duration_ms: None, by })
         });
         let mut events: Vec<_> = calls.chain(actions).collect();
         events.sort_by_key(|(at_ms, _)| *at_ms);
         let status = reservation.as_ref().map(|r| if r.status == Status::Confirmed { "confirmed" } else { "cancelled" });
         Self {
             reference: found.reference().to_owned(),
-            nothing_done,
-            key: if let Found::Key(key) = found { Some(KeyBody::from(&**key)) } else { None },
-            request: if let Found::Key(key) = found { request(key).map(Any) } else { None },
+            nothing_done_cause: nothing_done.as_ref().map(Into::into),
+            nothing_done: nothing_done.map(|cause| cause.text),
+            key: if let KeyTrace::Key(key) = found { Some(KeyBody::from(&**key)) } else { None },
+            request: if let KeyTrace::Key(key) = found { request(key).map(Any) } else { None },
             reservation_status: status.map(Into::into),
             booking_id: reservation.map(|reservation| reservation.booking_id),
             history: events.into_iter().map(|(_, event)| event).collect(),
         }
     }
+}
+
+/// The journal stores only the words, which may go on with details.
+fn why_unknown(words: &str) -> Option<CauseBody> {
+    let known = [
+        (Unknown::TimedOut, "timed_out"),
+        (Unknown::Disconnected, "disconnected"),
+        (Unknown::Unreadable, "unreadable"),
+        (Unknown::Undecided, "undecided"),
+        (Unknown::NotShown, "not_shown"),
+    ];
+    known.into_iter().find_map(|(why, code)| {
+        let details = words.strip_prefix(&why.to_string())?.trim_start_matches([':', ' ']);
+        Some(CauseBody { code: code.into(), value: (!details.is_empty()).then(|| details.into()) })
+    })
 }
 
 #[derive(Debug, Object)]
@@ -255,13 +299,15 @@ pub struct SettledBody {
     state: Option<String>,
     /// Why it was left as it is.
     left: Option<String>,
+    #[oai(skip_serializing_if_is_none)]
+    cause: Option<CauseBody>,
 }
 
 impl SettledBody {
     pub(super) fn new(reference: String, done: Result<KeyState, OperatorError>) -> Self {
-        match done {
-            Ok(state) => Self { reference, state: Some(state.to_string()), left: None },
-            Err(error) => Self { reference, state: None, left: Some(error.cause()) },
+        match done.map_err(|error| Cause::from(&error)) {
+            Ok(state) => Self { reference, state: Some(state.to_string()), left: None, cause: None },
+            Err(cause) => Self { reference, state: None, cause: Some((&cause).into()), left: Some(cause.text) },
         }
     }
 }
@@ -275,16 +321,80 @@ pub struct ProposalBody {
     not_booked: bool,
     /// Why the list does not tell.
     unclear: Option<String>,
+    #[oai(skip_serializing_if_is_none)]
+    cause: Option<CauseBody>,
 }
 
-impl From<(Record, Result<Finding, String>)> for ProposalBody {
-    fn from((key, finding): (Record, Result<Finding, String>)) -> Self {
+impl From<(Record, Result<Finding, Cause>)> for ProposalBody {
+    fn from((key, finding): (Record, Result<Finding, Cause>)) -> Self {
         let (booking_id, not_booked, unclear) = match finding {
             Ok(Finding::Booked(id)) => (Some(id), false, None),
             Ok(Finding::NotBooked) => (None, true, None),
             Err(why) => (None, false, Some(why)),
         };
-        Self { key: (&key).into(), booking_id, not_booked, unclear }
+        Self {
+            key: (&key).into(),
+            booking_id,
+            not_booked,
+            cause: unclear.as_ref().map(Into::into),
+            unclear: unclear.map(|cause| cause.text),
+        }
+    }
+}
+
+/// How a list of bookings is read. A list without a header has numbers as the names of its columns.
+#[derive(Debug, Object)]
+#[oai(rename = "ListReading")]
+pub struct ListReadingBody {
+    reference_column: String,
+    booking_id_column: String,
+    /// The columns that say, or may say, whether a booking stands.
+    status_columns: Vec<String>,
+    /// Number of rows with a reference of this service.
+    ours: usize,
+    /// Number of rows of other sales channels.
+    others: usize,
+    /// When the oldest of our references was made.
+    oldest_at: Option<String>,
+    newest_at: Option<String>,
+    /// Number of rows that cannot be read. A list with such a row is not complete.
+    skipped: usize,
+    /// The first 100 of them.
+    skipped_rows: Vec<SkippedRowBody>,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "SkippedRow")]
+pub struct SkippedRowBody {
+    /// Its line in a table, from 1.
+    line: Option<u64>,
+    /// Its place among the bookings of a JSON list, from 1.
+    object: Option<u64>,
+    why: String,
+    cause: CauseBody,
+}
+
+impl From<Export> for ListReadingBody {
+    fn from(export: Export) -> Self {
+        let (oldest_at, newest_at) = export.period().map(|(oldest, newest)| (oldest.to_string(), newest.to_string())).unzip();
+        let rows = export.skipped.iter().take(100).map(|(place, flaw)| {
+            let (line, object) = match *place {
+                Place::Line(number) => (Some(number), None),
+                Place::Object(number) => (None, Some(number)),
+            };
+            SkippedRowBody { line, object, why: flaw.to_string(), cause: (&Cause::from(flaw)).into() }
+        });
+        Self {
+            skipped_rows: rows.collect(),
+            skipped: export.skipped.len(),
+            ours: export.list.ours.len(),
+            others: export.list.others.len(),
+            reference_column: export.reference_column,
+            booking_id_column: export.booking_id_column,
+            status_columns: export.status_columns,
+            oldest_at,
+            newest_at,
+        }
     }
 }
 

@@ -74,6 +74,9 @@ struct Parts {
     /// Empty if the same body was sent for another reservation.
     #[serde(skip_serializing_if = "Option::is_none")]
     mismatch: Option<Vec<String>>,
+    /// Only the operator API has it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    cause: Option<serde_json::Value>,
 }
 
 impl Problem {
@@ -86,7 +89,7 @@ impl Problem {
             retry: code.retry().as_str(),
             ..representation::Problem::default()
         };
-        Self(Box::new(Parts { code, headers: HeaderMap::new(), document, errors: Vec::new(), mismatch: None }))
+        Self(Box::new(Parts { code, headers: HeaderMap::new(), document, errors: Vec::new(), mismatch: None, cause: None }))
     }
 
     /// `request-invalid` with its errors, of which there must be at least one.
@@ -113,6 +116,13 @@ impl Problem {
     #[must_use]
     pub fn mismatch(mut self, pointers: Vec<String>) -> Self {
         self.0.mismatch = Some(pointers);
+        self
+    }
+
+    /// Sets the code by which the console translates the detail.
+    #[must_use]
+    pub(crate) fn cause(mut self, cause: &jobs::operator::Cause) -> Self {
+        self.0.cause = Some(serde_json::json!({"code": cause.code, "value": cause.value}));
         self
     }
 

@@ -109,7 +109,7 @@ async fn every_operation_is_documented(case: &Case) {
     let (service, token) = start(case).await;
     let document = service.get("/operator/openapi.json").unchecked().await.json();
     let paths: Vec<_> = document["paths"].as_object().unwrap().keys().cloned().collect();
-    assert_eq!(paths.len(), 11, "{paths:?}");
+    assert_eq!(paths.len(), 12, "{paths:?}");
     for reference in document.to_string().split("\"$ref\":\"#").skip(1).filter_map(|rest| rest.split('"').next()) {
         assert!(document.pointer(reference).is_some(), "the document lacks {reference}");
     }
@@ -148,7 +148,7 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
                 "look-again" => json!({"reason": "r", "attempt": key["attempt"]}),
                 "settle" => json!({"reason": "r", "keys": [{"reference": reference, "attempt": key["attempt"], "booking_id": "BK-9"}]}),
                 "send-again" => json!({"webhook": 1, "since_s": 1}),
-                _ => json!([{"reference": reference, "booking_id": "BK-9"}]),
+                _ => json!([{"reference": reference, "booking_id": "BK-9", "status": "confirmed"}]),
             };
             let ask = async |query: &str| {
                 let request = service.request(&method.to_uppercase(), &format!("{target}?{query}")).token(&token).unchecked();
@@ -169,6 +169,9 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
                     "undelivered" => "undelivered=true".into(),
                     "complete_at" => "complete_at=2020-01-01T00:00:00Z".into(),
                     "encoding" => "encoding=utf-8".into(),
+                    name @ ("reference_column" | "booking_id_column" | "status_column") => {
+                        format!("{name}={}", name.replace("_column", ""))
+                    }
                     name => format!("{name}=1"),
                 })
                 .collect();

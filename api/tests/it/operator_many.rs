@@ -8,11 +8,14 @@ tests!(both [
     a_change_is_settled_as_its_booking_shows_it,
     a_recheck_that_died_counts_as_a_send,
     a_list_settles_many_keys,
+    a_list_that_leaves_a_doubt_settles_nothing,
+    the_export_of_another_day_is_not_complete,
     the_release_job_looks_at_all_keys_again,
     many_keys_are_settled_over_http,
     a_settlement_goes_on_without_its_operator,
     a_key_is_found_by_every_name_that_somebody_has,
     a_request_without_effect_is_explained,
+    a_request_without_effect_is_found_by_its_order,
     the_report_counts_what_happened,
 ]);
 
@@ -136,13 +139,84 @@ async fn a_list_settles_many_keys(case: &Case) {
     lose(case, &upstream, &service, vec![Status(500)]).await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let newest = upstream.bookings().len() - 1;
-    std::fs::write(&file, format!("{},{}\n", known.id(), upstream.bookings()[0].booking_id)).unwrap();
     let refused = eventually("the newest booking should be in the list", async || {
         let ended = settle(&["--complete", "--listed-at", &now()]).await;
         (ended.status != Some(0)).then_some(ended)
     })
     .await;
     assert!(refused.expect_refusal().stderr.contains(&upstream.bookings()[newest].booking_id), "{refused:?}");
+}
+
+/// Runs `keys settle` with a list that is called complete, at a time at which no request can arrive any more.
+async fn settle_by(case: &Case, upstream: &Upstream, list: &str, more: &[&str]) -> Exit {
+    let file = case.folder().join("bookings");
+    std::fs::write(&file, list).unwrap();
+    let file = file.display().to_string();
+    eventually("no request can arrive any more", async || {
+        #[expect(clippy::disallowed_methods, reason = "an operator reads the wall clock")]
+        let now = chrono::Utc::now().to_rfc3339();
+        let ended = keys(case, upstream, &[&["settle", "--bookings", &file, "--complete", "--listed-at", &now][..], more].concat()).await;
+        (!ended.stdout.contains("only a complete list")).then_some(ended)
+    })
+    .await
+}
+
+async fn a_list_that_leaves_a_doubt_settles_nothing(case: &Case) {
+    let (upstream, service) = start(case).await;
+    let known = service.post(&case.key(), &case.body()).await.id();
+    let (key, reference) = lose(case, &upstream, &service, vec![Status(500)]).await;
+    let known_id = upstream.bookings()[0].booking_id.clone();
+    let filled = |list: &str| list.replace('%', &known).replace("BK-1", &known_id).replace('@', &reference);
+    let settle = async |list: &str, more: &[&str]| settle_by(case, &upstream, &filled(list), more).await;
+    let clean = settle("reference,booking_id\n%,BK-1\n", &[]).await;
+    assert!(clean.stdout.contains(&format!("{reference}  not booked")), "{clean:?}");
+    let apply = ["--apply", "--reason", "their list"];
+    for (list, said) in [
+        ("booking_id,guest,reference\nBK-1,Taro,%\nBK-2,Sato, Hanako,@\n", "skipped line 3: it has 4 fields instead of 3"),
+        ("booking_id\tnote\treference\nBK-1\t\t%\nBK-2\tlate\narrival\t@\n", "skipped line 4"),
+        ("reference,booking_id,note\n%,BK-1,\n,BK-2,for @\n", "unclear: its reference is in the list"),
+        ("reference,booking_id\n%,BK-1\nthe export was interrupted\n", "unclear: the list is not complete, because line 3"),
+        ("reference\tbooking_id\n@\tNULL\n", "skipped line 2: it has no readable booking id"),
+        ("参照番号,予約番号,ステータス\n@,BK-2,キャンセル\n", "unclear: its booking has the status キャンセル"),
+        ("reference,booking_id,Order Status\n@,BK-2,failed\n", "booking id `booking_id`, status `Order Status`"),
+    ] {
+        let text = settle(list, &apply).await.expect_success().stdout.clone();
+        assert!(text.contains(said) && text.contains("0 settled, 1 left"), "{list}: {text}");
+    }
+    let page = settle(r#"{"data":[{"reference":"%","booking_id":"BK-1"}],"has_more":true}"#, &apply).await;
+    assert!(page.expect_refusal().stderr.contains("the list is not complete"), "{page:?}");
+    let guest = "Reference,Guest,Booking No\n@,Hanako Sato,BK-2\n";
+    let mistyped = settle(guest, &["--booking-id-column", "Boking No"]).await;
+    assert!(mistyped.expect_refusal().stderr.contains("Reference, Guest, Booking No"), "{mistyped:?}");
+    assert!(settle(guest, &[]).await.stdout.contains("booked as BK-2"));
+    assert_eq!(service.key_state(&key).await.as_deref(), Some("outcome_unknown"));
+
+    // The same over HTTP, with codes.
+    let post = async |path: &str, list: &str| {
+        let request = service.request("POST", path).header("Content-Type", "application/octet-stream");
+        request.bytes(filled(list)).unchecked().await.json()
+    };
+    let german = "Nr;Referenz;Lage\nBK-2;@;fest\nBK-1;%\n";
+    assert_eq!(
+        post("/operator/lists/preview", german).await["cause"],
+        json!({"code": "no_reference_column", "value": "Nr, Referenz, Lage"})
+    );
+    let named = "reference_column=Referenz&booking_id_column=Nr&status_column=Lage";
+    let reading = post(&format!("/operator/lists/preview?{named}"), german).await;
+    assert_eq!((&reading["status_columns"], &reading["skipped_rows"][0]["line"]), (&json!(["Lage"]), &json!(3)), "{reading}");
+    let proposals = post(&format!("/operator/settle/preview?{named}"), german).await;
+    assert_eq!(proposals[0]["cause"], json!({"code": "status_unclear", "value": "fest"}), "{proposals}");
+    assert_eq!(post(&format!("/operator/settle/preview?{named}&confirmed_status=fest"), german).await[0]["booking_id"], "BK-2");
+}
+
+async fn the_export_of_another_day_is_not_complete(case: &Case) {
+    let (upstream, service) = start(case).await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    let (_, reference) = lose(case, &upstream, &service, vec![Status(500)]).await;
+    let later = settle_by(case, &upstream, &format!("{},BK-later\n", uuid::Uuid::now_v7()), &[]).await;
+    assert!(later.stdout.contains(&format!("{reference}  unclear: its reservation is older than the list")), "{later:?}");
+    let earlier = settle_by(case, &upstream, "0190a0a0-0000-7000-8000-000000000000,BK-earlier\n", &[]).await;
+    assert!(earlier.expect_refusal().stderr.contains(&upstream.bookings()[0].booking_id), "{earlier:?}");
 }
 
 async fn the_release_job_looks_at_all_keys_again(case: &Case) {
@@ -258,6 +332,24 @@ async fn a_request_without_effect_is_explained(case: &Case) {
     .await;
     let detail = service.get(&format!("/operator/keys/{key}")).unchecked().await.json();
     assert!(detail["nothing_done"].as_str().unwrap().starts_with("nothing was booked"), "{detail}");
+}
+
+async fn a_request_without_effect_is_found_by_its_order(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (key, body) = (case.key(), changed(&case.body(), json!({"client_reference": "order-17"})));
+    upstream.close().await;
+    service.post(&key, &body).await.expect_problem(503, "booking-system-unavailable");
+    let show = async || keys(case, &upstream, &["show", "order-17"]).await.stdout;
+    let shown =
+        eventually("the journal is written", async || Some(show().await).filter(|shown| shown.contains("nothing was booked"))).await;
+    assert_eq!(shown.matches("unclaimed").count(), 1, "{shown}");
+    let detail = service.get("/operator/keys/order-17").unchecked().await.json();
+    assert_eq!(detail["nothing_done_cause"], json!({"code": "no_connection", "value": null}), "{detail}");
+    // The retry has booked, so the earlier answer would be wrong now.
+    upstream.open().await;
+    let id = service.settle(&key, &body).await.id();
+    let shown = show().await;
+    assert!(shown.contains(&id) && !shown.contains("nothing was booked"), "{shown}");
 }
 
 async fn the_report_counts_what_happened(case: &Case) {

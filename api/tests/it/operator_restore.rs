@@ -11,6 +11,7 @@ tests!(both [
     a_booking_is_adopted_under_its_later_reference,
     a_booking_is_adopted_beside_its_released_key,
     reservations_that_a_complete_list_lacks_are_found,
+    a_later_change_of_the_quantity_is_found,
     a_list_that_says_nothing_is_an_error,
     an_operator_says_what_the_booking_system_does_not_show,
     who_has_a_similar_name_is_shown_and_left,
@@ -199,6 +200,19 @@ async fn reservations_that_a_complete_list_lacks_are_found(case: &Case) {
     assert_eq!(booked.expect_success().stdout, differs);
 }
 
+async fn a_later_change_of_the_quantity_is_found(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    service.post(&case.key(), &changed(&case.body(), json!({"quantity": 2}))).await.expect_created();
+    let booking = upstream.bookings().remove(0);
+    let (reference, id, file) = (&booking.reference, &booking.booking_id, case.folder().join("bookings.csv"));
+    let changed = format!("changed  {reference}  {id}  quantity 5  here 2\n1 compared, 1 need attention\n");
+    for (quantity, expected) in [(2, "1 compared, 0 need attention\n"), (5, &changed)] {
+        std::fs::write(&file, format!("reference,booking_id,quantity\n{reference},{id},{quantity}\n")).unwrap();
+        let compared = case.jobs(&upstream).arguments(["bookings", "compare", &file.display().to_string()]).run().await;
+        assert_eq!(compared.expect_success().stdout, expected);
+    }
+}
+
 /// "0 compared" would mean that all is fine. Bookings of other sales channels are shown.
 async fn a_list_that_says_nothing_is_an_error(case: &Case) {
     let (upstream, service) = case.start_service().await;
@@ -209,7 +223,7 @@ async fn a_list_that_says_nothing_is_an_error(case: &Case) {
         std::fs::write(&file, text).unwrap();
         case.jobs(&upstream).arguments(["bookings", "compare", &file.display().to_string()]).run().await
     };
-    for text in ["", "reference,booking_id\n", "[]", "reference;booking_id\nORDER-17;BK-2\n"] {
+    for text in ["", "reference,booking_id\n", "[]", "reference;booking_id\nORDER-17;BK-2\n", "reference,id\nSato, Hanako,BK-2\n"] {
         compare(text.into()).await.expect_refusal();
     }
     let (reference, id) = (booking.reference.to_uppercase(), &booking.booking_id);
@@ -255,6 +269,8 @@ async fn who_has_a_similar_name_is_shown_and_left(case: &Case) {
     let text = erase("Hanako Sat\u{f4}").await.expect_success().stdout.clone();
     assert!(text.contains("reservations: 1") && text.contains("similar and left: 3"), "{text}");
     assert!(similar.iter().all(|id| text.contains(id)) && ![erased, other].iter().any(|id| text.contains(id)), "{text}");
+    let (_, spaced) = (reserve("佐藤花子", "x").await, reserve("佐藤 花子", "x").await);
+    assert!(erase("佐藤花子").await.expect_success().stdout.contains(&spaced));
 }
 
 async fn a_person_is_erased_everywhere(case: &Case) {

@@ -66,6 +66,18 @@ impl Operator {
         })
     }
 
+    /// Returns the quantity of a confirmed reservation, if its booking has another one and no change is under way.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub async fn other_quantity(&self, reference: &str, listed: i32) -> Result<Option<i32>, OperatorError> {
+        let ours = reservation::find_any(self.keys.db(), reference).await?.filter(|ours| ours.status == Status::Confirmed);
+        Ok(match ours.map(|ours| ours.details.quantity) {
+            Some(ours) if ours != listed && self.keys.find_unsettled_change(reference).await?.is_none() => Some(ours),
+            _ => None,
+        })
+    }
+
     /// Whether the release job still has to settle the key of this reservation. It will make the reservation if there is a booking.
     async fn is_unsettled(&self, reference: &str) -> Result<bool, OperatorError> {
         Ok(match self.keys.find_by_reference(reference).await?.map(|key| key.state) {
@@ -152,7 +164,7 @@ impl Operator {
 }
 
 /// A reference is a UUIDv7, which contains the time at which it was made.
-fn created_at_ms(reference: &str) -> Option<i64> {
+pub(super) fn created_at_ms(reference: &str) -> Option<i64> {
     let (seconds, nanos) = uuid::Uuid::parse_str(reference).ok()?.get_timestamp()?.to_unix();
     i64::try_from(seconds).ok()?.checked_mul(1000)?.checked_add(i64::from(nanos / 1_000_000))
 }

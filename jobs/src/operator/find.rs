@@ -11,7 +11,7 @@ use entity::tables::operator_action;
 use entity::tables::reservation::{self, Reservation};
 use uuid::Uuid;
 
-use super::{Operator, OperatorError};
+use super::{Cause, Operator, OperatorError};
 use crate::engine::representation;
 
 /// Identifies a key.
@@ -23,9 +23,9 @@ pub enum KeyName {
     Key { account: String, operation: Operation, key: String },
 }
 
-/// What a name stands for.
+/// A key, or what is left of it.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Found {
+pub enum KeyTrace {
     Key(Box<Record>),
     /// The key has expired, and its reservation is left.
     Reservation(Box<Reservation>),
@@ -33,7 +33,7 @@ pub enum Found {
     Journal(String),
 }
 
-impl Found {
+impl KeyTrace {
     /// The reference under which journal and audit know it.
     #[must_use]
     pub fn reference(&self) -> &str {
@@ -59,6 +59,12 @@ impl History {
     /// Says that the last attempt did nothing, and why. The key of such an attempt is deleted, so the caller may send it again.
     #[must_use]
     pub fn nothing_done(&self) -> Option<String> {
+        self.why_nothing_was_done().map(|cause| cause.text)
+    }
+
+    /// As [`History::nothing_done`], with a code.
+    #[must_use]
+    pub fn why_nothing_was_done(&self) -> Option<Cause> {
         let end = self.journal.iter().rfind(|entry| entry.what == "attempt").filter(|end| end.result == "unclaimed")?;
         let call = self.journal.iter().rfind(|entry| entry.attempt == end.attempt && entry.what != "attempt")?;
         let done = match call.what.as_str() {
@@ -66,14 +72,22 @@ impl History {
             "cancel" => "cancelled",
             _ => "booked",
         };
-        let why = match call.result.as_str() {
-            "no connection" => "there was no connection to the booking system".into(),
-            "busy" => "the booking system was too busy".into(),
-            "not accepted" => format!("the booking system did not accept our call (status {})", call.status.unwrap_or_default()),
-            other => other.to_owned(),
-        };
-        Some(format!("nothing was {done}: {why}"))
+        let said = |why: &str| format!("nothing was {done}: {why}");
+        let status = call.status.unwrap_or_default();
+        Some(match call.result.as_str() {
+            "no connection" => Cause::new("no_connection", said("there was no connection to the booking system")),
+            "busy" => Cause::new("booking_system_busy", said("the booking system was too busy")),
+            "not accepted" => {
+                Cause::about("call_not_accepted", &status, said(&format!("the booking system did not accept our call (status {status})")))
+            }
+            other => Cause::new("other", said(other)),
+        })
     }
+}
+
+/// How the journal knows the `client_reference` of a request that had no effect. No key has this digest: a key contains no line break.
+pub(crate) fn order_digest(account: &str, client_reference: &str) -> KeyDigest {
+    KeyDigest::of(account, Operation::Create, &format!("client_reference\n{client_reference}"))
 }
 
 impl Operator {
@@ -81,13 +95,13 @@ impl Operator {
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn find(&self, name: &KeyName) -> Result<Found, OperatorError> {
+    pub async fn find(&self, name: &KeyName) -> Result<KeyTrace, OperatorError> {
         let db = self.keys.db();
         let name = match name {
             KeyName::Key { account, operation, key } => {
                 let digest = KeyDigest::of(account, *operation, key);
                 if let Some(key) = self.keys.find(&digest).await? {
-                    return Ok(Found::Key(Box::new(key)));
+                    return Ok(KeyTrace::Key(Box::new(key)));
                 }
                 let reference = attempt_journal::find(db, None, &[digest]).await?.ok_or(OperatorError::NotFound)?;
                 return self.find_reference(&reference).await?.ok_or(OperatorError::NotFound);
@@ -109,7 +123,7 @@ impl Operator {
             found.extend(self.keys.find(digest).await?);
         }
         match (found.pop(), found.is_empty()) {
-            (Some(key), true) => return Ok(Found::Key(Box::new(key))),
+            (Some(key), true) => return Ok(KeyTrace::Key(Box::new(key))),
             (Some(_), false) => return Err(OperatorError::Ambiguous),
             (None, _) => {}
         }
@@ -127,7 +141,12 @@ impl Operator {
         let id = match ordered.pop() {
             Some(_) if !ordered.is_empty() => return Err(OperatorError::SeveralReservations),
             Some(id) => id,
-            None => reservation::find_by_booking(db, name).await?.ok_or(OperatorError::NotFound)?.id,
+            None if let Some(reservation) = reservation::find_by_booking(db, name).await? => reservation.id,
+            // This comes last, because a later request for the same order may have booked.
+            None => {
+                let digests: Vec<_> = accounts.iter().map(|account| order_digest(account, name)).collect();
+                attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?
+            }
         };
         self.find_reference(&id).await?.ok_or(OperatorError::NotFound)
     }
@@ -152,16 +171,16 @@ impl Operator {
         Ok(found)
     }
 
-    async fn find_reference(&self, reference: &str) -> Result<Option<Found>, StoreError> {
+    async fn find_reference(&self, reference: &str) -> Result<Option<KeyTrace>, StoreError> {
         let db = self.keys.db();
         if let Some(key) = self.keys.find_by_reference(reference).await? {
-            return Ok(Some(Found::Key(Box::new(key))));
+            return Ok(Some(KeyTrace::Key(Box::new(key))));
         }
         if let Some(reservation) = reservation::find_any(db, reference).await? {
-            return Ok(Some(Found::Reservation(Box::new(reservation))));
+            return Ok(Some(KeyTrace::Reservation(Box::new(reservation))));
         }
         let is_known = !attempt_journal::of_reference(db, reference, 1).await?.is_empty();
-        Ok(is_known.then(|| Found::Journal(reference.to_owned())))
+        Ok(is_known.then(|| KeyTrace::Journal(reference.to_owned())))
     }
 
     /// As [`Operator::find`], but only a key will do.
@@ -170,8 +189,8 @@ impl Operator {
     /// [`OperatorError`]
     pub async fn find_key(&self, name: &KeyName) -> Result<Record, OperatorError> {
         match self.find(name).await? {
-            Found::Key(key) => Ok(*key),
-            Found::Reservation(_) | Found::Journal(_) => Err(OperatorError::Expired),
+            KeyTrace::Key(key) => Ok(*key),
+            KeyTrace::Reservation(_) | KeyTrace::Journal(_) => Err(OperatorError::Expired),
         }
     }
 
@@ -180,9 +199,9 @@ impl Operator {
     /// # Errors
     /// [`StoreError`]
     pub async fn history(&self, reference: &str) -> Result<History, StoreError> {
-        Ok(History {
-            journal: attempt_journal::of_reference(self.keys.db(), reference, JOURNAL_LIMIT).await?,
-            actions: operator_action::of_reference(self.keys.db(), reference).await?,
-        })
+        let mut journal = attempt_journal::of_reference(self.keys.db(), reference, JOURNAL_LIMIT).await?;
+        // An attempt without effect has its end twice: under its key, and under its `client_reference`.
+        journal.dedup_by(|one, other| one.unclaimed.is_some() && other.unclaimed.is_some() && one.attempt == other.attempt);
+        Ok(History { journal, actions: operator_action::of_reference(self.keys.db(), reference).await? })
     }
 }

@@ -10,8 +10,8 @@ use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 use futures_util::{StreamExt as _, stream};
 
-use super::booking_list::BookingList;
-use super::{Finding, Operator, OperatorError};
+use super::booking_list::{BookingList, Export, PARTLY_CANCELLED};
+use super::{Cause, Finding, Operator, OperatorError};
 
 /// What an operator wants for a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -31,6 +31,10 @@ pub struct Evidence {
     bookings: BTreeMap<String, BTreeSet<String>>,
     cancelled: BTreeSet<String>,
     unconfirmed: BTreeMap<String, String>,
+    /// See [`Export::unread`].
+    unread: BTreeSet<String>,
+    /// Why "not booked" cannot follow from the list, although the operator calls it complete.
+    gap: Option<Cause>,
     /// When the list was made, if it has every booking.
     complete_at_ms: Option<i64>,
 }
@@ -43,29 +47,38 @@ impl Evidence {
     ///
     /// # Errors
     /// Why this list cannot tell.
-    fn finding(&self, key: &Record, settles_after_ms: i64) -> Result<Finding, String> {
+    fn finding(&self, key: &Record, settles_after_ms: i64) -> Result<Finding, Cause> {
         let listed = self.bookings.get(&key.reservation_id);
         let ids = listed.into_iter().flatten().map(String::as_str).collect::<Vec<_>>();
         let arrives_until_ms = key.last_possible_send_ms().unwrap_or(key.created_at_ms) + settles_after_ms;
         let is_late = self.complete_at_ms.is_some_and(|at| at >= arrives_until_ms);
+        let begins_earlier = self.bookings.keys().next().is_some_and(|oldest| *oldest < key.reservation_id);
+        let is_cancelled = self.cancelled.contains(&key.reservation_id);
         match (key.operation, ids.as_slice()) {
-            (Operation::Change, _) => Err("a list does not show whether a booking was changed".into()),
-            (_, [_]) if let Some(status) = self.unconfirmed.get(&key.reservation_id) => {
-                Err(format!("its booking has the status {status} there"))
+            (Operation::Change, _) => Err(Cause::new("list_shows_no_change", "a list does not show whether a booking was changed")),
+            _ if self.unread.contains(&key.reservation_id) => {
+                Err(Cause::new("reference_unread", "its reference is in the list, but in a skipped row or in another column"))
             }
-            (_, [_, _, ..]) => Err(format!("the list has several bookings for it: {}", ids.join(", "))),
-            (Operation::Create, [_]) if self.cancelled.contains(&key.reservation_id) => Err("its booking is cancelled there".into()),
+            (_, [] | [_]) if let Some(status) = self.unconfirmed.get(&key.reservation_id) => {
+                let code = if status == PARTLY_CANCELLED { "partly_cancelled" } else { "status_unclear" };
+                Err(Cause::about(code, status, format!("its booking has the status {status} there")))
+            }
+            (_, [_, _, ..]) => {
+                let ids = ids.join(", ");
+                Err(Cause::about("several_bookings", &ids, format!("the list has several bookings for it: {ids}")))
+            }
+            (Operation::Create, [_]) if is_cancelled => Err(Cause::new("booking_cancelled", "its booking is cancelled there")),
             (Operation::Create, [id]) => Ok(Finding::Booked((*id).to_owned())),
-            (Operation::Cancel, [id]) if self.cancelled.contains(&key.reservation_id) => Ok(Finding::Booked((*id).to_owned())),
-            (Operation::Create, []) | (Operation::Cancel, [_]) if is_late => Ok(Finding::NotBooked),
-            // The list may begin after this booking.
-            (Operation::Cancel, []) if is_late && self.bookings.keys().next() < Some(&key.reservation_id) => {
-                Ok(Finding::Booked(key.reservation_id.clone()))
-            }
-            (Operation::Cancel, []) if is_late => Err("its reservation is older than the list".into()),
+            (Operation::Cancel, [id]) if is_cancelled => Ok(Finding::Booked((*id).to_owned())),
+            (Operation::Cancel, [_]) if is_late => Ok(Finding::NotBooked),
+            // From here on, only the absence of the booking speaks.
+            (_, []) if let Some(gap) = &self.gap => Err(gap.clone()),
+            (_, []) if is_late && !begins_earlier => Err(Cause::new("older_than_list", "its reservation is older than the list")),
+            (Operation::Create, []) if is_late => Ok(Finding::NotBooked),
+            (Operation::Cancel, []) if is_late => Ok(Finding::Booked(key.reservation_id.clone())),
             (Operation::Create | Operation::Cancel, _) => {
                 let until = Timestamp::from_millis(arrives_until_ms);
-                Err(format!("only a complete list that was made after {until} can tell"))
+                Err(Cause::about("needs_later_list", &until, format!("only a complete list that was made after {until} can tell")))
             }
         }
     }
@@ -77,6 +90,17 @@ impl Operator {
     /// # Errors
     /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.
     pub async fn evidence(&self, list: &BookingList, complete_at: Option<Timestamp>) -> Result<Evidence, OperatorError> {
+        self.evidence_of(&Export { list: list.clone(), ..Export::default() }, complete_at).await
+    }
+
+    /// As [`Operator::evidence`], for a list with rows that could not be read.
+    ///
+    /// # Errors
+    /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.
+    pub async fn evidence_of(&self, export: &Export, complete_at: Option<Timestamp>) -> Result<Evidence, OperatorError> {
+        let Export { list, skipped, unread, .. } = export;
+        let gap = skipped.first().filter(|_| complete_at.is_some());
+        let gap = gap.map(|(place, _)| Cause::new("rows_skipped", format!("the list is not complete, because {place} cannot be read")));
         let complete_at_ms = complete_at.map(|at| at.micros() / 1000);
         let oldest = self.keys.list(&KeyFilter { state: Some(KeyState::OutcomeUnknown), limit: 1, ..KeyFilter::default() }).await?;
         if let (Some(at_ms), Some(oldest)) = (complete_at_ms, oldest.first()) {
@@ -86,9 +110,11 @@ impl Operator {
             // What was booked shortly before the list was made may be missing in it.
             let newest_ms = u64::try_from(at_ms - self.settings.timing.settles_after_ms()).unwrap_or(0);
             let newest = uuid::Builder::from_unix_timestamp_millis(newest_ms, &[0; 10]).into_uuid().to_string();
-            for lacking in self.not_listed_between(&list.ours, &oldest.reference, &newest).await? {
-                // A cancellation whose outcome is unknown explains it.
-                if self.keys.find_unsettled_change(&lacking.reference).await?.is_none() {
+            // The export of an earlier day lacks what was booked between its end and the oldest key.
+            let earlier = list.ours.iter().map(|listed| &listed.reference).filter(|reference| **reference < oldest.reference).max();
+            for lacking in self.not_listed_between(&list.ours, earlier.unwrap_or(&oldest.reference), &newest).await? {
+                // A skipped row explains it, and so does a cancellation whose outcome is unknown.
+                if gap.is_none() && self.keys.find_unsettled_change(&lacking.reference).await?.is_none() {
                     return Err(OperatorError::Incomplete { reservation: lacking.reference, booking: lacking.booking_id });
                 }
             }
@@ -97,7 +123,8 @@ impl Operator {
         for listed in &list.ours {
             bookings.entry(listed.reference.clone()).or_default().insert(listed.booking_id.clone());
         }
-        Ok(Evidence { bookings, cancelled: list.cancelled.clone(), unconfirmed: list.unconfirmed.clone(), complete_at_ms })
+        let (cancelled, unconfirmed) = (list.cancelled.clone(), list.unconfirmed.clone());
+        Ok(Evidence { bookings, cancelled, unconfirmed, unread: unread.clone(), gap, complete_at_ms })
     }
 
     /// Settles these keys by the list, and returns what it says about each, or why the key is left as it is. `by` is as in [`Operator::decide`].
@@ -107,11 +134,22 @@ impl Operator {
         keys: Vec<Record>,
         by: Option<(&str, &str)>,
     ) -> Vec<(Record, Result<Finding, String>)> {
+        let settled = self.settle_with_causes(evidence, keys, by).await;
+        settled.into_iter().map(|(key, finding)| (key, finding.map_err(|cause| cause.text))).collect()
+    }
+
+    /// As [`Operator::settle_by`], with a code for each key that is left.
+    pub async fn settle_with_causes(
+        &self,
+        evidence: &Evidence,
+        keys: Vec<Record>,
+        by: Option<(&str, &str)>,
+    ) -> Vec<(Record, Result<Finding, Cause>)> {
         let settle = |key: Record| async move {
             let settled = match evidence.finding(&key, self.settings.timing.settles_after_ms()) {
                 Ok(finding) => {
                     let done = self.decide(&key, &Decision::Settle(finding.clone()), by).await;
-                    done.map(|_| finding).map_err(|error| error.cause())
+                    done.map(|_| finding).map_err(|error| Cause::from(&error))
                 }
                 Err(why) => Err(why),
             };

@@ -2,6 +2,7 @@
 
 pub mod booking_list;
 pub mod bookings;
+mod cause;
 pub mod cli;
 mod find;
 pub mod many;
@@ -14,7 +15,12 @@ use entity::database::StoreError;
 use entity::key::{KeyState, Operation};
 use entity::lifecycle::Keys;
 
-pub use find::{Found, History, KeyName};
+pub use cause::Cause;
+pub(crate) use find::order_digest;
+pub use find::{History, KeyName, KeyTrace};
+// The name of earlier releases.
+#[doc(hidden)]
+pub use find::KeyTrace as Found;
 
 use crate::booking::BookingSystem;
 use crate::engine::representation::UnreadableRequest;

@@ -10,6 +10,7 @@ use entity::tables::daily_count;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 
+use super::cause::Contradiction;
 use super::{Finding, Operator, OperatorError};
 use crate::booking::shown::{Change, Shown};
 use crate::booking::{Booking, LookupResult, Refusal};
@@ -50,23 +51,22 @@ impl Operator {
             return Ok(());
         }
         let found = self.look_up(&key.reservation_id).await?;
-        let said = |what: String| Err(OperatorError::Contradicted(what));
         match (&found, finding) {
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
             _ if !answers_lookups && !matches!(found, LookupResult::Found(_)) => return Ok(()),
-            (LookupResult::Held, _) => return said("it holds the booking and waits for a confirmation".into()),
-            (LookupResult::Unknown(why), _) => return said(format!("it gave no clear answer ({why})")),
+            (LookupResult::Held, _) => return Err(Contradiction::HELD.error("")),
+            (LookupResult::Unknown(why), _) => return Err(Contradiction::NO_ANSWER.error(&why.to_string())),
             (LookupResult::Found(found), Finding::Booked(id)) if key.operation == Operation::Create && found.booking_id != *id => {
-                return said(format!("it has the booking {}", found.booking_id));
+                return Err(Contradiction::BOOKED.error(&found.booking_id));
             }
             _ => {}
         }
         match self.carried_out(key, &found).await? {
-            Some(carried_out) if carried_out != matches!(finding, Finding::Booked(_)) => said(match &found {
-                LookupResult::Found(_) if key.operation == Operation::Change && carried_out => "its booking shows the change".into(),
-                LookupResult::Found(_) if key.operation == Operation::Change => "its booking does not show the change".into(),
-                LookupResult::Found(found) => format!("it has the booking {}", found.booking_id),
-                _ => "it has no such booking".into(),
+            Some(carried_out) if carried_out != matches!(finding, Finding::Booked(_)) => Err(match &found {
+                LookupResult::Found(_) if key.operation == Operation::Change && carried_out => Contradiction::CHANGED.error(""),
+                LookupResult::Found(_) if key.operation == Operation::Change => Contradiction::NOT_CHANGED.error(""),
+                LookupResult::Found(found) => Contradiction::BOOKED.error(&found.booking_id),
+                _ => Contradiction::NOT_BOOKED.error(""),
             }),
             Some(_) | None => Ok(()),
         }

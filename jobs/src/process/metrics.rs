@@ -19,6 +19,7 @@ use prometheus_client::registry::{Registry, Unit};
 
 use crate::gate::Gate;
 use crate::process::boot_clock::BootInstant;
+use crate::process::recent_calls::RecentCalls;
 use crate::process::{resources, telemetry};
 
 /// A scrape answers within this time, whatever the database does.
@@ -61,6 +62,7 @@ pub struct Metrics {
     attempts: Family<AttemptLabels, Counter>,
     calls: Family<CallLabels, Counter>,
     call_seconds: Family<CallLabel, Histogram, Seconds>,
+    recent_calls: RecentCalls,
     final_checks: Family<Label, Counter>,
     webhook_calls: Family<Label, Counter>,
     gate: Option<Gate>,
@@ -72,6 +74,7 @@ impl Default for Metrics {
             attempts: Family::default(),
             calls: Family::default(),
             call_seconds: Family::new_with_constructor(Seconds),
+            recent_calls: RecentCalls::default(),
             final_checks: Family::default(),
             webhook_calls: Family::default(),
             gate: None,
@@ -106,6 +109,7 @@ impl Metrics {
     /// `result` is one of a few classes.
     pub fn call_ended(&self, call: &'static str, result: &'static str, took_ms: i64) {
         self.calls.get_or_create(&CallLabels { call, result }).inc();
+        self.recent_calls.add(matches!(result, "unknown" | "no connection" | "busy" | "not accepted"));
         self.call_seconds.get_or_create(&CallLabel { call }).observe(f64::from(i32::try_from(took_ms).unwrap_or(i32::MAX)) / 1000.0);
     }
 
@@ -176,13 +180,18 @@ impl Exposition {
     }
 
     fn register_process(&self, registry: &mut Registry) {
-        let Metrics { attempts, calls, call_seconds, final_checks, webhook_calls, gate } = &self.metrics;
+        let Metrics { attempts, calls, call_seconds, recent_calls, final_checks, webhook_calls, gate } = &self.metrics;
         if let Some(gate) = gate {
             gate.register(registry);
         }
         registry.register("attempts", "Attempts of this process, by how they ended", attempts.clone());
         registry.register("booking_calls", "Calls to the booking system, by their result", calls.clone());
         registry.register_with_unit("booking_call", "Duration of calls to the booking system", Unit::Seconds, call_seconds.clone());
+        let recent = Family::<Label, Gauge>::default();
+        for (result, count) in ["answered", "failed"].into_iter().zip(recent_calls.counts()) {
+            recent.get_or_create(&[("result", result.to_owned())]).set(count);
+        }
+        registry.register("recent_booking_calls", "Calls to the booking system in the last three minutes", recent);
         registry.register("final_checks", "Final checks of released keys, by their result", final_checks.clone());
         registry.register("webhook_calls", "Events sent to webhooks, by their result", webhook_calls.clone());
 

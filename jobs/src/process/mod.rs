@@ -7,6 +7,7 @@ pub mod listener;
 pub mod log_limiter;
 pub mod metrics;
 pub mod monitor;
+mod recent_calls;
 mod resources;
 pub mod telemetry;
 pub(crate) mod text_file;

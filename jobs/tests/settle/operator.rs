@@ -6,7 +6,7 @@ use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{Details, Reservation};
 use jobs::engine::representation;
 use jobs::operator::booking_list::{self, ListFormat};
-use jobs::operator::{Finding, Found, KeyName, Operator, OperatorError};
+use jobs::operator::{Finding, KeyName, KeyTrace, Operator, OperatorError};
 
 use super::world::{NEITHER, World, details, new_key};
 
@@ -38,7 +38,7 @@ async fn a_key_is_found_by_its_client_reference_before_there_is_a_reservation() 
     assert!(matches!(operator.find(&name).await, Err(OperatorError::NotFound)));
     let leased = world.claim_key(entity::lifecycle::NewKey { request: serde_json::to_vec(&ordered(1)).unwrap(), ..new_key("k") }).await;
     for _ in 0..2 {
-        let Ok(Found::Key(key)) = operator.find(&name).await else { panic!("it is not found") };
+        let Ok(KeyTrace::Key(key)) = operator.find(&name).await else { panic!("it is not found") };
         assert_eq!(key.reference, leased.record.reference);
         unknown(&world, &leased).await;
     }

@@ -87,7 +87,7 @@ pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(next: Arc<E
             return Err(Problem::invalid(vec![FieldError::new("", "the address contains the character U+0000")]).into());
         }
         match request.uri().path() {
-            "/settle/preview" => receive_file(&mut request).await?,
+            "/lists/preview" | "/settle/preview" => receive_file(&mut request).await?,
             _ => receive_strictly(&mut request).await?,
         }
     }

@@ -112,6 +112,16 @@ impl<'a> Attempt<'a> {
         tracing::info!(operation = operation.as_str(), %reference, attempt, outcome = outcome.name(), "attempt ended");
         if let Outcome::Unclaimed(no_effect) = outcome {
             self.log_unclaimed(*no_effect);
+            self.note_order(outcome);
+        }
+    }
+
+    /// The key is deleted with its request, and somebody who asks about it may know only the number of the order.
+    fn note_order(&self, outcome: &Outcome) {
+        let details = crate::engine::representation::stored_details(&self.record).ok();
+        if let Some(order) = details.and_then(|details| details.client_reference).filter(|_| self.record.operation == Operation::Create) {
+            let unclaimed = Some(crate::operator::order_digest(&self.record.account, &order));
+            self.settler.0.journal.note(Entry { unclaimed, ..self.entry("attempt", (outcome.name().into(), None), self.started) });
         }
     }
 

@@ -1,144 +1,89 @@
-//! Finds the rows of a list, and the columns that count.
+//! Splits a text into rows and cells, and finds its header.
 
-use csv::{ReaderBuilder, StringRecord, Trim};
-use serde_json::{Map, Value};
-use unicode_normalization::UnicodeNormalization as _;
+use csv::{ReaderBuilder, Trim};
 
-use super::{ListError, ListFormat, is_cancelled, reference, references, unquoted};
+use super::cells::{references, unquoted};
+use super::columns::{names_a_booking_id, names_a_reference};
+use super::{ExportFormat, ListError, Place, Table};
+use crate::operator::bookings::reference;
 
-/// A row: where it is, its reference and booking id, its status, and whether it is cancelled.
-pub(super) type Row = (String, [String; 4]);
+/// The space stands for any run of white space, and comes last.
+const DELIMITERS: [u8; 5] = *b",;\t| ";
+/// A title or `sep=;` may stand above the names of the columns.
+const TITLE_ROWS: usize = 20;
 
-pub(super) fn read(text: &str, format: &ListFormat) -> Result<Vec<Row>, ListError> {
-    let columns = Columns::new(format);
-    if text.starts_with(['[', '{']) { read_json(text, &columns) } else { read_table(text, &columns) }
-}
+/// The number of its first line, and its cells.
+type Line = (u64, Vec<String>);
 
-/// The names of the columns that count, the best name first. All others are ignored.
-struct Columns([Vec<String>; 4]);
-
-impl Columns {
-    fn new(format: &ListFormat) -> Self {
-        // OCTO calls them `resellerReference` and `id`.
-        let names = |given: &Option<String>, usual: &[&str]| match given {
-            Some(name) => vec![plain(name)],
-            None => usual.iter().map(|name| (*name).to_owned()).collect(),
-        };
-        Self([
-            names(&format.reference_column, &["resellerreference", "reference"]),
-            names(&format.booking_id_column, &["bookingid", "id"]),
-            names(&None, &["status", "bookingstatus", "reservationstatus", "state"]),
-            names(&None, &["cancelled", "canceled", "iscancelled", "iscanceled", "cancelledat", "canceledat"]),
-        ])
-    }
-
-    /// Where these columns are among the names.
-    fn find(&self, names: &[String]) -> [Option<usize>; 4] {
-        let names: Vec<_> = names.iter().map(|name| plain(name)).collect();
-        self.0.each_ref().map(|wanted| wanted.iter().find_map(|wanted| names.iter().position(|name| name == wanted)))
-    }
-}
-
-/// `Booking ID` and `booking_id` are the same name. Japanese keyboards also type wide letters.
-pub(super) fn plain(name: &str) -> String {
-    name.nfkc().filter(|c| c.is_alphanumeric()).flat_map(char::to_lowercase).collect()
-}
-
-fn read_json(text: &str, columns: &Columns) -> Result<Vec<Row>, ListError> {
-    let mut objects = Vec::new();
-    // Some systems write one object per line.
-    for value in serde_json::Deserializer::from_str(text).into_iter() {
-        collect(value.map_err(|error| ListError::Json(error.to_string()))?, columns, &mut objects);
-    }
-    let row = |(number, (names, object)): (usize, (Vec<String>, Map<String, Value>))| {
-        let text = |at: usize| match object.get(&names[at]) {
-            Some(Value::String(text)) => text.clone(),
-            Some(Value::Null) | None => String::new(),
-            Some(other) => other.to_string(),
-        };
-        (format!("object {}", number + 1), columns.find(&names).map(|at| at.map(&text).unwrap_or_default()))
-    };
-    Ok(objects.into_iter().enumerate().map(row).collect())
-}
-
-/// Collects the objects that are bookings. They may be in an array, and the array in a member of another object.
-fn collect(value: Value, columns: &Columns, objects: &mut Vec<(Vec<String>, Map<String, Value>)>) {
-    match value {
-        Value::Array(values) => values.into_iter().for_each(|value| collect(value, columns, objects)),
-        Value::Object(object) => {
-            let names: Vec<_> = object.keys().cloned().collect();
-            // A booking may lack the reference, because it came through another sales channel.
-            if columns.find(&names)[0].is_some() || !object.values().any(Value::is_array) {
-                objects.push((names, object));
-            } else {
-                object.into_iter().filter(|(_, value)| value.is_array()).for_each(|(_, value)| collect(value, columns, objects));
-            }
-        }
-        _ => {}
-    }
-}
-
-fn read_table(text: &str, columns: &Columns) -> Result<Vec<Row>, ListError> {
-    // A title or `sep=;` may stand above the names of the columns.
-    const TITLE_ROWS: usize = 20;
-    let tables: Vec<_> = [b',', b';', b'\t', b'|'].into_iter().map(|delimiter| split(text, delimiter)).collect();
-    let named = tables.iter().find_map(|rows| {
-        let mut begins = rows.iter().take(TITLE_ROWS).map(|row| columns.find(&fields(row))).enumerate();
-        let (at, found) = begins.find(|(_, found)| found[0].is_some() && found[1].is_some())?;
-        Some((&rows[at + 1..], found))
-    });
-    // Without their names, the reference comes first and the booking id second.
-    let unnamed = || {
-        let begins = |row: &StringRecord| row.len() > 1 && reference(unquoted(&row[0])).is_some();
-        let rows = tables.iter().find(|rows| rows.iter().any(begins))?;
-        // The row of a booking may contain the word `cancelled`, too.
-        let names = rows.iter().take(TITLE_ROWS).filter(|row| !begins(row)).map(|row| columns.find(&fields(row)));
-        let [.., status, cancelled] = names.reduce(|one, other| [0, 1, 2, 3].map(|at| one[at].or(other[at]))).unwrap_or_default();
-        Some((&rows[..], [Some(0), Some(1), status, cancelled]))
-    };
-    let Some((rows, found)) = named.or_else(unnamed) else { return read_words(text) };
+pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError> {
+    let (names, mut lines) =
+        with_header(text, format).or_else(|| without_header(text)).or_else(|| unknown_header(text)).ok_or(ListError::Columns)?;
+    // A report repeats its header on each page.
+    lines.retain(|(_, cells)| Some(cells) != names.as_ref());
     // An unclosed quotation mark hides the rows up to the next mark, or to the end.
-    let hides_a_row = |row: &&StringRecord| {
-        let others = row.iter().enumerate().filter(|(at, _)| found[0] != Some(*at));
-        others.flat_map(|(_, field)| field.split('\n').skip(1)).any(|line| !references(line).is_empty())
+    let hides_a_row = |(_, cells): &&Line| {
+        let later_lines = cells.iter().flat_map(|cell| cell.split('\n').skip(1));
+        later_lines.filter(|line| line.contains([',', ';', '\t', '|'])).any(|line| !references(line).is_empty())
     };
     let is_odd = text.matches('"').count() % 2 == 1;
-    let last = || rows.last().filter(|row| is_odd && row.iter().any(|field| field.contains('\n')));
-    if let Some(line) = rows.iter().find(hides_a_row).or_else(last).and_then(StringRecord::position).map(csv::Position::line) {
-        return Err(ListError::Quote { line });
+    let last = || lines.last().filter(|(_, cells)| is_odd && cells.iter().any(|cell| cell.contains('\n')));
+    if let Some((line, _)) = lines.iter().find(hides_a_row).or_else(last) {
+        return Err(ListError::Quote { line: *line });
     }
-    let row = |row: &StringRecord| {
-        let line = row.position().map_or(0, csv::Position::line);
-        let mut values = found.map(|at| at.and_then(|at| row.get(at)).unwrap_or_default().to_owned());
-        // If no column is known to hold the status, only the word itself tells.
-        if found[2].or(found[3]).is_none()
-            && let Some(word) = row.iter().find(|field| is_cancelled(&plain(field)))
-        {
-            word.clone_into(&mut values[2]);
-        }
-        (format!("line {line}"), values)
+    Ok(Table { names, rows: lines.into_iter().map(|(line, cells)| (Place::Line(line), cells)).collect() })
+}
+
+type Split = (Option<Vec<String>>, Vec<Line>);
+
+fn with_header(text: &str, format: &ExportFormat) -> Option<Split> {
+    DELIMITERS.into_iter().find_map(|delimiter| {
+        let is_header = |(_, cells): &Line| names_a_reference(cells, format) && names_a_booking_id(cells, format);
+        let (header, names) = split(text, delimiter).take(TITLE_ROWS).find(is_header)?;
+        Some((Some(names), split(text, delimiter).filter(|line| line.0 > header || has_reference(line)).collect()))
+    })
+}
+
+/// Lines that begin with a reference. Those above the first one must be titles, or bookings of other sales channels, whose ids have digits.
+fn without_header(text: &str) -> Option<Split> {
+    DELIMITERS.into_iter().find_map(|delimiter| {
+        let lines: Vec<_> = split(text, delimiter).skip_while(|line| width(line) < 2 && !has_reference(line)).collect();
+        let first = lines.iter().position(|(_, cells)| cells.len() > 1 && reference(unquoted(&cells[0])).is_some())?;
+        let is_booking = |(_, cells): &Line| cells.get(1).is_some_and(|id| id.contains(|c: char| c.is_ascii_digit()));
+        lines[..first].iter().all(is_booking).then_some((None, lines))
+    })
+}
+
+/// The widest line above the first reference, so that the error can show the names that there are.
+fn unknown_header(text: &str) -> Option<Split> {
+    let above = |delimiter| split(text, delimiter).take(TITLE_ROWS).take_while(|line| !has_reference(line));
+    let lines = DELIMITERS.into_iter().filter(|delimiter| *delimiter != b' ').flat_map(above);
+    let (_, names) = lines.filter(|line| width(line) > 1).min_by_key(|line| std::cmp::Reverse(width(line)))?;
+    Some((Some(names), Vec::new()))
+}
+
+fn has_reference((_, cells): &Line) -> bool {
+    cells.iter().any(|cell| !references(cell).is_empty())
+}
+
+/// The number of cells that are not empty.
+fn width((_, cells): &Line) -> usize {
+    cells.iter().filter(|cell| !cell.is_empty()).count()
+}
+
+/// The lines that are not empty.
+fn split(text: &str, delimiter: u8) -> impl Iterator<Item = Line> {
+    let lines: Box<dyn Iterator<Item = Line>> = if delimiter == b' ' {
+        Box::new((1..).zip(text.lines().map(|line| line.split_whitespace().map(Into::into).collect())))
+    } else {
+        let reader =
+            ReaderBuilder::new().has_headers(false).flexible(true).delimiter(delimiter).trim(Trim::All).from_reader(text.as_bytes());
+        // A text in memory that is UTF-8 has no errors.
+        Box::new(reader.into_records().filter_map(Result::ok).map(move |record| {
+            // The position of a record is before the line ends that precede it.
+            let (line, byte) = record.position().map_or((0, 0), |at| (at.line(), usize::try_from(at.byte()).unwrap_or(usize::MAX)));
+            let ends = text.as_bytes().iter().skip(byte).take_while(|byte| matches!(byte, b'\r' | b'\n')).filter(|byte| **byte == b'\n');
+            (line + ends.count() as u64, record.iter().map(Into::into).collect())
+        }))
     };
-    Ok(rows.iter().map(row).collect())
-}
-
-fn split(text: &str, delimiter: u8) -> Vec<StringRecord> {
-    let reader = ReaderBuilder::new().has_headers(false).flexible(true).delimiter(delimiter).trim(Trim::All).from_reader(text.as_bytes());
-    // A text in memory that is UTF-8 has no errors.
-    reader.into_records().filter_map(Result::ok).collect()
-}
-
-fn fields(row: &StringRecord) -> Vec<String> {
-    row.iter().map(str::to_owned).collect()
-}
-
-/// Reads lines with a reference, white space and a booking id.
-fn read_words(text: &str) -> Result<Vec<Row>, ListError> {
-    let lines = text.lines().enumerate().filter_map(|(at, line)| Some((at, line.trim().split_once(char::is_whitespace)?)));
-    let rows: Vec<Row> =
-        lines.map(|(at, (first, rest))| (format!("line {}", at + 1), [first.into(), rest.into(), String::new(), String::new()])).collect();
-    match text.is_empty() {
-        true => Err(ListError::Empty),
-        false if !rows.iter().any(|(_, [first, ..])| reference(first).is_some()) => Err(ListError::Columns),
-        false => Ok(rows),
-    }
+    lines.filter(|line| width(line) > 0)
 }

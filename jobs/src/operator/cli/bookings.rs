@@ -9,7 +9,7 @@ use program::terminal::printable;
 
 use super::read_list;
 use crate::operator::Operator;
-use crate::operator::booking_list::ListFormat;
+use crate::operator::booking_list::{Export, ExportFormat};
 use crate::operator::bookings::{Difference, Listed, Standing};
 
 #[derive(Debug, Subcommand)]
@@ -19,7 +19,7 @@ pub enum BookingsCommand {
         /// The booking system's list of its bookings, as CSV or JSON; standard input if absent or `-`
         file: Option<PathBuf>,
         #[command(flatten)]
-        format: ListFormat,
+        format: ExportFormat,
         /// The list has every booking from its oldest to its newest, so also report reservations that it lacks
         #[arg(long)]
         complete: bool,
@@ -34,7 +34,11 @@ pub async fn run(
     operator: &Operator,
     BookingsCommand::Compare { file, format, complete }: &BookingsCommand,
 ) -> Result<String, Box<dyn Error>> {
-    let list = read_list(file.as_deref(), format)?;
+    let Export { list, skipped, quantities, .. } = read_list(file.as_deref(), format, *complete)?;
+    // "Nothing is missing" must not mean "nothing was read".
+    if let Some((place, flaw)) = skipped.first() {
+        return Err(format!("{place} cannot be read: {flaw}").into());
+    }
     let (mut text, mut differences) = (String::new(), 0);
     let mut line = |what: &str, reference: &str, booking_id: &str, more: &str| {
         let _ = writeln!(text, "{what}  {}  {}{}", printable(reference), printable(booking_id), printable(more));
@@ -44,7 +48,15 @@ pub async fn run(
     }
     for listed in &list.ours {
         let standing = list.standing(&listed.reference);
-        let Some(difference) = operator.compare(listed.clone(), standing).await? else { continue };
+        let Some(difference) = operator.compare(listed.clone(), standing).await? else {
+            if let Some(there) = quantities.get(&listed.reference)
+                && let Some(here) = operator.other_quantity(&listed.reference, *there).await?
+            {
+                differences += 1;
+                line("changed", &listed.reference, &listed.booking_id, &format!("  quantity {there}  here {here}"));
+            }
+            continue;
+        };
         let (what, status) = match standing {
             Standing::Unclear(status) => ("unclear", format!("  status {status}")),
             Standing::Confirmed | Standing::Cancelled => ("cancelled", String::new()),

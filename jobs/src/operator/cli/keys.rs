@@ -16,7 +16,7 @@ use super::{Action, booking_id};
 use crate::booking::LookupResult;
 use crate::config::{account, duration};
 use crate::operator::bookings::{self, Listed};
-use crate::operator::{Finding, Found, History, KeyName, Operator, OperatorError};
+use crate::operator::{Finding, History, KeyName, KeyTrace, Operator, OperatorError};
 use crate::process::boot_clock::millis;
 
 #[derive(Debug, Subcommand)]
@@ -206,14 +206,14 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
         KeysCommand::Show(name) => {
             let found = operator.find(&name.into()).await?;
             let reservation = match &found {
-                Found::Key(key) => reservation::find_any(operator.keys.db(), &key.reservation_id).await?,
-                Found::Reservation(reservation) => Some((**reservation).clone()),
-                Found::Journal(_) => None,
+                KeyTrace::Key(key) => reservation::find_any(operator.keys.db(), &key.reservation_id).await?,
+                KeyTrace::Reservation(reservation) => Some((**reservation).clone()),
+                KeyTrace::Journal(_) => None,
             };
             let history = operator.history(found.reference()).await?;
             let mut text = match &found {
-                Found::Key(key) => show(key),
-                Found::Reservation(_) | Found::Journal(_) => {
+                KeyTrace::Key(key) => show(key),
+                KeyTrace::Reservation(_) | KeyTrace::Journal(_) => {
                     let state = history.nothing_done().filter(|_| reservation.is_none()).unwrap_or_else(|| "expired".into());
                     format!("reference         {}\nstate             {}\n", found.reference(), printable(&state))
                 }
@@ -226,7 +226,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
         }
         KeysCommand::Lookup(name) => {
             let id = match operator.find(&name.into()).await {
-                Ok(Found::Key(key)) => key.reservation_id,
+                Ok(KeyTrace::Key(key)) => key.reservation_id,
                 Ok(found) => found.reference().to_owned(),
                 // Perhaps only the booking system knows it.
                 Err(OperatorError::NotFound) if uuid::Uuid::parse_str(&name.key).is_ok() => name.key.clone(),

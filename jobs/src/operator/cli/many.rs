@@ -14,7 +14,7 @@ use program::terminal::printable;
 use super::keys::operation;
 use super::{Action, operator_name, read_list};
 use crate::config::duration;
-use crate::operator::booking_list::ListFormat;
+use crate::operator::booking_list::{Export, ExportFormat};
 use crate::operator::many::Decision;
 use crate::operator::{KeyName, Operator, OperatorError};
 use crate::process::boot_clock::millis;
@@ -54,7 +54,7 @@ pub struct Settle {
     #[arg(long, value_name = "FILE")]
     bookings: PathBuf,
     #[command(flatten)]
-    format: ListFormat,
+    format: ExportFormat,
     /// The list has every booking; only then can it show that a key was not booked
     #[arg(long, requires = "listed_at")]
     complete: bool,
@@ -105,11 +105,11 @@ pub(super) async fn look_again(operator: &Operator, which: &OneOrAll, action: &A
 }
 
 pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<String, Box<dyn Error>> {
-    let list = read_list(Some(settle.bookings.as_path()), &settle.format)?;
-    let evidence = operator.evidence(&list, settle.listed_at).await?;
+    let export = read_list(Some(settle.bookings.as_path()), &settle.format, settle.complete)?;
+    let evidence = operator.evidence_of(&export, settle.listed_at).await?;
     let name = operator_name();
     let by = settle.reason.as_deref().filter(|_| settle.apply).map(|reason| (reason, &*name));
-    let (mut text, mut filter) = (String::new(), unknown(settle.account.as_ref(), settle.older_than));
+    let (mut text, mut filter) = (how_it_was_read(&export), unknown(settle.account.as_ref(), settle.older_than));
     let (mut settled, mut left) = (0, 0);
     loop {
         let page = operator.next_page(&mut filter).await?;
@@ -135,4 +135,16 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         false => writeln!(text, "{settled} can be settled, {left} unclear; nothing has changed (--apply --reason TEXT settles them)"),
     };
     Ok(text)
+}
+
+fn how_it_was_read(export: &Export) -> String {
+    let Export { list, reference_column, booking_id_column, status_columns, skipped, .. } = export;
+    let status = if status_columns.is_empty() { "none".into() } else { format!("`{}`", status_columns.join("`, `")) };
+    let period = export.period().map(|(oldest, newest)| format!(", made from {oldest} to {newest}")).unwrap_or_default();
+    let mut lines = vec![
+        format!("columns: reference `{reference_column}`, booking id `{booking_id_column}`, status {status}"),
+        format!("rows: {} ours{period}; {} of other sales channels; {} skipped", list.ours.len(), list.others.len(), skipped.len()),
+    ];
+    lines.extend(skipped.iter().map(|(place, flaw)| format!("skipped {place}: {flaw}")));
+    lines.iter().map(|line| printable(line).into_owned() + "\n").collect()
 }

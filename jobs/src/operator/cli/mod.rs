@@ -12,7 +12,7 @@ use std::path::Path;
 
 use entity::tables::operator_action::OperatorAction;
 
-use super::booking_list::{self, BookingList, ListFormat};
+use super::booking_list::{self, Export, ExportFormat};
 use crate::booking::is_booking_id;
 
 #[derive(Debug, clap::Args)]
@@ -45,7 +45,7 @@ fn booking_id(text: &str) -> Result<String, String> {
 }
 
 /// Reads a list of bookings; `-` or no file is standard input.
-fn read_list(file: Option<&Path>, format: &ListFormat) -> Result<BookingList, String> {
+fn read_list(file: Option<&Path>, format: &ExportFormat, complete: bool) -> Result<Export, String> {
     let (name, bytes) = match file.filter(|file| file.as_os_str() != "-") {
         Some(file) => (file.display().to_string(), std::fs::read(file)),
         None => {
@@ -54,7 +54,7 @@ fn read_list(file: Option<&Path>, format: &ListFormat) -> Result<BookingList, St
         }
     };
     let bytes = bytes.map_err(|error| format!("{name}: {error}"))?;
-    booking_list::read(&bytes, format).map_err(|error| format!("{name}: {error}"))
+    booking_list::examine(&bytes, format, complete).map_err(|error| format!("{name}: {error}"))
 }
 
 /// The name for the audit, as `sudo` or the login set it.

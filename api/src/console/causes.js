@@ -1,0 +1,132 @@
+// Says in the reader's language why something cannot be done. The server sends a code beside each of its sentences.
+import { fill, t, time } from "./page.js";
+
+/** @typedef {{ code: string, value?: string | null }} Cause */
+/** @typedef {{ cause?: Cause | null, sentence: string }} Reason */
+
+/** @type {Record<string, string[]>} */
+export const CAUSES = {
+  // A key stays as it is.
+  key_changed: ["the key changed, or the release job is working on it", "キーが変わったか、解放ジョブが処理中です"],
+  key_not_unknown: ["the key is {value}", "キーの状態は「{value}」です"],
+  no_such_key: ["there is no such key", "該当するキーはありません"],
+  key_expired: ["the key has expired", "キーは期限切れです"],
+  several_accounts: ["several accounts sent this key; search by its reference", "複数のアカウントがこのキーを送っています。参照番号で検索してください"],
+  several_reservations: ["several reservations have this order number; search by a reference", "この注文番号の予約が複数あります。参照番号で検索してください"],
+  database_failed: ["the database failed", "データベースでエラーが発生しました"],
+  may_still_arrive: [
+    "a request for this key may still reach the booking system in the next {value} s",
+    "このキーのリクエストが、あと {value} 秒は予約システムに届く可能性があります",
+  ],
+  no_booking_system: ["BOOKING_URL is not set, so the booking system cannot be asked", "BOOKING_URL が未設定のため、予約システムに照会できません"],
+  nothing_to_ask: ["the booking system supports neither lookups nor deduplication", "予約システムが照会にも重複排除にも対応していません"],
+
+  // The booking system says otherwise.
+  booking_exists: ["the booking system does not confirm this: it has the booking {value}", "予約システムには予約 {value} があります"],
+  no_such_booking: ["the booking system does not confirm this: it has no such booking", "予約システムにこの予約はありません"],
+  booking_held: ["the booking system holds the booking and waits for a confirmation", "予約システムで仮予約のまま、確定を待っています"],
+  no_clear_answer: ["the booking system gave no clear answer ({value})", "予約システムの回答を読み取れません（{value}）"],
+  change_shown: ["the booking system shows the change", "予約システムでは変更済みです"],
+  change_not_shown: ["the booking system does not show the change", "予約システムでは変更されていません"],
+
+  // A list does not tell.
+  list_shows_no_change: ["a list does not show whether a booking was changed", "予約が変更されたかどうかは、一覧では分かりません"],
+  booking_cancelled: ["its booking is cancelled there", "予約システムではキャンセル済みです"],
+  partly_cancelled: ["its booking is partly cancelled there", "予約システムでは一部がキャンセル済みです"],
+  status_unclear: ["its booking has the status “{value}” there", "予約システムでの状態は「{value}」です"],
+  several_bookings: ["the list has several bookings for it: {value}", "一覧に複数の予約があります: {value}"],
+  reference_unread: ["its reference is in a skipped row or in another column", "参照番号が、読み取れない行か別の列にあります"],
+  rows_skipped: ["the list is not complete, because a row cannot be read", "読み取れない行があるため、一覧は完全ではありません"],
+  older_than_list: ["its reservation is older than the list", "予約が一覧の期間より前のものです"],
+  needs_later_list: [
+    "only a complete list that was made after {value} can tell",
+    "{value} より後に作成した、すべての予約を含む一覧でなければ分かりません",
+  ],
+
+  // A list cannot be used.
+  list_empty: ["the list is empty", "一覧が空です"],
+  list_not_text: ["the file is neither CSV nor JSON; save the list as CSV", "CSV でも JSON でもないファイルです。一覧を CSV で保存してください"],
+  list_encoding: ["line {value} is in another encoding; name the encoding of the list", "{value} 行目の文字コードが違います。一覧の文字コードを指定してください"],
+  list_has_nul: ["the list has NUL characters; if it is UTF-16, name the encoding utf-16le", "一覧に NUL 文字があります。UTF-16 の場合は、文字コードに utf-16le を指定してください"],
+  list_not_json: ["the list begins like JSON, but is not: {value}", "一覧を JSON として読み取れません: {value}"],
+  quote_not_closed: ["a quotation mark after line {value} is never closed", "{value} 行目以降に、閉じられていない引用符があります"],
+  no_columns: ["no line names the columns, and none begins with a reference", "見出しの行も、参照番号で始まる行もありません"],
+  no_reference_column: ["name the column with the references; the list has {value}", "参照番号の列を指定してください。一覧の列: {value}"],
+  no_booking_id_column: ["name the column with the booking ids; the list has {value}", "予約システムの ID の列を指定してください。一覧の列: {value}"],
+  no_status_column: ["no column has the name that you gave for the status; the list has {value}", "指定した状態の列がありません。一覧の列: {value}"],
+  nothing_of_ours: ["no row has a reference of this service; name the column with the references", "このサービスの参照番号がどの行にもありません。参照番号の列を指定してください"],
+  list_is_a_page: ["the list is not complete: it is one page of several ({value})", "一覧は複数ページのうちの 1 ページだけで、完全ではありません（{value}）"],
+  list_lacks_booking: ["the list is not complete: it lacks the confirmed booking {value}", "確定済みの予約 {value} がないため、一覧は完全ではありません"],
+  list_of_the_future: ["the list cannot have been made at a time that has not come yet", "一覧の作成日時が未来になっています"],
+
+  // A row is skipped.
+  row_fields: ["it has {value} fields, which is not the number of the columns", "項目が {value} 個あり、列の数と合いません"],
+  row_without_booking_id: ["it has no readable booking id", "予約システムの ID を読み取れません"],
+  row_id_rounded: ["a program has rounded the booking id {value}; export the ids as text", "ID {value} は数値として丸められています。ID を文字列として書き出してください"],
+  row_several_references: ["it has several references in one place", "1 つの項目に参照番号が複数あります"],
+  row_broken_reference: ["its reference is cut or broken", "参照番号が途中で切れています"],
+
+  // A request had no effect.
+  no_connection: ["there was no connection to the booking system", "予約システムに接続できませんでした"],
+  booking_system_busy: ["the booking system was too busy", "予約システムが混雑していました"],
+  call_not_accepted: ["the booking system did not accept our call (status {value})", "予約システムが呼び出しを受け付けませんでした（ステータス {value}）"],
+
+  // The result of a call is unknown.
+  timed_out: ["no response in time", "時間内に応答なし"],
+  disconnected: ["the connection broke", "接続が切れた"],
+  unreadable: ["an unreadable response", "読み取れない応答"],
+  undecided: ["no decision yet", "未確定"],
+  not_shown: ["a change that the booking does not show", "変更が予約に反映されていない"],
+};
+
+/** These values differ from key to key, and only the greatest matters. */
+const GROWING = ["needs_later_list", "may_still_arrive"];
+
+/**
+ * A newer server may send a code that this page lacks. Its own sentence is shown then.
+ * @type {(cause: Cause | null | undefined, sentence: string) => string}
+ */
+export function explain(cause, sentence) {
+  if (!cause || !Object.hasOwn(CAUSES, cause.code)) return sentence;
+  let value = cause.value ?? "";
+  // A list that is made in this very second would still be too early.
+  if (cause.code === "needs_later_list") value = time(Math.ceil(Date.parse(value) / 1000) * 1000);
+  if (cause.code === "key_not_unknown") value = t(value);
+  return fill(cause.code, { value }, CAUSES);
+}
+
+/**
+ * The message for a problem of the operator API.
+ * @param {{ cause?: Cause, code?: string, detail: string }} problem
+ */
+export function explainProblem({ cause, code, detail }) {
+  if (code === "storage-unavailable") return t("databaseAway");
+  const why = explain(cause, detail);
+  return why === detail ? detail : fill("notDone", { why: why[0].toUpperCase() + why.slice(1) });
+}
+
+/**
+ * A line for each reason why keys stay as they are.
+ * @param {Reason[]} reasons
+ */
+export function stays(reasons) {
+  /** @type {Map<string, { reason: Reason, n: number }>} */
+  const lines = new Map();
+  /** @param {Reason} reason */
+  const size = ({ cause }) => Number(cause?.value) || Date.parse(cause?.value ?? "");
+  for (const reason of reasons) {
+    const name = reason.cause && GROWING.includes(reason.cause.code) ? reason.cause.code : explain(reason.cause, reason.sentence);
+    const line = lines.get(name) ?? { reason, n: 0 };
+    lines.set(name, { reason: size(reason) > size(line.reason) ? reason : line.reason, n: line.n + 1 });
+  }
+  return [...lines.values()].map(({ reason, n }) => fill("stays", { n, why: explain(reason.cause, reason.sentence) }));
+}
+
+/**
+ * The result of a call or of an attempt, for the history. What an operator wrote has no code and stays as it is.
+ * @param {{ result: string, result_code?: string | null, cause?: Cause | null }} event
+ */
+export function resultOf({ result, result_code: code, cause }) {
+  if (!code || t(code) === code || (code === "unknown" && !cause)) return result;
+  return [t(code), cause && explain(cause, ""), cause?.value].filter(Boolean).join(": ");
+}

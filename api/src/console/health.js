@@ -1,0 +1,55 @@
+// Booking system, database and jobs: whether each works at this moment. What cannot be read is shown as unknown, never as it was before.
+import { $, duration, element, fill, ROOT, t } from "./page.js";
+
+/** A server whose database hangs may not answer at all. */
+export const READ_WITHIN_MS = 8000;
+
+/** @typedef {{ name: string, look: "" | "bad" | "unknown", text: string }} Line */
+/** @typedef {{ job: string, overdue: boolean, last_success_age_ms: number }} Job */
+
+/** @type {(name: string) => Line} */
+const unknown = (name) => ({ name, look: "unknown", text: t("notRead") });
+
+/** @type {(path: string) => Promise<Response>} */
+const get = (path) => fetch(`${ROOT}${path}`, { signal: AbortSignal.timeout(READ_WITHIN_MS) });
+
+/**
+ * The value of one line of /metrics, or NaN if there is none.
+ * @type {(metrics: string, series: string) => number}
+ */
+function metric(metrics, series) {
+  const line = metrics.split("\n").find((line) => line.startsWith(`reservation_api_${series} `));
+  return Number(line?.split(" ").pop());
+}
+
+/** @type {(metrics: string) => Line} */
+function bookingSystem(metrics) {
+  const name = "bookingSystem";
+  const failed = metric(metrics, 'recent_booking_calls{result="failed"}');
+  const all = failed + metric(metrics, 'recent_booking_calls{result="answered"}');
+  if (Number.isNaN(all)) return unknown(name);
+  if (all === 0) return { name, look: "unknown", text: t("noCalls") };
+  return { name, look: failed > all / 5 ? "bad" : "", text: failed > 0 ? fill("failing", { n: failed, all }) : t("good") };
+}
+
+/** @returns {Promise<Line[]>} */
+async function databaseAndJobs() {
+  const response = await get("/health/ready");
+  const { jobs, code } = /** @type {{ jobs: Job[], code?: string }} */ (await response.json());
+  // Any other failure comes from a proxy, which knows nothing about the database.
+  if (!response.ok) return [code === "storage-unavailable" ? { name: "database", look: "bad", text: t("stands") } : unknown("database"), unknown("jobs")];
+  /** @type {(job: Job) => Line} */
+  const line = (job) => ({ name: job.job, look: job.overdue ? "bad" : "", text: `${t("job")} ${duration(job.last_success_age_ms / 1000)} ${t("ago")}` });
+  return [{ name: "database", look: "", text: t("good") }, ...jobs.map(line)];
+}
+
+/** Returns the text of /metrics, which is empty if it could not be read. */
+export async function showHealth() {
+  const [metrics, others] = await Promise.all([
+    get("/metrics").then((response) => (response.ok ? response.text() : "")).catch(() => ""),
+    databaseAndJobs().catch(() => [unknown("database"), unknown("jobs")]),
+  ]);
+  const lines = [bookingSystem(metrics), ...others];
+  $("health").replaceChildren(...lines.map(({ name, look, text }) => element("li", `${t(name)}: ${text}`, { className: look })));
+  return metrics;
+}

@@ -1,0 +1,69 @@
+// What all parts of the console share: elements, the language, and texts in it.
+import { TEXTS } from "./texts.js";
+
+/** The address of the service, which may have a sub-path. */
+export const ROOT = new URL("..", import.meta.url).href.replace(/\/$/, "");
+
+/** @type {(id: string) => HTMLElement} */
+export const $ = (id) => /** @type {HTMLElement} */ (document.getElementById(id));
+
+/** @param {string} name */
+export function saved(name) {
+  try {
+    return sessionStorage.getItem(name);
+  } catch {
+    return null;
+  }
+}
+
+/** @type {(name: string, value: string) => void} */
+export function save(name, value) {
+  try {
+    sessionStorage.setItem(name, value);
+  } catch {
+    // A private window keeps nothing.
+  }
+}
+
+export let language = saved("language") ?? (navigator.language.startsWith("ja") ? "ja" : "en");
+
+export function switchLanguage() {
+  language = language === "en" ? "ja" : "en";
+  save("language", language);
+}
+
+/**
+ * The text with this name. An unknown name stands for itself.
+ * @type {(name: string, texts?: Record<string, string[]>) => string}
+ */
+export const t = (name, texts = TEXTS) => (Object.hasOwn(texts, name) ? texts[name][language === "ja" ? 1 : 0] : name);
+
+/**
+ * The text with this name, with values for its `{places}`. Braces in a value stay as they are.
+ * @type {(name: string, values: Record<string, string | number>, texts?: Record<string, string[]>) => string}
+ */
+export const fill = (name, values, texts) => t(name, texts).replace(/{(\w+)}/g, (place, key) => `${values[key] ?? place}`);
+
+/** @type {(tag: string, text?: string, properties?: object) => HTMLElement} */
+export function element(tag, text, properties = {}) {
+  const made = Object.assign(document.createElement(tag), properties);
+  if (text !== undefined) made.textContent = text;
+  return made;
+}
+
+/** @param {number} seconds */
+export function duration(seconds) {
+  for (const [unit, length] of Object.entries({ days: 86400, hours: 3600, minutes: 60 })) {
+    if (seconds >= 2 * length) return `${Math.floor(seconds / length)} ${t(unit)}`;
+  }
+  return `${Math.max(0, Math.floor(seconds))} ${t("seconds")}`;
+}
+
+/**
+ * The same in every region: 2026-12-20 10:42:20, and the time zone of this computer.
+ * @param {string | number} at
+ */
+export function time(at) {
+  const zone = new Date(at).toLocaleTimeString("en", { timeZoneName: "short" }).split(" ").pop();
+  return `${new Date(at).toLocaleString("sv-SE")} ${zone}`;
+}

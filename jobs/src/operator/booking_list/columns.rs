@@ -1,0 +1,195 @@
+//! Knows the columns by their names, and reads a row by them.
+
+use super::cells::{begins_a_reference, is_real_id, is_rounded, plain, references, unquoted};
+use super::{Export, ExportError, ExportFormat, Flaw, Table};
+use crate::operator::bookings::{Listed, Standing};
+
+// All names and words are in `plain` letters. Of several names, the best comes first. OCTO has `resellerReference` and `id`.
+const REFERENCE: [&str; 3] = ["resellerreference", "reference", "参照番号"];
+const BOOKING_ID: [&str; 6] = ["bookingid", "bookingno", "bookingnumber", "予約番号", "予約id", "id"];
+const QUANTITY: [&str; 3] = ["quantity", "qty", "数量"];
+
+const STATUS: [&str; 4] = ["status", "bookingstatus", "reservationstatus", "state"];
+const CANCELLED: [&str; 6] = ["cancelled", "canceled", "iscancelled", "iscanceled", "cancelledat", "canceledat"];
+const AFFIRMED: [&str; 8] = ["confirmed", "isconfirmed", "booked", "isbooked", "active", "isactive", "success", "valid"];
+/// Parts of the name of a column that may be a status.
+const LIKE_STATUS: [&str; 12] =
+    ["status", "state", "result", "outcome", "zustand", "statut", "estado", "stato", "ステータス", "状態", "状況", "結果"];
+/// Parts of the name of a column that may speak against a booking.
+const LIKE_CANCELLED: [&str; 13] = [
+    "cancelled",
+    "canceled",
+    "cancellation",
+    "canceldate",
+    "deleted",
+    "refunded",
+    "voided",
+    "rejected",
+    "failed",
+    "storn",
+    "annul",
+    "キャンセル",
+    "取消",
+];
+/// A column with one of these words may be a status, whatever its name.
+const STATUS_WORDS: [&str; 17] = [
+    "confirmed",
+    "cancelled",
+    "canceled",
+    "failed",
+    "rejected",
+    "declined",
+    "expired",
+    "pending",
+    "onhold",
+    "refunded",
+    "void",
+    "storniert",
+    "確定",
+    "キャンセル",
+    "キャンセル済み",
+    "取消",
+    "仮予約",
+];
+
+/// The status of a booking that stands. Any other may mean, in any language, that it does not.
+const CONFIRMED: [&str; 10] = ["confirmed", "booked", "active", "ok", "paid", "completed", "redeemed", "noshow", "upgraded", "rebooked"];
+/// How databases and spreadsheets write "no" and "yes".
+const NO: [&str; 6] = ["false", "f", "no", "n", "0", "null"];
+const YES: [&str; 5] = ["true", "t", "yes", "y", "1"];
+
+/// How a column speaks about a booking. A column that only may be a status never shows a cancellation: it may be about the payment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Status,
+    Cancelled,
+    Affirmed,
+    MaybeStatus,
+    MaybeCancelled,
+}
+
+/// What a row says.
+pub(super) enum Row<'a> {
+    Ours {
+        booking: Listed,
+        standing: Standing<'a>,
+        quantity: Option<i32>,
+    },
+    /// A booking of another sales channel.
+    Other {
+        reference: String,
+        booking_id: String,
+    },
+}
+
+/// Where the columns are that count.
+pub(super) struct Columns {
+    names: Vec<String>,
+    reference: usize,
+    /// All columns of that name.
+    booking_id: Vec<usize>,
+    quantity: Option<usize>,
+    statuses: Vec<(usize, Kind)>,
+    confirmed: Option<String>,
+}
+
+/// The places of the columns that have the `given` name, or else the best of the `usual` ones.
+fn places<'a>(names: impl IntoIterator<Item = &'a String>, given: Option<&str>, usual: &[&str]) -> Vec<usize> {
+    let names: Vec<_> = names.into_iter().map(|name| plain(name)).collect();
+    let called = |wanted: &str| (0..names.len()).filter(|at| !wanted.is_empty() && names[*at] == wanted).collect::<Vec<_>>();
+    match given {
+        Some(name) => called(&plain(name)),
+        None => usual.iter().map(|name| called(name)).find(|places| !places.is_empty()).unwrap_or_default(),
+    }
+}
+
+pub(super) fn names_a_reference<'a>(names: impl IntoIterator<Item = &'a String>, format: &ExportFormat) -> bool {
+    !places(names, format.list.reference_column.as_deref(), &REFERENCE).is_empty()
+}
+
+pub(super) fn names_a_booking_id(names: &[String], format: &ExportFormat) -> bool {
+    !places(names, format.list.booking_id_column.as_deref(), &BOOKING_ID).is_empty()
+}
+
+impl Columns {
+    pub(super) fn find(table: &Table, format: &ExportFormat) -> Result<Self, ExportError> {
+        let header = table.names.as_deref().unwrap_or_default();
+        // Without a header, the reference comes first and the booking id second.
+        let required = |given: Option<&str>, usual: &[&str], (unnamed, wanted): (usize, &str), option| match places(header, given, usual) {
+            _ if table.names.is_none() && given.is_none() => Ok(vec![unnamed]),
+            places if places.is_empty() => {
+                let found = table.names.as_ref().map_or_else(|| "no header".into(), |names| names.join(", ").chars().take(300).collect());
+                Err(ExportError::NoColumn { wanted: given.unwrap_or(wanted).into(), option, found })
+            }
+            places => Ok(places),
+        };
+        let reference = required(format.list.reference_column.as_deref(), &REFERENCE, (0, "reference"), "--reference-column")?[0];
+        let booking_id = required(format.list.booking_id_column.as_deref(), &BOOKING_ID, (1, "booking_id"), "--booking-id-column")?;
+        let named = format.status_column.as_deref().map(|name| required(Some(name), &[], (0, ""), "--status-column")).transpose()?;
+        let width = table.rows.first().map_or(0, |(_, cells)| cells.len());
+        let names = table.names.clone().unwrap_or_else(|| (1..=width).map(|number| number.to_string()).collect());
+        let has_status_word =
+            |at: usize| table.rows.iter().filter_map(|(_, cells)| cells.get(at)).any(|cell| STATUS_WORDS.contains(&&*plain(cell)));
+        let kind = |at: usize| match &*plain(&names[at]) {
+            _ if at == reference || booking_id.contains(&at) => None,
+            name if CANCELLED.contains(&name) => Some(Kind::Cancelled),
+            _ if let Some(named) = &named => named.contains(&at).then_some(Kind::Status),
+            name if STATUS.contains(&name) => Some(Kind::Status),
+            name if AFFIRMED.contains(&name) => Some(Kind::Affirmed),
+            name if LIKE_CANCELLED.iter().any(|part| name.contains(part)) => Some(Kind::MaybeCancelled),
+            name if LIKE_STATUS.iter().any(|part| name.contains(part)) => Some(Kind::MaybeStatus),
+            _ => (table.names.is_none() || has_status_word(at)).then_some(Kind::MaybeStatus),
+        };
+        let statuses = (0..names.len()).filter_map(|at| Some((at, kind(at)?))).collect();
+        let quantity = places(header, None, &QUANTITY).first().copied();
+        Ok(Self { names, reference, booking_id, quantity, statuses, confirmed: format.list.confirmed_status.clone() })
+    }
+
+    /// An export without rows, which names the columns.
+    pub(super) fn describe(&self) -> Export {
+        Export {
+            reference_column: self.names[self.reference].clone(),
+            booking_id_column: self.names[self.booking_id[0]].clone(),
+            status_columns: self.statuses.iter().map(|(at, _)| self.names[*at].clone()).collect(),
+            ..Export::default()
+        }
+    }
+
+    pub(super) fn read<'a>(&self, cells: &'a [String]) -> Result<Row<'a>, Flaw> {
+        // A comma or a line break in a name has moved the other cells.
+        if cells.len() != self.names.len() {
+            return Err(Flaw::Fields { found: cells.len(), expected: self.names.len() });
+        }
+        let cell = |at: usize| unquoted(&cells[at]);
+        let (named, booking_id) = (cell(self.reference), cell(self.booking_id[0]).to_owned());
+        let mut references = references(named);
+        match references.pop() {
+            None if begins_a_reference(named) => Err(Flaw::BrokenReference),
+            None => Ok(Row::Other { reference: named.into(), booking_id }),
+            Some(_) if !references.is_empty() => Err(Flaw::SeveralReferences),
+            Some(_) if is_rounded(&booking_id) => Err(Flaw::Rounded(booking_id)),
+            Some(_) if !is_real_id(&booking_id) || self.booking_id.iter().any(|at| cell(*at) != booking_id) => Err(Flaw::NoBookingId),
+            Some(reference) => {
+                let said: Vec<_> = self.statuses.iter().map(|(at, kind)| self.standing(*kind, cell(*at))).collect();
+                let cancelled = said.iter().find(|said| **said == Standing::Cancelled);
+                let standing = cancelled.or_else(|| said.iter().find(|said| **said != Standing::Confirmed));
+                let quantity = self.quantity.and_then(|at| cell(at).parse().ok());
+                Ok(Row::Ours { booking: Listed { reference, booking_id }, standing: *standing.unwrap_or(&Standing::Confirmed), quantity })
+            }
+        }
+    }
+
+    fn standing<'a>(&self, kind: Kind, cell: &'a str) -> Standing<'a> {
+        let word = &*plain(cell);
+        // A mark such as ✓ has no letters, so it is compared as it is.
+        let is_named = self.confirmed.as_deref().is_some_and(|named| named == cell || (!word.is_empty() && plain(named) == word));
+        match kind {
+            Kind::Status if matches!(word, "cancelled" | "canceled") => Standing::Cancelled,
+            Kind::Cancelled if YES.contains(&word) => Standing::Cancelled,
+            Kind::Status | Kind::MaybeStatus if cell.is_empty() || CONFIRMED.contains(&word) || is_named => Standing::Confirmed,
+            Kind::Cancelled | Kind::MaybeCancelled if cell.is_empty() || NO.contains(&word) => Standing::Confirmed,
+            Kind::Affirmed if YES.contains(&word) || is_named => Standing::Confirmed,
+            _ => Standing::Unclear(cell),
+        }
+    }
+}

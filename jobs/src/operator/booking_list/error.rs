@@ -1,0 +1,114 @@
+//! Why a list, or one of its rows, cannot be read.
+
+use std::fmt;
+
+use crate::operator::Cause;
+use crate::process::text_file::Undecodable;
+
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+pub enum ListError {
+    #[error("the list is empty")]
+    Empty,
+    #[error("this is {0}; save the list as CSV")]
+    NoText(&'static str),
+    #[error("{0}; say with --encoding what the list is, such as windows-1252 or shift_jis")]
+    Encoding(#[from] Undecodable),
+    #[error("the list contains NUL characters; if it is UTF-16 without a byte order mark, add --encoding utf-16le")]
+    Nul,
+    #[error("the list begins like JSON, but is not: {0}")]
+    Json(String),
+    #[error("no line names the columns `reference` and `booking_id`, and none begins with a reference; see --reference-column")]
+    Columns,
+    #[error("{row}: this reference has no readable booking id")]
+    BookingId { row: String },
+    #[error("{row}: a program has rounded the booking id {booking_id}; export the ids as text")]
+    Rounded { row: String, booking_id: String },
+    #[error("{row}: several references in one place")]
+    References { row: String },
+    #[error("a quotation mark after line {line} is never closed")]
+    Quote { line: u64 },
+    #[error("none of the {0} bookings in the list has a reference of this service (a UUID of version 7); see --reference-column")]
+    NothingOfOurs(usize),
+}
+
+/// Why [`examine`](super::examine) cannot use a list.
+#[derive(Debug, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum ExportError {
+    #[error(transparent)]
+    List(#[from] ListError),
+    #[error("no column is called `{wanted}`; the list has {found}; name the right one with {option}")]
+    NoColumn { wanted: String, option: &'static str, found: String },
+    #[error("the list is not complete: it is one page of several ({0}); export all pages as one list")]
+    Page(String),
+}
+
+impl From<&ExportError> for Cause {
+    fn from(error: &ExportError) -> Self {
+        let text = error.to_string();
+        match error {
+            ExportError::NoColumn { option: "--reference-column", found, .. } => Self::about("no_reference_column", found, text),
+            ExportError::NoColumn { option: "--booking-id-column", found, .. } => Self::about("no_booking_id_column", found, text),
+            ExportError::NoColumn { found, .. } => Self::about("no_status_column", found, text),
+            ExportError::Page(sign) => Self::about("list_is_a_page", sign, text),
+            ExportError::List(error) => match error {
+                ListError::Empty => Self::new("list_empty", text),
+                ListError::NoText(_) => Self::new("list_not_text", text),
+                ListError::Encoding(Undecodable { line, .. }) => Self::about("list_encoding", line, text),
+                ListError::Nul => Self::new("list_has_nul", text),
+                ListError::Json(why) => Self::about("list_not_json", why, text),
+                ListError::Quote { line } => Self::about("quote_not_closed", line, text),
+                ListError::NothingOfOurs(_) => Self::new("nothing_of_ours", text),
+                ListError::Columns => Self::new("no_columns", text),
+                // Only `read` fails for a single row.
+                ListError::BookingId { .. } | ListError::Rounded { .. } | ListError::References { .. } => Self::new("other", text),
+            },
+        }
+    }
+}
+
+/// Where a row is. Both count from 1.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Place {
+    Line(u64),
+    /// Among the bookings of a JSON list.
+    Object(u64),
+}
+
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Line(number) => write!(f, "line {number}"),
+            Self::Object(number) => write!(f, "object {number}"),
+        }
+    }
+}
+
+/// Why a row cannot be read.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Flaw {
+    #[error("it has {found} fields instead of {expected}")]
+    Fields { found: usize, expected: usize },
+    #[error("it has no readable booking id")]
+    NoBookingId,
+    #[error("a program has rounded the booking id {0}; export the ids as text")]
+    Rounded(String),
+    #[error("it has several references in one place")]
+    SeveralReferences,
+    #[error("its reference is cut or broken")]
+    BrokenReference,
+}
+
+impl From<&Flaw> for Cause {
+    fn from(flaw: &Flaw) -> Self {
+        let text = flaw.to_string();
+        match flaw {
+            Flaw::Fields { found, .. } => Self::about("row_fields", found, text),
+            Flaw::NoBookingId => Self::new("row_without_booking_id", text),
+            Flaw::Rounded(booking_id) => Self::about("row_id_rounded", booking_id, text),
+            Flaw::SeveralReferences => Self::new("row_several_references", text),
+            Flaw::BrokenReference => Self::new("row_broken_reference", text),
+        }
+    }
+}
