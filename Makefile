@@ -56,6 +56,7 @@ test-browser: build ## try Swagger UI and the TypeScript helper in Chromium (SCR
 lint: deny ## check formatting, lints, licences and sources
 	cargo fmt --all --check
 	cargo clippy --workspace --all-targets -- -D warnings
+	.ci/lint-scripts
 
 lint-openapi: ## check openapi.yaml with two validators and a linter (needs Python and Node.js)
 	.ci/lint-openapi
