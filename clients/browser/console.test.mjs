@@ -210,8 +210,10 @@ async function signedIn(options) {
 
 /** Makes a key whose outcome is unknown, and returns its reference. The booking system has booked. */
 async function lose() {
-  const { instance } = await (await book(`lost-${Math.random()}`, "ERROR")).json();
-  return instance.split("/").pop();
+  const key = `lost-${Math.random()}`;
+  await book(key, "ERROR");
+  const found = await fetch(`${service.url}/operator/keys/${key}`, { headers: { Authorization: `Bearer ${service.operatorToken}` } });
+  return (await found.json()).reference;
 }
 
 for (const [name, options, words] of [

@@ -38,7 +38,7 @@ pub(super) fn references(field: &str) -> Vec<String> {
 /// Whether a spreadsheet has written a long number as `4.7E+15`, or another program as `4711.0`.
 pub(super) fn is_rounded(booking_id: &str) -> bool {
     let number = booking_id.replace(',', ".").to_lowercase();
-    number.parse::<f64>().is_ok() && (number.contains("e+") || number.ends_with(".0"))
+    number.parse::<f64>().is_ok() && (number.contains("e+") || (number.contains('.') && number.contains('e')) || number.ends_with(".0"))
 }
 
 /// Whether the field has the beginning of one of our references. A narrow column or a line break may have cut it.

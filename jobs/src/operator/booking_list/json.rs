@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Map, Value};
 
-use super::cells::plain;
+use super::cells::{plain, references};
 use super::columns::names_a_reference;
 use super::{ExportError, ExportFormat, ListError, Place, Table};
 
@@ -20,7 +20,8 @@ pub(super) fn read(text: &str, format: &ExportFormat, complete: bool) -> Result<
         walk.visit(&whole, None);
     } else {
         // The error will show its names.
-        walk.bookings.push(first_element(&whole).ok_or(ListError::Empty)?.clone());
+        let unnamed = || if references(text).is_empty() { ListError::Empty } else { ListError::Columns };
+        walk.bookings.push(first_element(&whole).ok_or_else(unnamed)?.clone());
     }
     let Walk { bookings, beside, .. } = walk;
     if complete && let Some(sign) = beside.into_iter().find_map(|(name, value)| sign_of_a_page(name, value, bookings.len())) {

@@ -17,7 +17,7 @@ type Line = (u64, Vec<String>);
 
 pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError> {
     let (names, mut lines) =
-        with_header(text, format).or_else(|| without_header(text)).or_else(|| unknown_header(text)).ok_or(ListError::Columns)?;
+        with_header(text, format).or_else(|| without_header(text, format)).or_else(|| unknown_header(text)).ok_or(ListError::Columns)?;
     // A report repeats its header on each page.
     lines.retain(|(_, cells)| Some(cells) != names.as_ref());
     // An unclosed quotation mark hides the rows up to the next mark, or to the end.
@@ -44,11 +44,13 @@ fn with_header(text: &str, format: &ExportFormat) -> Option<Split> {
 }
 
 /// Lines that begin with a reference. Those above the first one must be titles, or bookings of other sales channels, whose ids have digits.
-fn without_header(text: &str) -> Option<Split> {
+fn without_header(text: &str, format: &ExportFormat) -> Option<Split> {
     DELIMITERS.into_iter().find_map(|delimiter| {
         let lines: Vec<_> = split(text, delimiter).skip_while(|line| width(line) < 2 && !has_reference(line)).collect();
         let first = lines.iter().position(|(_, cells)| cells.len() > 1 && reference(unquoted(&cells[0])).is_some())?;
-        let is_booking = |(_, cells): &Line| cells.get(1).is_some_and(|id| id.contains(|c: char| c.is_ascii_digit()));
+        let is_booking = |(_, cells): &Line| {
+            !names_a_reference(cells, format) && cells.get(1).is_some_and(|id| id.contains(|c: char| c.is_ascii_digit()))
+        };
         lines[..first].iter().all(is_booking).then_some((None, lines))
     })
 }
