@@ -226,6 +226,7 @@ function confirmed(question, evidence = []) {
   const dialog = $("confirm");
   dialog.returnValue = "no";
   dialog.showModal();
+  dialog.scrollTop = 0;
   return new Promise((resolve) => dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes"), { once: true }));
 }
 

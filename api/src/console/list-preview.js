@@ -49,7 +49,8 @@ export function listPreview(reading, proposals) {
     skipped.append(element("li", fill(line ? "skippedLine" : "skippedObject", { n: line ?? object ?? 0, why: explain(cause, why) })));
   }
   const verdicts = element("ul", undefined, { className: "verdicts", tabIndex: 0, ariaLabel: t("verdicts") });
-  for (const proposal of proposals) {
+  // The keys that would change come first.
+  for (const proposal of [...proposals.filter((one) => !one.unclear), ...proposals.filter((one) => one.unclear)]) {
     const item = element("li", undefined, { className: proposal.unclear ? "unclear" : "" });
     item.append(element("code", proposal.key.reference), " ", element("span", verdict(proposal)));
     verdicts.append(item);

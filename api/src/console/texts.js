@@ -22,7 +22,7 @@ export const TEXTS = {
   created: ["Created", "作成"], expired: ["The key has expired.", "キーは期限切れです。"], answers: ["Reservations and changes per second", "予約・変更 / 秒"],
   failures: ["Errors per second", "エラー / 秒"], calls: ["Booking calls per second", "予約システムの呼び出し / 秒"], latency: ["Booking call, average ms", "呼び出しの平均時間 (ms)"],
   needReason: ["Say why. The reason is stored.", "理由を入力してください。記録に残ります。"], needBooking: ["Enter the booking id.", "予約システムの ID を入力してください。"],
-  away: ["The server cannot be reached.", "サーバーに接続できません。"], maybeSent: ["May have been sent until", "送信された可能性のある最終時刻"],
+  away: ["The server does not answer.", "サーバーから応答がありません。"], maybeSent: ["May have been sent until", "送信された可能性のある最終時刻"],
   sayBooked: ["Record that this was booked as {id}? Every retry then gets the confirmed response.", "{id} として予約されていたと登録しますか？ 以後の再送には、確定済みのレスポンスを返します。"],
   sayNotBooked: ["Record that this was not booked? A retry may then book it. First make sure that no request for it is still running in the booking system.", "予約されていなかったと登録しますか？ 以後の再送で予約される可能性があります。予約システムで処理中のリクエストがないことを、先に確認してください。"],
   isNow: ["Done. The key is now: ", "完了しました。キーの状態: "], askLook: ["Let the release job look this key up again now?", "解放ジョブに、このキーを今すぐ再照会させますか？"],
