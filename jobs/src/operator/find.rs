@@ -66,7 +66,10 @@ impl History {
     #[must_use]
     pub fn why_nothing_was_done(&self) -> Option<Cause> {
         let end = self.journal.iter().rfind(|entry| entry.what == "attempt").filter(|end| end.result == "unclaimed")?;
-        let call = self.journal.iter().rfind(|entry| entry.attempt == end.attempt && entry.what != "attempt")?;
+        let Some(call) = self.journal.iter().rfind(|entry| entry.attempt == end.attempt && entry.what != "attempt") else {
+            // Its turn at the gate did not come in time.
+            return Some(Cause::new("not_sent", "nothing was done: the request was not sent to the booking system"));
+        };
         let done = match call.what.as_str() {
             "change" => "changed",
             "cancel" => "cancelled",
@@ -203,5 +206,28 @@ impl Operator {
         // An attempt without effect has its end twice: under its key, and under its `client_reference`.
         journal.dedup_by(|one, other| one.unclaimed.is_some() && other.unclaimed.is_some() && one.attempt == other.attempt);
         Ok(History { journal, actions: operator_action::of_reference(self.keys.db(), reference).await? })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_request_that_was_never_sent_does_not_count_as_expired() {
+        let end = attempt_journal::Model {
+            id: 1,
+            reference: "r".into(),
+            attempt: 1,
+            what: "attempt".into(),
+            result: "unclaimed".into(),
+            status: None,
+            duration_ms: 1,
+            at_ms: 1,
+            worker: "w".into(),
+            request_id: None,
+            unclaimed: None,
+        };
+        assert_eq!(History { journal: vec![end], actions: Vec::new() }.why_nothing_was_done().map(|cause| cause.code), Some("not_sent"));
     }
 }
