@@ -94,6 +94,7 @@ package: ## build the Debian package (needs cargo-deb; it is installed)
 	target/release/api --write-manual target/manual
 	target/release/jobs --write-manual target/manual
 	target/release/migration --write-manual target/manual
+	target/release/reservation-ctl --write-manual target/manual
 	cargo deb -p api --no-build --no-strip
 
 test-package: package ## install, upgrade and remove the package on a server in a container (needs root on Debian)

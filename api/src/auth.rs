@@ -16,7 +16,7 @@ use tracing::Span;
 use crate::problem::{Code, Problem};
 use crate::storage;
 
-pub const LOCAL_ACCOUNT: &str = "local";
+pub const LOCAL_ACCOUNT: &str = api_token::LOCAL_ACCOUNT;
 /// A token stays valid for this long after the beginning of its last check, however long the check took. So every process refuses a revoked
 /// token within 5 s.
 const TOKEN_VALID: Duration = Duration::from_secs(4);

@@ -5,10 +5,11 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use entity::tables::api_token::Role;
 use jobs::config::{BookingArgs, DatabaseArgs, KeyArgs, Protocol, ScheduleArgs, account, duration, duration_or_zero};
+pub use jobs::operator::cli::octo::OctoCommand;
+pub use jobs::operator::cli::tokens::TokenCommand;
+use jobs::operator::cli::webhooks::WebhookCommand;
 
-use crate::commands::webhooks::WebhookCommand;
 use crate::idempotency::key::KeySyntax;
 
 /// Reservation API with safe retries: a POST with an Idempotency-Key books at most once
@@ -41,39 +42,6 @@ pub enum Command {
     /// Tell an account about its reservations: create, list and test webhooks
     #[command(subcommand)]
     Webhook(WebhookCommand),
-}
-
-#[derive(Debug, Subcommand)]
-pub enum OctoCommand {
-    /// Print each mistake on a line of its own; exit with status 0 if there is none
-    Check,
-}
-
-#[derive(Debug, Subcommand)]
-pub enum TokenCommand {
-    /// Create a token and print it on standard output; it is never shown again
-    Create {
-        /// Account of the token; an account may have several tokens
-        #[arg(long, value_parser = account)]
-        account: String,
-        /// Role of the token: client or operator
-        #[arg(long, default_value = "client", value_parser = role)]
-        role: Role,
-    },
-    /// List the fingerprints of all tokens
-    List,
-    /// Revoke a token; running servers refuse it within 5 s
-    Revoke {
-        /// Fingerprint from `list`: the first 8 or more hexadecimal digits of the token's SHA-256
-        #[arg(value_parser = fingerprint, required_unless_present = "all", conflicts_with = "all")]
-        fingerprint: Option<String>,
-        /// Revoke every token, such as after the restore of an old backup
-        #[arg(long)]
-        all: bool,
-        /// With --all: a token to keep; may be repeated
-        #[arg(long, value_name = "FINGERPRINT", value_parser = fingerprint, requires = "all")]
-        except: Vec<String>,
-    },
 }
 
 #[derive(Debug, Clone, Args)]
@@ -196,15 +164,6 @@ pub struct RateLimit(pub Option<(NonZeroU32, Duration)>);
 
 fn socket_address(text: &str) -> Result<SocketAddr, String> {
     text.parse().map_err(|_| "must be an IP address and a port, such as 127.0.0.1:8000 or [::1]:8000".into())
-}
-
-fn role(text: &str) -> Result<Role, String> {
-    text.parse().map_err(|_| "must be client or operator".into())
-}
-
-fn fingerprint(text: &str) -> Result<String, String> {
-    let hex = text.len() >= 8 && text.len() <= 64 && text.bytes().all(|b| b.is_ascii_hexdigit());
-    if hex { Ok(text.to_ascii_lowercase()) } else { Err("must be 8 to 64 hexadecimal digits".into()) }
 }
 
 /// The error messages never repeat a token.

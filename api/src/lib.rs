@@ -6,7 +6,6 @@
 
 pub mod auth;
 pub mod body;
-pub mod commands;
 pub mod config;
 pub mod console;
 pub mod entity_tag;
@@ -28,4 +27,4 @@ pub mod storage;
 
 // The paths of earlier releases.
 #[doc(hidden)]
-pub use commands::{octo, tokens, webhooks};
+pub use jobs::operator::cli::{octo, tokens, webhooks};

@@ -1,14 +1,14 @@
-//! `api`: serves everything; prints the document; runs the sandbox alone; makes tokens.
+//! `api` serves everything, prints the document, or runs the sandbox alone. Its other commands are those of `reservation-ctl`.
 
 use std::error::Error;
 use std::process::ExitCode;
 
-use api::commands::webhooks::{self, WebhookCommand};
-use api::commands::{octo, tokens};
-use api::config::{Arguments, Command, OctoCommand, TokenCommand};
+use api::config::{Arguments, Command};
 use api::{openapi, serve};
+use clap::CommandFactory as _;
+use jobs::operator::cli;
 use mimalloc::MiMalloc;
-use program::StopSignal;
+use program::arguments::{parse_as, show_used_settings};
 use program::terminal::{print_error, show};
 
 /// Takes less processor time for a request than the allocator of the C library (`docs/benchmarks.md`).
@@ -20,7 +20,7 @@ fn main() -> ExitCode {
 }
 
 async fn parse_and_run() -> ExitCode {
-    let arguments: Arguments = match program::arguments::parse() {
+    let arguments: Arguments = match parse_as(show_used_settings(Arguments::command(), uses_setting)) {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };
@@ -40,44 +40,26 @@ async fn parse_and_run() -> ExitCode {
     }
 }
 
-async fn run(Arguments { command, settings }: Arguments) -> Result<(), Box<dyn Error>> {
-    settings.booking.use_proxies();
+fn uses_setting(command: &[&str], setting: &str) -> bool {
     match command {
-        None => serve::serve(settings).await,
-        Some(Command::Sandbox { protocol }) => serve::serve_sandbox(protocol, settings).await,
-        Some(Command::Octo(OctoCommand::Check)) => {
-            show(&octo::check(&settings.booking).await?);
-            Ok(())
-        }
-        Some(Command::Openapi) => {
-            show(&openapi::document::yaml());
-            Ok(())
-        }
-        Some(Command::Token(command)) => {
-            let mut stop = StopSignal::receive()?;
-            let db = match &command {
-                TokenCommand::Create { .. } => jobs::config::open(&settings.database, &mut stop).await?,
-                TokenCommand::List | TokenCommand::Revoke { .. } => jobs::config::open_existing(&settings.database, &mut stop).await?,
-            };
-            print(stop.unless("the database", tokens::run(&db, &command)).await?);
-            Ok(())
-        }
-        Some(Command::Webhook(command)) => {
-            let mut stop = StopSignal::receive()?;
-            let db = match &command {
-                WebhookCommand::Create { .. } => jobs::config::open(&settings.database, &mut stop).await?,
-                _ => jobs::config::open_existing(&settings.database, &mut stop).await?,
-            };
-            print(stop.unless("the database", webhooks::run(&db, &command)).await?);
-            Ok(())
-        }
+        ["openapi"] => false,
+        ["sandbox"] => matches!(setting, "SANDBOX_LISTEN" | "BOOKING_PROTOCOL" | "DATABASE_URL"),
+        _ => cli::uses_setting(command, setting),
     }
 }
 
-/// The text goes to standard output, and the note to standard error.
-fn print((text, note): (String, Option<String>)) {
-    show(&text);
-    if let Some(note) = note {
-        print_error(note);
-    }
+async fn run(Arguments { command, settings }: Arguments) -> Result<(), Box<dyn Error>> {
+    settings.booking.use_proxies();
+    let command = match command {
+        None => return serve::serve(settings).await,
+        Some(Command::Sandbox { protocol }) => return serve::serve_sandbox(protocol, settings).await,
+        Some(Command::Openapi) => {
+            show(&openapi::document::yaml());
+            return Ok(());
+        }
+        Some(Command::Octo(command)) => cli::Command::Octo(command),
+        Some(Command::Token(command)) => cli::Command::Token(command),
+        Some(Command::Webhook(command)) => cli::Command::Webhook(command),
+    };
+    command.run(cli::Settings { database: &settings.database, booking: &settings.booking, keys: &settings.keys }).await
 }

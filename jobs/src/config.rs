@@ -328,16 +328,26 @@ pub async fn open(database: &DatabaseArgs, stop: &mut StopSignal) -> Result<Data
     Ok(db)
 }
 
-/// Opens the database for a command that reports or changes what is in it. It does not create a SQLite file: the command would find nothing there,
-/// and its user would not notice that `DATABASE_URL` is wrong.
+/// Opens the database for a command that reports or changes what is in it. It creates neither a SQLite file nor the first tables: the command would
+/// find nothing there, and its user would not notice that `DATABASE_URL` is wrong.
 ///
 /// # Errors
-/// As [`open`], and if the file does not exist.
+/// As [`open`], and if the database does not exist or is empty.
 pub async fn open_existing(database: &DatabaseArgs, stop: &mut StopSignal) -> Result<Database, Box<dyn Error>> {
-    if let Some(file) = migration::connect::missing_file(&database.database_url) {
-        return Err(format!("there is no database {}; set DATABASE_URL as for the server", file.display()).into());
-    }
-    open(database, stop).await
+    migration::connect::require_file(&database.database_url)?;
+    let mut start = Start { database_url: &database.database_url, stop };
+    let db = start.step("the database", Database::connect(&database.settings())).await?;
+    let migrate = async {
+        if db.is_empty().await {
+            return Err(
+                "the database has no tables of this service; set DATABASE_URL as for the server, or run `reservation-ctl migration up`"
+                    .into(),
+            );
+        }
+        db.migrate().await.map_err(Box::<dyn Error>::from)
+    };
+    start.step("the migration of its schema", migrate).await?;
+    Ok(db)
 }
 
 /// Checks the name of an account.

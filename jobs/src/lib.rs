@@ -5,9 +5,11 @@
 //! - [`booking`] has the adapters of booking systems, and [`gate`] lets through only as many calls as the system can serve.
 //! - [`scheduled`] runs three jobs: one takes over keys whose worker is gone, one deletes expired keys, and one delivers [`webhooks`].
 //! - [`operator`] is what `reservation-ctl` and the console can do.
+//! - [`command_line`] has the programs `jobs` and `reservation-ctl`.
 //! - [`process`] is what any of our processes needs, whatever it serves.
 
 pub mod booking;
+pub mod command_line;
 pub mod config;
 pub mod engine;
 pub mod gate;

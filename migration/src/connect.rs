@@ -69,11 +69,11 @@ pub(crate) enum Place {
     Postgres(Box<PgConnectOptions>),
 }
 
-/// The SQLite file of this URL, if it does not exist yet.
+/// The SQLite file of this URL with its whole path, if it does not exist yet.
 #[must_use]
 pub fn missing_file(url: &str) -> Option<PathBuf> {
     match Place::of(url) {
-        Ok(Place::Sqlite(file)) if !file.exists() => Some(file),
+        Ok(Place::Sqlite(file)) if !file.exists() => Some(std::path::absolute(&file).unwrap_or(file)),
         Ok(_) | Err(_) => None,
     }
 }
@@ -92,6 +92,14 @@ pub fn options(url: &str) -> Result<ConnectOptions, ConnectError> {
 /// As [`options`].
 pub fn postgres_options(url: &str) -> Result<PgConnectOptions, ConnectError> {
     options(url)?.get_url().parse().map(plain).map_err(|error| unreadable(url, &error))
+}
+
+/// Keeps a command from creating a SQLite file, in which it would find nothing.
+///
+/// # Errors
+/// One line for the user, if the file does not exist.
+pub fn require_file(url: &str) -> Result<(), String> {
+    missing_file(url).map_or(Ok(()), |file| Err(format!("there is no database {}; set DATABASE_URL as for the server", file.display())))
 }
 
 /// Opens a pool. It waits up to `timeout` if the server does not listen yet, and for as long as another process has

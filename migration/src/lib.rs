@@ -15,6 +15,7 @@ use crate::connect::CHECK_WITHIN;
 use crate::session::Sessions;
 
 pub mod backup;
+pub mod command;
 pub mod connect;
 mod event_trigger;
 mod migrations;
@@ -197,6 +198,15 @@ pub async fn status(db: &DatabaseConnection, sessions: Sessions) -> Result<Vec<(
     tx.rollback().await?;
     let own = Migrator::migrations().iter().map(|migration| migration.name().to_owned()).collect();
     Ok(applied.union(&own).map(|name| (name.clone(), applied.contains(name))).collect())
+}
+
+/// Whether no release has ever used this database. It is false if the database cannot be asked: [`up`] says why.
+pub async fn is_empty(db: &DatabaseConnection, sessions: Sessions) -> bool {
+    let status = match db.get_database_backend() {
+        DatabaseBackend::Postgres => timeout(CHECK_WITHIN, status(db, sessions)).await.ok(),
+        _ => Some(status(db, sessions).await),
+    };
+    matches!(status, Some(Ok(migrations)) if migrations.iter().all(|(_, applied)| !applied))
 }
 
 /// Runs the same DDL on both databases. `{bytes}`, `{int}` and `{serial}` stand for types that have different names

@@ -1,10 +1,9 @@
 //! `cargo run -p migration -- up|status`. `api` and `jobs` also migrate the schema at their start.
 
-use clap::{Parser, Subcommand};
-use migration::session::Sessions;
-use migration::start::Start;
+use clap::Parser;
+use migration::command::MigrationCommand;
 use program::StopSignal;
-use program::terminal::{print_error, say};
+use program::terminal::{print_error, show};
 use std::error::Error;
 use std::process::ExitCode;
 use std::time::Duration;
@@ -20,15 +19,7 @@ struct Arguments {
     #[arg(long, env = "DATABASE_ACQUIRE_TIMEOUT", default_value = "5s", value_parser = humantime::parse_duration, global = true)]
     database_acquire_timeout: Duration,
     #[command(subcommand)]
-    command: Command,
-}
-
-#[derive(Subcommand)]
-enum Command {
-    /// Apply all pending migrations; many processes may do this at once
-    Up,
-    /// List all migrations, and whether each is applied
-    Status,
+    command: MigrationCommand,
 }
 
 fn main() -> ExitCode {
@@ -51,16 +42,6 @@ async fn parse_and_run() -> ExitCode {
 
 async fn run(arguments: Arguments) -> Result<(), Box<dyn Error>> {
     let mut stop = StopSignal::receive()?;
-    let mut start = Start { database_url: &arguments.database_url, stop: &mut stop };
-    let sessions = Sessions::of(&arguments.database_url);
-    let mut options = migration::connect::options(&arguments.database_url)?;
-    options.max_connections(1);
-    let db = start.step("the database", migration::connect::open(options, arguments.database_acquire_timeout)).await?;
-    if matches!(arguments.command, Command::Up) {
-        start.step("the migration of its schema", migration::up(&db, sessions)).await?;
-    }
-    for (name, applied) in start.step("its schema", migration::status(&db, sessions)).await? {
-        say(format_args!("{} {name}", if applied { "applied" } else { "pending" }));
-    }
+    show(&arguments.command.run(&arguments.database_url, arguments.database_acquire_timeout, &mut stop).await?);
     Ok(())
 }

@@ -1,4 +1,5 @@
-//! A wall clock of its own for a process. Its monotonic clocks stay right.
+//! A wall clock of its own for a process. Its monotonic clocks stay right, unless `FAST_BOOT_CLOCK` is set: then the clock of leases and
+//! time limits counts a second for every microsecond.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -20,6 +21,7 @@ int clock_gettime(clockid_t id, struct timespec *now) {
     static int (*real)(clockid_t, struct timespec *);
     if (!real) real = dlsym(RTLD_NEXT, "clock_gettime");
     int result = real(id, now);
+    if (id == CLOCK_BOOTTIME && getenv("FAST_BOOT_CLOCK")) now->tv_sec = now->tv_sec * 1000000 + now->tv_nsec / 1000;
     int file = id == CLOCK_REALTIME ? open(getenv("CLOCK_FILE"), O_RDONLY | O_CLOEXEC) : -1;
     if (file < 0) return result;
     char text[100] = "", *next = text;

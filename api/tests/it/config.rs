@@ -8,7 +8,6 @@ tests!(sqlite [
     a_bad_setting_stops_the_start_and_is_named,
     a_misspelt_setting_stops_the_start,
     a_failed_start_prints_no_secret,
-    a_command_about_existing_data_creates_no_database,
     a_port_in_use_stops_the_start,
     help_lists_every_setting,
     a_flag_overrides_the_environment,
@@ -120,18 +119,6 @@ async fn a_read_only_database_stops_the_start(case: &Case) {
     for setup in [case.api(&upstream), case.jobs(&upstream)] {
         let ended = setup.set("DATABASE_URL", &url).run().await;
         assert!(ended.expect_refusal().stderr.contains("read-only"), "{ended:?}");
-    }
-}
-
-/// An empty new database would answer every question with "nothing".
-async fn a_command_about_existing_data_creates_no_database(case: &Case) {
-    let upstream = case.upstream().await;
-    let file = case.folder().join("absent.db");
-    let url = format!("sqlite://{}?mode=rwc", file.display());
-    for command in [case.jobs(&upstream).arguments(["keys", "list"]), case.api(&upstream).arguments(["token", "list"])] {
-        let ended = command.set("DATABASE_URL", &url).run().await;
-        assert!(ended.expect_refusal().stderr.contains("there is no database"), "{ended:?}");
-        assert!(!file.exists());
     }
 }
 

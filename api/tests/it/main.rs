@@ -21,6 +21,7 @@ mod backup;
 mod booking_responses;
 mod caller_gone;
 mod changes;
+mod command_line;
 mod config;
 mod content_codings;
 mod crash;

@@ -61,12 +61,8 @@ async fn a_person_runs_commands_as_the_service(case: &Case) {
         ("keys list", "keys list\n", ""),
     ] {
         let text = run(arguments);
-        assert!(text.contains("--setenv=SUDO_USER=kim ") && text.ends_with(&format!("/usr/bin/reservation-jobs {passed}{list}")), "{text}");
+        let program = if arguments.starts_with("jobs") { "/usr/bin/reservation-jobs" } else { "/usr/lib/reservation-api/reservation-ctl" };
+        assert!(text.contains("--setenv=SUDO_USER=kim ") && text.ends_with(&format!("{program} {passed}{list}")), "{text}");
     }
     assert!(run("api token list").contains("/usr/bin/reservation-api token list"));
-    // Without the package, there is a program of this name.
-    let (_upstream, _service) = case.start_service().await;
-    for arguments in [&["keys", "list"][..], &["jobs", "keys", "list"], &["api", "token", "list"]] {
-        case.program("reservation-ctl").arguments(arguments.iter().copied()).run().await.expect_success();
-    }
 }

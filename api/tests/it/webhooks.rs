@@ -174,6 +174,7 @@ async fn a_receiver_that_hangs_delays_no_other(case: &Case) {
 }
 
 async fn a_webhook_for_an_account_without_callers_says_so(case: &Case) {
+    case.program("migration").arguments(["up"]).run().await.expect_success();
     let says = async |account: &str| {
         webhook(case, &["create", "--account", account, "https://shop.example/"]).await.expect_success().stderr.clone()
     };

@@ -114,6 +114,11 @@ impl Database {
         migration::up(&self.0.pool, self.0.sessions).await
     }
 
+    /// Whether no release has ever used this database. It is false if the database cannot be asked.
+    pub async fn is_empty(&self) -> bool {
+        migration::is_empty(&self.0.pool, self.0.sessions).await
+    }
+
     /// Says why the database does not answer, if that can be found out. The pool itself only says that it waited in vain.
     pub async fn find_fault(&self) -> Option<String> {
         migration::start::find_blocker(&self.0.url).await

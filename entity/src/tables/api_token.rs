@@ -8,6 +8,9 @@ use strum::{Display, EnumString};
 
 use crate::database::{Database, StoreError};
 
+/// The account of every request while there is no token.
+pub const LOCAL_ACCOUNT: &str = "local";
+
 /// Times are milliseconds since the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
 #[sea_orm(table_name = "api_token")]

@@ -7,6 +7,7 @@ use entity::lifecycle::Keys;
 use entity::tables::attempt_journal;
 use entity::tables::booking_reference;
 use entity::tables::webhook;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::process::boot_clock::{BootInstant, millis};
@@ -43,37 +44,33 @@ impl DeleteExpiredKeys {
     /// [`StoreError`]: the next run goes on.
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<u64, StoreError> {
         let began = BootInstant::now();
-        let mut deleted = 0;
-        while let Some(batch) = self.batch(self.keys.expire(self.batch), began, stop).await? {
-            deleted += batch;
-        }
-        let (retention_ms, limit) = (millis(self.retention), self.batch * 10);
-        while self.batch(attempt_journal::delete_orphaned(self.keys.db(), retention_ms, limit), began, stop).await?.is_some() {}
-        while self.batch(booking_reference::delete_orphaned(self.keys.db(), retention_ms, limit), began, stop).await?.is_some() {}
-        while self.batch(webhook::delete_old(self.keys.db(), KEEP_EVENTS_MS, limit), began, stop).await?.is_some() {}
+        let (db, retention_ms, rows) = (self.keys.db(), millis(self.retention), self.batch * 10);
+        let deleted = self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
+        self.in_batches(rows, || attempt_journal::delete_orphaned(db, retention_ms, rows), began, stop).await?;
+        self.in_batches(rows, || booking_reference::delete_orphaned(db, retention_ms, rows), began, stop).await?;
+        self.in_batches(rows, || webhook::delete_old(db, KEEP_EVENTS_MS, rows), began, stop).await?;
         Ok(deleted)
     }
 
-    /// Deletes one batch and pauses. `None`: nothing is left, or the time is up.
-    async fn batch(
+    /// Deletes batches until one is not `full`, or the time is up. On a busy service more rows expire during every pause, so no batch is ever empty.
+    async fn in_batches<F: Future<Output = Result<u64, StoreError>>>(
         &self,
-        delete: impl Future<Output = Result<u64, StoreError>>,
+        full: u64,
+        delete: impl Fn() -> F,
         began: BootInstant,
         stop: &CancellationToken,
-    ) -> Result<Option<u64>, StoreError> {
-        if stop.is_cancelled() || began.elapsed_ms() >= millis(self.time_limit) {
-            return Ok(None);
-        }
-        let batch_began = BootInstant::now();
-        let deleted = delete.await?;
-        if deleted > 0 {
-            // Leave two thirds of the time to others. SQLite has one writer, and processes that wait for it only poll.
-            let pause = self.pause.max(batch_began.elapsed() * 2);
-            tokio::select! {
-                () = stop.cancelled() => {}
-                () = tokio::time::sleep(pause) => {}
+    ) -> Result<u64, StoreError> {
+        let mut all = 0;
+        while !stop.is_cancelled() && began.elapsed() < self.time_limit {
+            let batch_began = Instant::now();
+            let deleted = delete().await?;
+            all += deleted;
+            if deleted < full {
+                break;
             }
+            // Leave two thirds of the time to others. SQLite has one writer, and processes that wait for it only poll.
+            stop.run_until_cancelled(tokio::time::sleep(self.pause.max(batch_began.elapsed() * 2))).await;
         }
-        Ok((deleted > 0).then_some(deleted))
+        Ok(all)
     }
 }

@@ -166,7 +166,7 @@ impl DeliverWebhooks {
                     webhook = event.webhook_id,
                     event = event.id,
                     answer = text,
-                    "gave up an event; see `api webhook send-again`"
+                    "gave up an event; see `reservation-ctl webhook send-again`"
                 );
             }
             noted.push((event, text, next));
@@ -177,7 +177,7 @@ impl DeliverWebhooks {
         webhook::answered(&self.db, &noted).await?;
         for id in gone {
             webhook::disable(&self.db, id).await?;
-            tracing::warn!(webhook = id, "a webhook answered 410 and is switched off; see `api webhook enable`");
+            tracing::warn!(webhook = id, "a webhook answered 410 and is switched off; see `reservation-ctl webhook enable`");
         }
         Ok(())
     }

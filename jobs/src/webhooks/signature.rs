@@ -5,15 +5,14 @@
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use hmac::{Hmac, KeyInit as _, Mac as _};
-use sha2::{Digest as _, Sha256};
+use sha2::Sha256;
 
 const PREFIX: &str = "whsec_";
 
-/// A secret of 32 random bytes from the operating system.
+/// A secret of 32 random bytes.
 #[must_use]
 pub fn new_secret() -> String {
-    let random = [uuid::Uuid::new_v4().into_bytes(), uuid::Uuid::new_v4().into_bytes()].concat();
-    format!("{PREFIX}{}", BASE64_STANDARD.encode(Sha256::digest(random)))
+    format!("{PREFIX}{}", BASE64_STANDARD.encode(rand::random::<[u8; 32]>()))
 }
 
 /// The header `webhook-signature`: one signature for each secret.

@@ -3,11 +3,12 @@
 use std::collections::BTreeSet;
 use std::error::Error as _;
 use std::ffi::{OsStr, OsString};
+use std::io::Write as _;
 use std::path::Path;
 use std::process::ExitCode;
 
-use clap::error::{ContextKind, ContextValue};
-use clap::{Arg, Command, Parser};
+use clap::error::{ContextKind, ContextValue, ErrorKind};
+use clap::{Arg, Command, FromArgMatches, Parser};
 use clap_complete::Shell;
 
 use crate::terminal::print_error;
@@ -17,28 +18,27 @@ use crate::terminal::print_error;
 /// # Errors
 /// The exit status: 0 after `--help`, `--version` and `--write-manual`, otherwise 2.
 pub fn parse<T: Parser>() -> Result<T, ExitCode> {
+    parse_as(T::command())
+}
+
+/// As [`parse`], for a command whose name or help was changed.
+///
+/// # Errors
+/// As [`parse`].
+pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> {
     if let [_, flag, folder] = std::env::args_os().collect::<Vec<_>>().as_slice()
         && flag == "--write-manual"
     {
-        return Err(write_manual(T::command(), folder.as_ref()));
+        return Err(write_manual(command, folder.as_ref()));
     }
-    if let Some(name) = quoted_setting(&T::command(), std::env::vars_os()) {
+    if let Some(name) = quoted_setting(&command, std::env::vars_os()) {
         print_error(format_args!("the value of {name} is in quotes, which `docker --env-file` keeps as a part of it: remove them"));
         return Err(ExitCode::from(2));
     }
-    let arguments = T::try_parse().map_err(|error| {
-        if !error.use_stderr() {
-            let _ = error.print();
-            return ExitCode::SUCCESS;
-        }
-        let mut command = T::command();
-        // A command knows how its arguments are displayed only after this.
-        command.build();
-        print_error(one_line(&error, &command));
-        ExitCode::from(2)
-    })?;
+    let matches = command.try_get_matches_from_mut(std::env::args_os());
+    let arguments = matches.and_then(|matches| T::from_arg_matches(&matches)).map_err(|error| explain(&error, &mut command))?;
     let environment = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()).collect();
-    for (name, meant) in misspelt_settings(&T::command(), &environment) {
+    for (name, meant) in misspelt_settings(&command, &environment) {
         if protects_bookings(&meant) {
             print_error(format_args!("{name} is not a setting; did you mean {meant}?"));
             return Err(ExitCode::from(2));
@@ -46,6 +46,40 @@ pub fn parse<T: Parser>() -> Result<T, ExitCode> {
         print_error(format_args!("warning: {name} is not a setting and is ignored; did you mean {meant}?"));
     }
     Ok(arguments)
+}
+
+/// Prints the help that was asked for, the commands of a group that was named alone, or the mistake.
+fn explain(error: &clap::Error, command: &mut Command) -> ExitCode {
+    if !error.use_stderr() {
+        let _ = error.print();
+        return ExitCode::SUCCESS;
+    }
+    if matches!(error.kind(), ErrorKind::MissingSubcommand | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand)
+        && let Err(help) = command.try_get_matches_from_mut(std::env::args_os().chain(["-h".into()]))
+        && help.kind() == ErrorKind::DisplayHelp
+    {
+        let _ = write!(std::io::stderr(), "{help}");
+    } else {
+        print_error(one_line(error, command));
+    }
+    ExitCode::from(2)
+}
+
+/// Lets the help of each command show only the settings that it `uses`, and that of a group none. `uses` gets the words of the command and the name of
+/// the setting. Every command still accepts all settings, so that a script can pass the same flags to each.
+#[must_use]
+pub fn show_used_settings(program: Command, uses: impl Fn(&[&str], &str) -> bool) -> Command {
+    fn show_in(command: Command, group: &[&str], settings: &[Arg], uses: &dyn Fn(&[&str], &str) -> bool) -> Command {
+        let name = command.get_name().to_owned();
+        let words = [group, &[&name]].concat();
+        let is_group = command.has_subcommands();
+        let is_used = |setting: &Arg| !is_group && setting.get_env().and_then(OsStr::to_str).is_some_and(|name| uses(&words, name));
+        // A command that has its own copy of a global argument does not inherit it.
+        let copies = settings.iter().map(|setting| setting.clone().hide(!is_used(setting)));
+        command.args(copies).mut_subcommands(|inner| show_in(inner, &words, settings, uses))
+    }
+    let settings: Vec<Arg> = program.get_arguments().filter(|argument| argument.is_global_set()).cloned().collect();
+    program.mut_subcommands(|command| show_in(command, &[], &settings, &uses))
 }
 
 /// clap's message in one line, without the value of a secret setting.
@@ -103,6 +137,7 @@ fn write_manual(command: Command, folder: &Path) -> ExitCode {
     let name = match command.get_name() {
         "api" => "reservation-api",
         "jobs" => "reservation-jobs",
+        "reservation-ctl" => "reservation-ctl",
         _ => "reservation-migration",
     };
     let mut command = command.name(name).bin_name(name);

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 use std::fmt::Display;
-use std::io::Write as _;
+use std::io::{IsTerminal as _, Write as _};
 use std::path::PathBuf;
 use std::sync::mpsc;
 use std::time::Duration;
@@ -66,6 +66,15 @@ pub fn say(line: impl Display) {
 pub fn show(text: &str) {
     for line in text.lines() {
         let _ = writeln!(std::io::stdout(), "{}", printable(line));
+    }
+}
+
+/// Replaces the last line of standard error, if that is a terminal. An empty text clears the line.
+pub fn show_progress(text: &str) {
+    if std::io::stderr().is_terminal() {
+        // The cursor returns to the beginning, so that a line of the log covers the text.
+        let line = format!("\r\u{1b}[K{}\r", printable(text));
+        briefly(move || _ = std::io::stderr().write_all(line.as_bytes()));
     }
 }
 

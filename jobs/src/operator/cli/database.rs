@@ -1,4 +1,4 @@
-//! `jobs database`: backup and restore of a SQLite database.
+//! `reservation-ctl database`: backup and restore of a SQLite database.
 
 use std::path::PathBuf;
 

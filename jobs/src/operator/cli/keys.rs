@@ -1,4 +1,4 @@
-//! `jobs keys`
+//! `reservation-ctl keys`
 
 use std::error::Error;
 use std::fmt::Write as _;

@@ -1,16 +1,22 @@
-//! The operator's commands. They work while the service runs.
+//! The operator's commands. They work while the service runs. [`Command`] lists them, and each group has a file.
 
 pub mod bookings;
+mod command;
 pub mod database;
 pub mod keys;
 mod many;
+pub mod octo;
 pub mod person;
 pub mod report;
+pub mod tokens;
+pub mod webhooks;
 
 use std::io::Read as _;
 use std::path::Path;
 
 use entity::tables::operator_action::OperatorAction;
+
+pub use command::{Command, Settings, uses_setting};
 
 use super::booking_list::{self, Export, ExportFormat};
 use crate::booking::is_booking_id;

@@ -1,4 +1,4 @@
-//! `jobs report`
+//! `reservation-ctl report`
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;

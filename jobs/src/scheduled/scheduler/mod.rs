@@ -60,6 +60,8 @@ pub struct ScheduledJob {
     worker: String,
     /// Locked while a run is under way. Holds when the last scheduled run began.
     running: Arc<Mutex<Option<BootInstant>>>,
+    /// After this long a run takes no more work.
+    time_limit: Duration,
     /// No run takes longer unless it hangs.
     hangs_after: Duration,
     stop: CancellationToken,
@@ -69,7 +71,7 @@ impl ScheduledJob {
     /// `worker` names this process in the table `job_run`.
     #[must_use]
     pub fn release(job: ReleaseStaleLeases, db: Database, worker: String, stop: CancellationToken) -> Self {
-        let hangs_after = job.takes_at_most() + DATABASE_MAY_TAKE;
+        let (time_limit, hangs_after) = (job.time_limit, job.takes_at_most() + DATABASE_MAY_TAKE);
         let run: Run = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {
@@ -79,13 +81,13 @@ impl ScheduledJob {
                 Ok(Report { sentence: report.sentence(), settled_nothing })
             })
         });
-        Self { name: RELEASE, run, db, worker, running: Arc::default(), hangs_after, stop }
+        Self { name: RELEASE, run, db, worker, running: Arc::default(), time_limit, hangs_after, stop }
     }
 
     /// As [`ScheduledJob::release`].
     #[must_use]
     pub fn cleanup(job: DeleteExpiredKeys, db: Database, worker: String, stop: CancellationToken) -> Self {
-        let hangs_after = job.time_limit + DATABASE_MAY_TAKE;
+        let (time_limit, hangs_after) = (job.time_limit, job.time_limit.saturating_add(DATABASE_MAY_TAKE));
         let run: Run = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {
@@ -93,18 +95,18 @@ impl ScheduledJob {
                 Ok(Report { sentence: (deleted > 0).then(|| format!("{deleted} deleted")), settled_nothing: false })
             })
         });
-        Self { name: CLEANUP, run, db, worker, running: Arc::default(), hangs_after, stop }
+        Self { name: CLEANUP, run, db, worker, running: Arc::default(), time_limit, hangs_after, stop }
     }
 
     /// As [`ScheduledJob::release`].
     #[must_use]
     pub fn webhooks(job: DeliverWebhooks, worker: String, stop: CancellationToken) -> Self {
-        let (db, hangs_after) = (job.db.clone(), job.time_limit + CALL_TIMEOUT + DATABASE_MAY_TAKE);
+        let (db, time_limit, hangs_after) = (job.db.clone(), job.time_limit, job.time_limit + CALL_TIMEOUT + DATABASE_MAY_TAKE);
         let run: Run = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move { Ok(Report { sentence: job.run_once(&stop).await?.sentence(), settled_nothing: false }) })
         });
-        Self { name: WEBHOOKS, run, db, worker, running: Arc::default(), hangs_after, stop }
+        Self { name: WEBHOOKS, run, db, worker, running: Arc::default(), time_limit, hangs_after, stop }
     }
 
     /// Starts a scheduled run. Skips it if the last one is still under way, or if the library is catching up after a pause of the process.
@@ -126,35 +128,56 @@ impl ScheduledJob {
         }
     }
 
-    /// Runs the job now. Returns false if it failed or settled nothing because the booking system gave no clear answer.
+    pub(crate) const fn name(&self) -> &'static str {
+        self.name
+    }
+
+    /// Runs the job now. Returns false if it failed, ran out of time, or settled nothing because the booking system gave no clear answer.
     pub async fn run(&self) -> bool {
+        self.run_and_tell().await.is_ok()
+    }
+
+    /// As [`ScheduledJob::run`], with a sentence for a person in both cases.
+    pub(crate) async fn run_and_tell(&self) -> Result<String, String> {
         tracing::debug!(job = self.name, "run started");
+        let began = BootInstant::now();
         // Called inside the future, so that a panic in its synchronous part is caught as well.
-        let ended = AssertUnwindSafe(async { (self.run)(self.stop.clone()).await }).catch_unwind().await;
-        let succeeded = match ended {
-            Ok(Ok(Report { sentence, settled_nothing })) => {
-                match sentence {
-                    Some(report) if settled_nothing => {
-                        tracing::warn!(job = self.name, report, "run ended; the booking system gave no clear answer for any key");
-                    }
-                    Some(report) => tracing::info!(job = self.name, report, "run ended"),
-                    None => tracing::debug!(job = self.name, "run ended; nothing was due"),
-                }
-                job_run::succeeded(&self.db, self.name, &self.worker).await.map(|()| !settled_nothing).map_err(Into::into)
-            }
-            Ok(Err(error)) => Err(error),
-            Err(_) => {
-                tracing::error!(job = self.name, "a run panicked; the next one starts as usual");
-                return false;
+        let Ok(ended) = AssertUnwindSafe(async { (self.run)(self.stop.clone()).await }).catch_unwind().await else {
+            tracing::error!(job = self.name, "a run panicked; the next one starts as usual");
+            return Err("failed".into());
+        };
+        let is_out_of_time = began.elapsed() >= self.time_limit;
+        let Report { sentence, settled_nothing } = match self.note(ended).await {
+            Ok(report) => report,
+            Err(error) => {
+                let fault = if error.is::<StoreError>() { self.db.find_fault().await } else { None };
+                tracing::error!(job = self.name, %error, fault, "a run failed; the next one starts as usual");
+                return Err(format!("failed: {error}"));
             }
         };
-        let error = match succeeded {
-            Ok(succeeded) => return succeeded,
-            Err(error) => error,
-        };
-        let fault = if error.is::<StoreError>() { self.db.find_fault().await } else { None };
-        tracing::error!(job = self.name, %error, fault, "a run failed; the next one starts as usual");
-        false
+        match sentence {
+            sentence if is_out_of_time => Err(format!(
+                "{}; its time of {} is over, and more may be due",
+                sentence.as_deref().unwrap_or("nothing was done"),
+                humantime::format_duration(self.time_limit)
+            )),
+            Some(sentence) if settled_nothing => Err(format!("{sentence}; the booking system gave no clear answer for any key")),
+            sentence => Ok(sentence.unwrap_or_else(|| "nothing was due".into())),
+        }
+    }
+
+    /// Logs a run that has not failed, and stores its time.
+    async fn note(&self, ended: Ended) -> Ended {
+        let done = ended?;
+        match &done.sentence {
+            Some(report) if done.settled_nothing => {
+                tracing::warn!(job = self.name, report, "run ended; the booking system gave no clear answer for any key");
+            }
+            Some(report) => tracing::info!(job = self.name, report, "run ended"),
+            None => tracing::debug!(job = self.name, "run ended; nothing was due"),
+        }
+        job_run::succeeded(&self.db, self.name, &self.worker).await?;
+        Ok(done)
     }
 
     async fn idle(&self) {

@@ -26,7 +26,7 @@ async fn job(folder: &TempDir, run: impl Fn(usize) -> Ending + Send + Sync + 'st
     let counted = Arc::clone(&runs);
     let run: Run = Arc::new(move |_| run(counted.fetch_add(1, Ordering::SeqCst)));
     let (name, db, stop) = (RELEASE, database(folder).await, CancellationToken::new());
-    (ScheduledJob { name, run, db, worker: "w".into(), running: Arc::default(), hangs_after: PATIENCE, stop }, runs)
+    (ScheduledJob { name, run, db, worker: "w".into(), running: Arc::default(), time_limit: PATIENCE, hangs_after: PATIENCE, stop }, runs)
 }
 
 /// The next run by schedule, long after the last one.

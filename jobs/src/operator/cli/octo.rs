@@ -1,10 +1,18 @@
-//! The command `api octo check`, for pipelines.
+//! The command `reservation-ctl octo check`, for pipelines.
 
 use std::error::Error;
 
-use jobs::booking::{BookingSystem as _, CheckError};
-use jobs::config::{self, BookingArgs};
+use clap::Subcommand;
 use program::terminal::print_error;
+
+use crate::booking::{BookingSystem as _, CheckError};
+use crate::config::{self, BookingArgs};
+
+#[derive(Debug, Subcommand)]
+pub enum OctoCommand {
+    /// Print each mistake on a line of its own; exit with status 0 if there is none
+    Check,
+}
 
 /// Checks `OCTO_ITEMS` against the supplier at `BOOKING_URL`. Returns the text for standard output.
 ///

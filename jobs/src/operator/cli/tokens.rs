@@ -1,21 +1,56 @@
-//! `api token create|list|revoke`
+//! `reservation-ctl token create|list|revoke`
 
+use clap::Subcommand;
 use entity::database::{Database, StoreError};
 use entity::lifecycle::{KeyFilter, Keys};
-use entity::tables::api_token;
+use entity::tables::api_token::{self, Role};
 use entity::tables::api_token_use;
 use entity::tables::reservation;
 use entity::timestamp::Timestamp;
-use sha2::{Digest, Sha256};
-use uuid::Uuid;
 
-use crate::config::TokenCommand;
+use crate::config::account;
+
+#[derive(Debug, Subcommand)]
+pub enum TokenCommand {
+    /// Create a token and print it on standard output; it is never shown again
+    Create {
+        /// Account of the token; an account may have several tokens
+        #[arg(long, value_parser = account)]
+        account: String,
+        /// Role of the token: client or operator
+        #[arg(long, default_value = "client", value_parser = role)]
+        role: Role,
+    },
+    /// List the fingerprints of all tokens
+    List,
+    /// Revoke a token; running servers refuse it within 5 s
+    Revoke {
+        /// Fingerprint from `list`: the first 8 or more hexadecimal digits of the token's SHA-256
+        #[arg(value_parser = fingerprint, required_unless_present = "all", conflicts_with = "all")]
+        fingerprint: Option<String>,
+        /// Revoke every token, such as after the restore of an old backup
+        #[arg(long)]
+        all: bool,
+        /// With --all: a token to keep; may be repeated
+        #[arg(long, value_name = "FINGERPRINT", value_parser = fingerprint, requires = "all")]
+        except: Vec<String>,
+    },
+}
+
+fn role(text: &str) -> Result<Role, String> {
+    text.parse().map_err(|_| "must be client or operator".into())
+}
+
+fn fingerprint(text: &str) -> Result<String, String> {
+    let hex = text.len() >= 8 && text.len() <= 64 && text.bytes().all(|b| b.is_ascii_hexdigit());
+    if hex { Ok(text.to_ascii_lowercase()) } else { Err("must be 8 to 64 hexadecimal digits".into()) }
+}
 
 /// Returns the text for standard output, and a note for standard error. A new token is the only text of its output, and
 /// is never shown again.
 ///
 /// # Errors
-/// One line for the user. If the database failed, `api token list` shows whether the command took effect.
+/// One line for the user. If the database failed, `reservation-ctl token list` shows whether the command took effect.
 pub async fn run(db: &Database, command: &TokenCommand) -> Result<(String, Option<String>), Box<dyn std::error::Error>> {
     match command {
         TokenCommand::Create { account, role } => {
@@ -74,8 +109,6 @@ async fn has_data(db: &Database, account: &str) -> Result<bool, StoreError> {
     Ok(!reservations.is_empty() || !Keys::new(db.clone()).list(&keys).await?.is_empty())
 }
 
-/// The token has 244 random bits from the operating system.
 fn new_token() -> String {
-    let random = [Uuid::new_v4().into_bytes(), Uuid::new_v4().into_bytes()].concat();
-    format!("rsv_{}", hex::encode(Sha256::digest(random)))
+    format!("rsv_{}", hex::encode(rand::random::<[u8; 32]>()))
 }

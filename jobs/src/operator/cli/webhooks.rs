@@ -1,18 +1,17 @@
-//! `api webhook create|list|delete|rotate|enable|test|deliveries|send-again`
+//! `reservation-ctl webhook create|list|delete|rotate|enable|test|deliveries|send-again`
 
 use std::time::Duration;
 
 use clap::Subcommand;
 use entity::database::{Database, StoreError};
-use entity::tables::api_token;
+use entity::tables::api_token::{self, LOCAL_ACCOUNT};
 use entity::tables::webhook::{self, Again, Event, EventFilter, Webhook};
 use entity::timestamp::Timestamp;
-use jobs::config::{account, duration};
-use jobs::process::boot_clock::millis;
-use jobs::webhooks::{self as sender, Receiver, Verdict};
 use program::terminal::printable;
 
-use crate::auth::LOCAL_ACCOUNT;
+use crate::config::{account, duration};
+use crate::process::boot_clock::millis;
+use crate::webhooks::{self as sender, Receiver, Verdict};
 
 #[derive(Debug, Subcommand)]
 pub enum WebhookCommand {
@@ -79,14 +78,15 @@ pub enum WebhookCommand {
 /// Returns the text for standard output, and a note for standard error.
 ///
 /// # Errors
-/// One line for the user. If the database failed, `api webhook list` shows whether the command took effect.
+/// One line for the user. If the database failed, `reservation-ctl webhook list` shows whether the command took effect.
 pub async fn run(db: &Database, command: &WebhookCommand) -> Result<(String, Option<String>), Box<dyn std::error::Error>> {
-    let changed = |changed: bool| if changed { Ok(()) } else { Err("there is no webhook with this number; see `api webhook list`") };
+    let changed =
+        |changed: bool| if changed { Ok(()) } else { Err("there is no webhook with this number; see `reservation-ctl webhook list`") };
     Ok(match command {
         WebhookCommand::Create { account, url, allow_private } => {
             let (secret, hint) = (sender::new_secret(), why_no_events(db, account).await?);
             let id = webhook::create(db, account, url, &secret, *allow_private).await?;
-            let made = format!("webhook {id} gets the events of {account} from now on; try it with `api webhook test {id}`");
+            let made = format!("webhook {id} gets the events of {account} from now on; try it with `reservation-ctl webhook test {id}`");
             (format!("{secret}\n"), Some(made + hint))
         }
         WebhookCommand::List => (webhook::all(db).await?.iter().map(line).collect(), None),
@@ -101,11 +101,11 @@ pub async fn run(db: &Database, command: &WebhookCommand) -> Result<(String, Opt
         }
         WebhookCommand::Enable { id } => {
             changed(webhook::enable(db, *id).await?)?;
-            (String::new(), Some("enabled; `api webhook send-again` sends what it missed before it was switched off".into()))
+            (String::new(), Some("enabled; `reservation-ctl webhook send-again` sends what it missed before it was switched off".into()))
         }
         WebhookCommand::Test { id } => {
             let found = webhook::all(db).await?.into_iter().find(|webhook| webhook.id == *id);
-            let webhook = found.ok_or("there is no webhook with this number; see `api webhook list`")?;
+            let webhook = found.ok_or("there is no webhook with this number; see `reservation-ctl webhook list`")?;
             let event = webhook::test_event(db, &webhook).await?;
             let answer = Receiver::new(webhook)?.send(&event).await;
             if answer.verdict != Verdict::Delivered {

@@ -1,0 +1,101 @@
+//! The programs `jobs` and `reservation-ctl`. They accept the same arguments, and differ in their help.
+
+mod once;
+mod run_jobs;
+
+use std::error::Error;
+use std::net::SocketAddr;
+use std::process::ExitCode;
+
+use clap::{CommandFactory as _, Parser, ValueEnum};
+use program::arguments::{parse_as, show_used_settings};
+use program::terminal::print_error;
+
+use crate::config::{BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
+use crate::operator::cli::{self, Command};
+
+/// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and delivers webhooks
+#[derive(Parser)]
+#[command(version)]
+struct Arguments {
+    #[command(subcommand)]
+    command: Option<Command>,
+    /// Run each scheduled job once, say what it did, and exit with status 0 if all succeeded
+    #[arg(long)]
+    once: bool,
+    /// With --once: run only this job
+    #[arg(long, value_name = "JOB", requires = "once")]
+    job: Option<JobName>,
+    /// Serve /health/live, /health/ready and /metrics on this address
+    #[arg(long, value_name = "ADDRESS", conflicts_with = "once")]
+    listen: Option<SocketAddr>,
+    #[command(flatten)]
+    database: DatabaseArgs,
+    #[command(flatten)]
+    booking: BookingArgs,
+    #[command(flatten)]
+    keys: KeyArgs,
+    #[command(flatten)]
+    schedule: ScheduleArgs,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+enum JobName {
+    Release,
+    Cleanup,
+    Webhooks,
+}
+
+/// Runs the program `jobs`.
+#[must_use]
+pub fn jobs() -> ExitCode {
+    program::run(parse_and_run(Arguments::command()))
+}
+
+/// Runs the program `reservation-ctl`.
+#[must_use]
+pub fn reservation_ctl() -> ExitCode {
+    // Without arguments it runs the scheduler, as `jobs` does. That needs a booking system; without one, the list of commands helps more.
+    let lists_commands = std::env::args_os().len() == 1 && std::env::var_os("BOOKING_URL").is_none();
+    let command = Arguments::command()
+        .name("reservation-ctl")
+        .about("The tool for operators of the Reservation API")
+        .after_help(
+            "`reservation-ctl COMMAND --help` explains a command and the settings that it uses.\n\
+             `reservation-ctl jobs --help` lists the settings of --once.",
+        )
+        .subcommand_required(lists_commands)
+        .mut_args(|argument| {
+            let is_for_the_jobs = argument.is_global_set() || argument.get_id() == "listen";
+            argument.hide(is_for_the_jobs)
+        });
+    program::run(parse_and_run(command))
+}
+
+async fn parse_and_run(command: clap::Command) -> ExitCode {
+    let arguments: Arguments = match parse_as(show_used_settings(command, cli::uses_setting)) {
+        Ok(arguments) => arguments,
+        Err(code) => return code,
+    };
+    let _telemetry = match crate::process::telemetry::start("jobs") {
+        Ok(telemetry) => telemetry,
+        Err(error) => {
+            print_error(error);
+            return ExitCode::from(2);
+        }
+    };
+    run(&arguments).await.unwrap_or_else(|error| {
+        print_error(error);
+        ExitCode::FAILURE
+    })
+}
+
+async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error>> {
+    let Arguments { command, once, database, booking, keys, .. } = arguments;
+    booking.use_proxies();
+    match command {
+        None => run_jobs::run(arguments).await,
+        Some(_) if *once => Err("--once runs the scheduled jobs, so it cannot be used with a command".into()),
+        Some(command) => command.run(cli::Settings { database, booking, keys }).await.map(|()| ExitCode::SUCCESS),
+    }
+}

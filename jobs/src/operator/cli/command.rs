@@ -1,0 +1,147 @@
+//! Every command of `reservation-ctl`, and what it needs to run.
+
+use std::error::Error;
+
+use clap::Subcommand;
+use entity::lifecycle::Keys;
+use migration::command::MigrationCommand;
+use program::StopSignal;
+use program::terminal::{print_error, show};
+
+use super::bookings::{self, BookingsCommand};
+use super::database::{self, DatabaseCommand};
+use super::keys::{self, KeysCommand};
+use super::octo::{self, OctoCommand};
+use super::person::{self, PersonCommand};
+use super::report::{self, Report};
+use super::tokens::{self, TokenCommand};
+use super::webhooks::{self, WebhookCommand};
+use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs};
+use crate::gate::Priority;
+use crate::operator::Operator;
+
+#[derive(Debug, Subcommand)]
+#[non_exhaustive]
+pub enum Command {
+    /// List, show, release and resolve keys
+    #[command(subcommand)]
+    Keys(KeysCommand),
+    /// Compare the booking system's bookings with the reservations
+    #[command(subcommand)]
+    Bookings(BookingsCommand),
+    /// Create, list and revoke bearer tokens
+    #[command(subcommand)]
+    Token(TokenCommand),
+    /// Tell an account about its reservations: create, list and test webhooks
+    #[command(subcommand)]
+    Webhook(WebhookCommand),
+    /// Erase a person's data
+    #[command(subcommand)]
+    Person(PersonCommand),
+    /// Count bookings, changes, cancellations, refusals, conflicts and unknown outcomes
+    Report(Report),
+    /// Back up and restore a SQLite database
+    #[command(subcommand)]
+    Database(DatabaseCommand),
+    /// Create the schema of the database, or bring it up to date
+    #[command(subcommand)]
+    Migration(MigrationCommand),
+    /// Check OCTO_ITEMS against the supplier at BOOKING_URL
+    #[command(subcommand)]
+    Octo(OctoCommand),
+}
+
+/// Whether the help of a command, such as `["keys", "list"]`, shows a setting. Every command accepts all settings.
+#[must_use]
+pub fn uses_setting(command: &[&str], setting: &str) -> bool {
+    // Each text is the beginning of the names of some settings.
+    const DATABASE: &[&str] = &["DATABASE_URL", "DATABASE_ACQUIRE_TIMEOUT"];
+    const CALLS: &[&str] = &["BOOKING_", "OCTO_"];
+    const WAITS: &[&str] = &["ABSENT_AFTER"];
+    const RESPONSES: &[&str] = &["KEY_RETENTION", "PUBLIC_URL"];
+    let used: &[&[&str]] = match command {
+        ["database", ..] => &[&["DATABASE_URL"]],
+        ["octo", ..] => &[CALLS],
+        ["webhook", "test"] => &[DATABASE, &["WEBHOOK_"]],
+        ["person", ..] => &[DATABASE, &["PUBLIC_URL"]],
+        ["keys", "list" | "show"] => &[DATABASE],
+        ["keys", "lookup" | "look-again" | "adopt"] | ["bookings", ..] => &[DATABASE, CALLS],
+        ["keys", ..] => &[DATABASE, CALLS, WAITS, RESPONSES],
+        _ => &[DATABASE],
+    };
+    used.iter().copied().flatten().any(|name| setting.starts_with(name))
+}
+
+/// The settings that commands read.
+#[derive(Debug, Clone, Copy)]
+pub struct Settings<'a> {
+    pub database: &'a DatabaseArgs,
+    pub booking: &'a BookingArgs,
+    pub keys: &'a KeyArgs,
+}
+
+impl Command {
+    /// Runs the command and prints its result. Only `token create` and `migration up` create a database.
+    ///
+    /// # Errors
+    /// One line for the user.
+    pub async fn run(&self, settings: Settings<'_>) -> Result<(), Box<dyn Error>> {
+        let stop = &mut StopSignal::receive()?;
+        let database = settings.database;
+        let (text, note) = match self {
+            Self::Keys(command) => settings.as_operator(stop, async |operator| keys::run(operator, command).await).await?,
+            Self::Bookings(command) => settings.as_operator(stop, async |operator| bookings::run(operator, command).await).await?,
+            Self::Person(command) => settings.as_operator(stop, async |operator| Ok(person::run(operator, command).await?)).await?,
+            Self::Report(command) => settings.as_operator(stop, async |operator| Ok(report::run(operator, command).await?)).await?,
+            Self::Token(command) => {
+                let db = match command {
+                    TokenCommand::Create { .. } => open_or_create(database, stop).await?,
+                    TokenCommand::List | TokenCommand::Revoke { .. } => config::open_existing(database, stop).await?,
+                };
+                stop.unless("the database", tokens::run(&db, command)).await?
+            }
+            Self::Webhook(command) => {
+                let db = config::open_existing(database, stop).await?;
+                stop.unless("the database", webhooks::run(&db, command)).await?
+            }
+            // The database is not opened: a restore replaces the file, which may be damaged.
+            Self::Database(command) => {
+                (stop.unless("the copy of the database", database::run(&database.database_url, command)).await?, None)
+            }
+            Self::Migration(command) => (command.run(&database.database_url, database.database_acquire_timeout, stop).await?, None),
+            Self::Octo(OctoCommand::Check) => (stop.unless("the supplier", octo::check(settings.booking)).await?, None),
+        };
+        show(&text);
+        if let Some(note) = note {
+            print_error(note);
+        }
+        Ok(())
+    }
+}
+
+impl Settings<'_> {
+    /// Runs a command that works on keys or reservations. It has no note for standard error.
+    async fn as_operator(
+        self,
+        stop: &mut StopSignal,
+        command: impl AsyncFnOnce(&Operator) -> Result<String, Box<dyn Error>>,
+    ) -> Result<(String, Option<String>), Box<dyn Error>> {
+        config::check(self.booking, self.keys)?;
+        let keys = Keys::new(config::open_existing(self.database, stop).await?);
+        let booking = self.booking.booking_url.clone().map(|url| config::booking_system(self.booking, url, None)).transpose()?;
+        let settings = config::settle_settings(self.booking, self.keys);
+        let booking = booking.map(|booking| config::gate(self.booking).before(booking, Priority::Settling, settings.answer_within));
+        let operator = Operator { keys, booking, settings };
+        Ok((stop.unless("the database", command(&operator)).await?, None))
+    }
+}
+
+/// A server that others can reach needs a token before its first start. In the wrong folder, a new file is a mistake, so it is named.
+async fn open_or_create(database: &DatabaseArgs, stop: &mut StopSignal) -> Result<entity::database::Database, Box<dyn Error>> {
+    let missing = migration::connect::missing_file(&database.database_url);
+    let db = config::open(database, stop).await?;
+    if let Some(file) = missing {
+        print_error(format_args!("created the database {}; the token works only for a server that uses this file", file.display()));
+    }
+    Ok(db)
+}

@@ -1,0 +1,41 @@
+//! The commands of `migration`, which `reservation-ctl` has as well.
+
+use std::error::Error;
+use std::time::Duration;
+
+use clap::Subcommand;
+use program::StopSignal;
+
+use crate::connect;
+use crate::session::Sessions;
+use crate::start::Start;
+
+#[derive(Debug, Subcommand)]
+pub enum MigrationCommand {
+    /// Apply all pending migrations; many processes may do this at once
+    Up,
+    /// List all migrations, and whether each is applied
+    Status,
+}
+
+impl MigrationCommand {
+    /// Returns the text for standard output.
+    ///
+    /// # Errors
+    /// One line for the user. The schema is as it was before, or up to date.
+    pub async fn run(&self, database_url: &str, timeout: Duration, stop: &mut StopSignal) -> Result<String, Box<dyn Error>> {
+        if matches!(self, Self::Status) {
+            connect::require_file(database_url)?;
+        }
+        let mut start = Start { database_url, stop };
+        let sessions = Sessions::of(database_url);
+        let mut options = connect::options(database_url)?;
+        options.max_connections(1);
+        let db = start.step("the database", connect::open(options, timeout)).await?;
+        if matches!(self, Self::Up) {
+            start.step("the migration of its schema", crate::up(&db, sessions)).await?;
+        }
+        let migrations = start.step("its schema", crate::status(&db, sessions)).await?;
+        Ok(migrations.iter().map(|(name, applied)| format!("{} {name}\n", if *applied { "applied" } else { "pending" })).collect())
+    }
+}
