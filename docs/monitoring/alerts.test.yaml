@@ -23,6 +23,7 @@ tests:
       - { series: 'reservation_api_oldest_unknown_key_seconds', values: "60x80" }
       - { series: 'reservation_api_oldest_expired_key_seconds', values: "300x80" }
       - { series: 'reservation_api_oldest_webhook_event_seconds', values: "300x80" }
+      - { series: 'reservation_api_disabled_webhooks', values: "0x80" }
       - { series: 'reservation_api_webhook_calls_total{result="delivered"}', values: "0+10x80" }
       - { series: 'reservation_api_webhook_calls_total{result="failed"}', values: "0+1x80" }
       - { series: 'reservation_api_database_clock_jump_seconds', values: "0x40 -1x40" }
@@ -43,6 +44,7 @@ tests:
       - { eval_time: 15m, alertname: ReservationClockJumped }
       - { eval_time: 15m, alertname: ReservationWebhookLate }
       - { eval_time: 15m, alertname: ReservationWebhookFailing }
+      - { eval_time: 15m, alertname: ReservationWebhookOff }
 
   - name: only jobs is scraped
     interval: 15s
@@ -88,6 +90,7 @@ tests:
       - { series: 'reservation_api_oldest_unknown_key_seconds', values: "0+15x80" }
       - { series: 'reservation_api_oldest_expired_key_seconds', values: "9000x80" }
       - { series: 'reservation_api_oldest_webhook_event_seconds', values: "3700x80" }
+      - { series: 'reservation_api_disabled_webhooks', values: "1x80" }
       - { series: 'reservation_api_webhook_calls_total{result="delivered"}', values: "0+1x80" }
       - { series: 'reservation_api_webhook_calls_total{result="failed"}', values: "0+10x80" }
       - { series: 'reservation_api_database_clock_jump_seconds', values: "0x40 -600x40" }
@@ -128,6 +131,9 @@ tests:
       - eval_time: 15m
         alertname: ReservationWebhookFailing
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: More than half of the calls to webhooks fail } }]
+      - eval_time: 15m
+        alertname: ReservationWebhookOff
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: A webhook answered 410 and is switched off } }]
       - eval_time: 15m
         alertname: ReservationWebhookLate
         exp_alerts:

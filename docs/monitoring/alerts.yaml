@@ -97,6 +97,11 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: An event has waited for its webhook for more than an hour }
 
+      - alert: ReservationWebhookOff
+        expr: max(reservation_api_disabled_webhooks) > 0
+        labels: { severity: ticket }
+        annotations: { summary: A webhook answered 410 and is switched off }
+
       - alert: ReservationClockJumped
         expr: max(abs(delta(reservation_api_database_clock_jump_seconds[30m]))) > 5
         labels: { severity: page }

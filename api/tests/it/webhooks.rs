@@ -6,8 +6,10 @@ use super::support::service::{Exit, Setup};
 use crate::common::dice::Dice;
 use std::collections::{BTreeMap, BTreeSet};
 
-tests!(both [every_event_arrives_in_order_although_everything_fails] sqlite [
+tests!(both [every_event_arrives_in_order_although_everything_fails, a_202_is_followed_by_an_event_if_nothing_was_sent] sqlite [
     an_answer_decides_what_follows,
+    a_webhook_that_answered_410_loses_no_event,
+    send_again_does_not_wait_for_retry_after,
     a_receiver_that_hangs_delays_no_other,
     operators_manage_webhooks_on_the_command_line,
     a_webhook_for_an_account_without_callers_says_so,
@@ -145,7 +147,6 @@ async fn an_answer_decides_what_follows(case: &Case) {
     })
     .await;
     assert_eq!(listed.matches(&created.id()).count(), 3, "{listed}");
-    assert_eq!(listed.matches("given up").count(), 1, "{listed}");
     assert_eq!(webhook(case, &["list"]).await.stdout.matches("off since").count(), 1);
 
     service.post(&case.key(), &case.body()).await.expect_created();
@@ -158,6 +159,48 @@ async fn an_answer_decides_what_follows(case: &Case) {
     let event: Value = serde_json::from_slice(&gone.requests()[0].body).unwrap();
     assert_eq!((event["type"].as_str(), event["data"]["client_reference"].as_str()), (Some("reservation.confirmed"), Some("order-17")));
     assert!(!event.to_string().contains("hanako"), "no personal data: {event}");
+}
+
+async fn a_202_is_followed_by_an_event_if_nothing_was_sent(case: &Case) {
+    let upstream = case.upstream().await;
+    let busy = case.api(&upstream).start().await;
+    let away = case.api(&upstream).set("BOOKING_URL", format!("http://127.0.0.1:{}", free_port())).set("SCHEDULER", "off").start().await;
+    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    create(case, &receiver).await;
+    for service in [&busy, &away] {
+        let body = case.body();
+        upstream.on_post(&body, [vec![Status(429)]]);
+        let accepted = service.post(&case.key(), &body).header("Prefer", "respond-async").await;
+        assert_eq!(accepted.status, 202, "{accepted:?}");
+        let is_its = |(_, event): &(String, Value)| event["data"]["reservation_id"] == accepted.id();
+        let (_, event) = eventually("the event arrives", async || receiver.accepted().into_iter().find(is_its)).await;
+        assert_eq!(event["type"], "reservation.not_booked");
+    }
+}
+
+async fn a_webhook_that_answered_410_loses_no_event(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let receiver = Receiver::start(|number| Then::Say(if number == 0 { "410 Gone" } else { "204 Fine" })).await;
+    create(case, &receiver).await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    let is_off = async || service.get("/metrics").await.text().contains("\nreservation_api_disabled_webhooks 1\n").then_some(());
+    eventually("the metric shows it", is_off).await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    case.wait_for_jobs().await;
+    assert_eq!(receiver.requests().len(), 1);
+    webhook(case, &["enable", "1"]).await.expect_success();
+    eventually("both events arrive", async || (receiver.accepted_ids().len() == 2).then_some(())).await;
+}
+
+async fn send_again_does_not_wait_for_retry_after(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let receiver = Receiver::start(|number| Then::Say(if number == 0 { "503 Away\r\nRetry-After: 86400" } else { "204 Fine" })).await;
+    create(case, &receiver).await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    eventually("the answer is noted", async || webhook(case, &["deliveries"]).await.stdout.contains("last answer: 503").then_some(()))
+        .await;
+    webhook(case, &["send-again", "1"]).await.expect_success();
+    eventually("the event arrives", async || (receiver.accepted().len() == 1).then_some(())).await;
 }
 
 async fn a_receiver_that_hangs_delays_no_other(case: &Case) {

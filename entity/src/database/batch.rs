@@ -43,9 +43,6 @@ pub(crate) trait WriteBatches: Sync {
 /// Between the statements for SQLite.
 pub(super) const SEPARATOR: char = ';';
 
-/// Stands for an absent number in a batch.
-pub(crate) const ABSENT: i64 = i64::MIN;
-
 /// Limits how long a batch waits for locks on PostgreSQL: a row that somebody keeps locked must not hold up the others. It applies to this
 /// statement only.
 const LIMIT_LOCKS: &str = "set_config('lock_timeout', '1s', true)";

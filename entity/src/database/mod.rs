@@ -236,6 +236,12 @@ impl Database {
         self.change(name, &self.backend().build(statement)).await
     }
 
+    /// As [`Database::execute_aside`], with each row of its `RETURNING` read into a `T`.
+    pub(crate) async fn returning<T: FromQueryResult>(&self, name: &str, statement: &impl StatementBuilder) -> Result<Vec<T>, StoreError> {
+        let rows = self.query(name, Access::Write, &self.backend().build(statement)).await?;
+        Ok(rows.iter().map(|row| T::from_query_result(row, "")).collect::<Result<_, _>>()?)
+    }
+
     /// Writes a batch that no request waits for. It is not counted.
     pub(crate) async fn write_batch_aside<const N: usize>(&self, sql: &BatchSql<N>, rows: Vec<[Value; N]>) -> Result<(), StoreError> {
         self.send_together(vec![sql.batch(self.backend(), rows)]).await.map(|_| ())

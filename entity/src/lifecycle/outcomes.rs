@@ -4,13 +4,31 @@ use super::fragments::later_of;
 use super::{Keys, Lease, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
-use crate::key::Event;
+use crate::key::{Event, Operation};
 
 statement!(
     pub(super) UNCLAIM = Event::Unclaim.as_str(),
     "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 AND {}",
     Event::Unclaim.state_filter()
 );
+
+// A webhook is told if a creation is unclaimed, because its caller may have got 202 and may be waiting for an event.
+statement!(
+    UNCLAIM_WITHOUT_EVENT = Event::Unclaim.as_str(),
+    "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 AND {} \
+     AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook WHERE webhook.account = idempotency_key.account))",
+    Event::Unclaim.state_filter(),
+    Operation::Create.as_str()
+);
+
+// Only the trigger writes events, and it writes `not_booked` for a final release. Nobody sees this state: the same transaction deletes the key.
+statement!(
+    TELL_NOT_BOOKED = "tell not booked",
+    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, expires_at_ms = {{now}}, \
+     next_look_at_ms = NULL WHERE digest = $1 AND lease_token = $2 AND {}",
+    Event::Unclaim.state_filter()
+);
+statement!(DELETE_TOLD = Event::Unclaim.as_str(), "DELETE FROM idempotency_key WHERE digest = $1");
 
 statement!(
     RELEASE = Event::Release.as_str(),
@@ -29,13 +47,24 @@ statement!(
 );
 
 impl Keys {
-    /// Undoes the claim: deletes the key. Only allowed if no request to the booking system can have had an effect.
+    /// Undoes the claim: deletes the key. Only allowed if no request to the booking system can have had an effect. For a creation, the same commit
+    /// writes the event `not_booked`.
     ///
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
     pub async fn unclaim(&self, lease: &Lease) -> Result<Transition, StoreError> {
-        let values = vec![lease.digest.into(), lease.token.clone().into()];
-        Ok(Transition::from_rows(self.db.execute(&UNCLAIM, values).await?))
+        let values = || vec![lease.digest.into(), lease.token.clone().into()];
+        if self.db.execute(&UNCLAIM_WITHOUT_EVENT, values()).await? > 0 {
+            return Ok(Transition::Applied);
+        }
+        let tx = self.db.begin().await?;
+        if tx.execute(&TELL_NOT_BOOKED, values()).await? == 0 {
+            tx.rollback().await?;
+            return Ok(Transition::NotApplied);
+        }
+        tx.execute(&DELETE_TOLD, vec![lease.digest.into()]).await?;
+        tx.commit().await?;
+        Ok(Transition::Applied)
     }
 
     /// Marks the key `released`: there is no such booking, and the same request may run again.

@@ -1,6 +1,6 @@
 //! The events of settled keys, and who sends them when.
 
-use entity::lifecycle::{Effect, NewKey, Precondition};
+use entity::lifecycle::{Effect, NewKey, Precondition, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
 use entity::tables::webhook::{self, Again, Event, EventFilter, Next};
@@ -8,14 +8,17 @@ use migration::session::Sessions;
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 use crate::support::{
-    Fresh, LONG_MS, booked, change_of, details, lease, locks_in_this_order, new_key, record, response, to_version, until_one_waits,
+    Fresh, LONG_MS, booked, change_of, confirmed, details, lease, locks_in_this_order, new_key, record, response, to_version,
+    until_one_waits,
 };
 
 crate::on_both_databases![
     every_settled_key_has_its_event,
+    an_unclaimed_creation_is_not_booked_and_a_change_says_nothing,
     an_account_without_a_webhook_has_no_events,
     events_of_one_reservation_are_sent_one_after_the_other,
     a_webhook_that_is_off_or_paused_gets_nothing,
+    nothing_holds_back_an_event_that_is_sent_again,
     an_answer_that_comes_late_changes_nothing_that_was_decided_since,
 ];
 
@@ -86,6 +89,32 @@ async fn every_settled_key_has_its_event(fresh: Fresh) {
     let lost = lease(keys, &new_key("lost")).await;
     keys.finalize(&crate::support::stolen(&lost.lease), &response("x"), &booked(&lost), LONG_MS).await.unwrap();
     assert_eq!(types(&fresh).await.len(), 7);
+}
+
+async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Fresh) {
+    let keys = &fresh.keys;
+    let reservation = confirmed(&fresh).await;
+    hook(&fresh, "local").await;
+    let is_stored = async |reference: &str| keys.find_by_reference(reference).await.unwrap().is_some();
+    for precondition in [to_version(1), Precondition::Cancel { version: None }] {
+        let change = lease(keys, &change_of(&reservation, "change", precondition)).await;
+        assert_eq!(keys.unclaim(&change.lease).await.unwrap(), Transition::Applied);
+    }
+    let request = serde_json::to_vec(&Details { client_reference: Some("order-17".into()), ..details() }).unwrap();
+    let creation = lease(keys, &NewKey { request, ..new_key("creation") }).await;
+    assert_eq!(keys.unclaim(&crate::support::stolen(&creation.lease)).await.unwrap(), Transition::NotApplied);
+    assert!(is_stored(&creation.record.reference).await && events(&fresh).await.is_empty());
+
+    assert_eq!(keys.unclaim(&creation.lease).await.unwrap(), Transition::Applied);
+    assert!(!is_stored(&creation.record.reference).await);
+    assert_eq!(types(&fresh).await, ["not_booked"]);
+    let event = events(&fresh).await.remove(0);
+    assert_eq!((&event.reservation_id, event.client_reference.as_deref()), (&creation.record.reservation_id, Some("order-17")));
+
+    // The worker still has its token, but the key is no longer its to undo.
+    let unknown = lease(keys, &new_key("unknown")).await;
+    keys.mark_unknown(&unknown.lease, None, None).await.unwrap();
+    assert_eq!(keys.unclaim(&unknown.lease).await.unwrap(), Transition::NotApplied);
 }
 
 async fn an_account_without_a_webhook_has_no_events(fresh: Fresh) {
@@ -266,16 +295,33 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: Fresh) {
     assert_eq!(due().await, 1);
     webhook::disable(&fresh.db, id).await.unwrap();
     settle("b").await;
-    // As if a key had been settled, or a call had failed, at the same moment.
-    fresh.raw.execute_unprepared("UPDATE webhook_event SET next_attempt_at_ms = 1").await.unwrap();
-    assert_eq!((due().await, types(&fresh).await.len(), webhook::oldest_waiting_ms(&fresh.db).await.unwrap()), (0, 1, None));
+    assert_eq!((due().await, webhook::oldest_waiting_ms(&fresh.db).await.unwrap()), (0, None));
+    assert_eq!(webhook::count_disabled(&fresh.db).await.unwrap(), 1);
     assert_eq!(webhook::send_again(&fresh.db, Again::Since { webhook_id: id, ms_ago: LONG_MS }).await.unwrap(), 0);
     assert!(webhook::enable(&fresh.db, id).await.unwrap());
-    assert_eq!(webhook::send_again(&fresh.db, Again::Since { webhook_id: id, ms_ago: LONG_MS }).await.unwrap(), 1);
-    assert_eq!(due().await, 1);
+    assert_eq!((due().await, webhook::count_disabled(&fresh.db).await.unwrap()), (1, 0));
+    assert_eq!(webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().len(), 2, "no event was lost while it was off");
 }
 
-/// An operator sends the event again, or switches the webhook off, while a call is under way.
+/// The receiver answered the first of two events with a long `Retry-After`, and is repaired now.
+async fn nothing_holds_back_an_event_that_is_sent_again(fresh: Fresh) {
+    let id = hook(&fresh, "local").await;
+    let reservation = confirmed(&fresh).await;
+    let change = lease(&fresh.keys, &change_of(&reservation, "b", to_version(1))).await;
+    fresh.keys.mark_unknown(&change.lease, None, None).await.unwrap();
+    fresh.raw.execute_unprepared("UPDATE webhook_event SET created_at_ms = 1 WHERE event_type = 'reservation.confirmed'").await.unwrap();
+    let mut first = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().remove(0);
+    for again in [Again::One { id: events(&fresh).await[1].id }, Again::Since { webhook_id: id, ms_ago: LONG_MS }] {
+        webhook::pause(&fresh.db, id, LONG_MS).await.unwrap();
+        webhook::answered(&fresh.db, &[(first, "429".into(), Next::Again { in_ms: LONG_MS })]).await.unwrap();
+        assert_eq!(webhook::send_again(&fresh.db, again).await.unwrap(), 2);
+        assert_eq!(webhook::due(&fresh.db).await.unwrap().len(), 1, "the pause is over");
+        first = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().remove(0);
+        assert_eq!(first.event_type, "reservation.confirmed");
+    }
+}
+
+/// An operator sends the event again, or a process of release 0.3.0 gives it up after a 410, while a call is under way.
 async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh: Fresh) {
     let id = hook(&fresh, "local").await;
     fresh.keys.release(&lease(&fresh.keys, &new_key("a")).await.lease, None, None, LONG_MS).await.unwrap();
@@ -289,9 +335,9 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
     assert_eq!((first.attempts, second.attempts), (1, 1));
     answer(&first, Next::Delivered).await;
     assert_eq!(state().await, "waiting", "the second call may fail");
-    webhook::disable(&fresh.db, id).await.unwrap();
+    fresh.raw.execute_unprepared("UPDATE webhook_event SET next_attempt_at_ms = NULL").await.unwrap();
     answer(&second, Next::Again { in_ms: 0 }).await;
-    assert_eq!(state().await, "given up", "it would be sent once the webhook is switched on again");
+    assert_eq!(state().await, "given up");
     answer(&second, Next::Delivered).await;
     assert_eq!(state().await, "delivered");
 }
@@ -319,8 +365,6 @@ async fn events_are_locked_in_the_order_of_their_ids() {
     let (db, again) = (fresh.db.clone(), Again::Since { webhook_id: id, ms_ago: LONG_MS });
     assert_eq!(locks_in_this_order(&fresh, rows, async move { webhook::send_again(&db, again).await }).await.unwrap(), 2);
     fresh.raw.execute_unprepared(&later).await.unwrap();
-    let db = fresh.db.clone();
-    locks_in_this_order(&fresh, rows, async move { webhook::disable(&db, id).await }).await.unwrap();
     let db = fresh.db.clone();
     assert!(locks_in_this_order(&fresh, rows, async move { webhook::delete(&db, id).await }).await.unwrap());
 }

@@ -186,6 +186,10 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
+-- entity::lifecycle::outcomes::DELETE_TOLD
+DELETE FROM idempotency_key
+  WHERE digest = $1;
+
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
   SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + 1, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
@@ -200,11 +204,27 @@ UPDATE idempotency_key
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown');
 
+-- entity::lifecycle::outcomes::TELL_NOT_BOOKED
+UPDATE idempotency_key
+  SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, next_look_at_ms = NULL
+  WHERE digest = $1
+  AND lease_token = $2
+  AND state IN ('in_progress');
+
 -- entity::lifecycle::outcomes::UNCLAIM
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress');
+
+-- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
+DELETE FROM idempotency_key
+  WHERE digest = $1
+  AND lease_token = $2
+  AND state IN ('in_progress')
+  AND NOT (operation = 'createReservation'
+  AND EXISTS (SELECT 1 FROM webhook
+  WHERE webhook.account = idempotency_key.account));
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
@@ -388,115 +408,17 @@ INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (extract(epoch FR
 -- entity::tables::operator_action::WRITE
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) OVERRIDING SYSTEM VALUE VALUES ((extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + $1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, $3, $4, $5, $6, $7);
 
--- entity::tables::webhook::ANSWERED
+-- entity::tables::webhook::delivery::ANSWERED
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[]) AS item) UPDATE webhook_event
-  SET last_answer = answer, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + NULLIF(pause_ms, -9223372036854775808), delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM batch
+  SET last_answer = answer, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM batch
   WHERE id = event_id
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
   AND is_delivered = 1));
 -- for one row
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS NOT MATERIALIZED (SELECT $1::bigint, $2::bigint, $3::bigint, $4::text, $5::bigint, $6::bigint) UPDATE webhook_event
-  SET last_answer = answer, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + NULLIF(pause_ms, -9223372036854775808), delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM set_config('lock_timeout', '1s', true), batch
+  SET last_answer = answer, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + pause_ms, delivered_at_ms = CASE WHEN is_delivered = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint ELSE delivered_at_ms END FROM set_config('lock_timeout', '1s', true), batch
   WHERE id = event_id
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
   AND is_delivered = 1));
-
--- entity::tables::webhook::CREATE
-INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES ($1, $2, $3, $4, (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  RETURNING id;
-
--- entity::tables::webhook::DELETE
-DELETE FROM webhook
-  WHERE id = $1;
-
--- entity::tables::webhook::DELETE_EVENTS
-WITH locked AS MATERIALIZED (SELECT id FROM webhook_event
-  WHERE webhook_id = $1 ORDER BY id FOR UPDATE) DELETE FROM webhook_event
-  WHERE id IN (SELECT id FROM locked);
-
--- entity::tables::webhook::DELETE_OLD
-DELETE FROM webhook_event
-  WHERE id IN (SELECT id FROM (SELECT id, created_at_ms FROM webhook_event ORDER BY id LIMIT $2) AS oldest
-  WHERE created_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $1);
-
--- entity::tables::webhook::DISABLE
-UPDATE webhook
-  SET disabled_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  WHERE id = $1
-  AND disabled_at_ms IS NULL;
-
--- entity::tables::webhook::DUE
-SELECT id, account, url, secret, CASE WHEN old_secret_until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint THEN old_secret END AS old_secret, allows_private, created_at_ms, disabled_at_ms, CAST(1 AS bigint) AS waiting FROM webhook
-  WHERE disabled_at_ms IS NULL
-  AND (paused_until_ms IS NULL OR paused_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  AND EXISTS (SELECT 1 FROM webhook_event
-  WHERE webhook_id = webhook.id
-  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
-
--- entity::tables::webhook::ENABLE
-UPDATE webhook
-  SET disabled_at_ms = NULL, paused_until_ms = NULL
-  WHERE id = $1;
-
--- entity::tables::webhook::GIVE_UP
-WITH locked AS MATERIALIZED (SELECT id FROM webhook_event
-  WHERE webhook_id = $1
-  AND next_attempt_at_ms IS NOT NULL ORDER BY id FOR UPDATE) UPDATE webhook_event
-  SET next_attempt_at_ms = NULL
-  WHERE id IN (SELECT id FROM locked);
-
--- entity::tables::webhook::LIST
-SELECT id, account, url, secret, CASE WHEN old_secret_until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint THEN old_secret END AS old_secret, allows_private, created_at_ms, disabled_at_ms, (SELECT count(*) FROM webhook_event
-  WHERE webhook_id = webhook.id
-  AND next_attempt_at_ms IS NOT NULL) AS waiting FROM webhook ORDER BY id;
-
--- entity::tables::webhook::OLDEST
-SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - created_at_ms AS age_ms FROM webhook_event
-  WHERE next_attempt_at_ms IS NOT NULL
-  AND webhook_id IN (SELECT id FROM webhook
-  WHERE disabled_at_ms IS NULL) ORDER BY id LIMIT 1;
-
--- entity::tables::webhook::PAUSE
-UPDATE webhook
-  SET paused_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
-  WHERE id = $1;
-
--- entity::tables::webhook::ROTATE
-UPDATE webhook
-  SET old_secret = secret, old_secret_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, secret = $2
-  WHERE id = $1;
-
--- entity::tables::webhook::SEND_ONE
-UPDATE webhook_event
-  SET attempts = 0, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, delivered_at_ms = NULL
-  WHERE id = $1
-  AND webhook_id IN (SELECT id FROM webhook
-  WHERE disabled_at_ms IS NULL);
-
--- entity::tables::webhook::SEND_SINCE
-WITH locked AS MATERIALIZED (SELECT id FROM webhook_event
-  WHERE webhook_id = $1
-  AND created_at_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $2
-  AND webhook_id IN (SELECT id FROM webhook
-  WHERE disabled_at_ms IS NULL) ORDER BY id FOR UPDATE) UPDATE webhook_event
-  SET attempts = 0, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, delivered_at_ms = NULL
-  WHERE id IN (SELECT id FROM locked);
-
--- entity::tables::webhook::TAKE
-WITH due AS MATERIALIZED (SELECT id FROM webhook_event AS later
-  WHERE webhook_id = $1
-  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND NOT EXISTS (SELECT 1 FROM webhook_event AS earlier
-  WHERE earlier.webhook_id = $1
-  AND earlier.reservation_id COLLATE "C" = later.reservation_id COLLATE "C"
-  AND earlier.id < later.id
-  AND earlier.next_attempt_at_ms IS NOT NULL) ORDER BY next_attempt_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE webhook_event
-  SET attempts = attempts + 1, next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3
-  WHERE id IN (SELECT id FROM due)
-  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  RETURNING id, webhook_id, '' AS account, event_type, operation, reservation_id, key_id, client_reference, created_at_ms, attempts, next_attempt_at_ms, delivered_at_ms, last_answer, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
-
--- entity::tables::webhook::TEST
-SELECT CAST(0 AS bigint) AS id, $1 AS webhook_id, $2 AS account, 'webhook.test' AS event_type, 'test' AS operation, $3 AS reservation_id, $3 AS key_id, CAST(NULL AS text) AS client_reference, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS created_at_ms, CAST(1 AS bigint) AS attempts, CAST(NULL AS bigint) AS next_attempt_at_ms, CAST(NULL AS bigint) AS delivered_at_ms, CAST(NULL AS text) AS last_answer, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;

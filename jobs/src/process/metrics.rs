@@ -128,6 +128,7 @@ struct Reading {
     backlog: Backlog,
     runs: Vec<LastSuccess>,
     oldest_event_ms: Option<i64>,
+    disabled_webhooks: usize,
     /// How far the database's clock has moved against the steady clock of this process, since the first reading.
     clock_jump_ms: i64,
 }
@@ -169,7 +170,8 @@ impl Exposition {
         let reading = tokio::spawn(async move {
             let (backlog, runs) = (keys.backlog().await?, job_run::all(keys.db()).await?);
             let oldest_event_ms = webhook::oldest_waiting_ms(keys.db()).await?;
-            Ok::<_, StoreError>(Reading { backlog, runs, oldest_event_ms, clock_jump_ms: 0 })
+            let disabled_webhooks = webhook::count_disabled(keys.db()).await?;
+            Ok::<_, StoreError>(Reading { backlog, runs, oldest_event_ms, disabled_webhooks, clock_jump_ms: 0 })
         });
         let began = BootInstant::now();
         if let Ok(Ok(Ok(mut reading))) = tokio::time::timeout(READ_WITHIN, reading).await {
@@ -224,7 +226,7 @@ impl Exposition {
     /// Without any reading these metrics are absent, not wrong.
     fn register_database(&self, registry: &mut Registry) {
         let last = self.last.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let Some((read_at, Reading { backlog, runs, oldest_event_ms, clock_jump_ms })) = last else { return };
+        let Some((read_at, Reading { backlog, runs, oldest_event_ms, disabled_webhooks, clock_jump_ms })) = last else { return };
         let age = gauge(read_at.elapsed_ms() / 1000);
         registry.register_with_unit(
             "database_reading_age",
@@ -258,6 +260,8 @@ impl Exposition {
         ] {
             registry.register_with_unit(name, help, Unit::Seconds, gauge(age_ms.unwrap_or(0) / 1000));
         }
+        let disabled = gauge(i64::try_from(disabled_webhooks).unwrap_or(i64::MAX));
+        registry.register("disabled_webhooks", "Webhooks that are switched off, because they answered 410", disabled);
         let ages = Family::<[(&'static str, String); 2], Gauge>::default();
         for run in runs {
             // Prometheus gives `job` a meaning of its own and renames ours, so rules need the second label.

@@ -151,7 +151,7 @@ impl DeliverWebhooks {
         for (event, Answer { text, verdict }) in answers {
             let next = match verdict {
                 Verdict::Delivered => Next::Delivered,
-                Verdict::Gone => Next::GiveUp,
+                Verdict::Gone => Next::Again { in_ms: 0 },
                 Verdict::Failed => after_failure(event.attempts, 0),
                 Verdict::Busy { seconds } => {
                     let longest = busy_s.entry(event.webhook_id).or_default();
@@ -174,12 +174,14 @@ impl DeliverWebhooks {
         for (id, seconds) in busy_s {
             webhook::pause(&self.db, id, seconds * 1000).await?;
         }
-        webhook::answered(&self.db, &noted).await?;
         for id in gone {
             webhook::disable(&self.db, id).await?;
-            tracing::warn!(webhook = id, "a webhook answered 410 and is switched off; see `reservation-ctl webhook enable`");
+            tracing::warn!(
+                webhook = id,
+                "a webhook answered 410 and is switched off; its events wait for `reservation-ctl webhook enable`"
+            );
         }
-        Ok(())
+        webhook::answered(&self.db, &noted).await
     }
 }
 

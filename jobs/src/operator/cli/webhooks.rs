@@ -101,7 +101,7 @@ pub async fn run(db: &Database, command: &WebhookCommand) -> Result<(String, Opt
         }
         WebhookCommand::Enable { id } => {
             changed(webhook::enable(db, *id).await?)?;
-            (String::new(), Some("enabled; `reservation-ctl webhook send-again` sends what it missed before it was switched off".into()))
+            (String::new(), Some("enabled; the webhook job sends the events that have waited".into()))
         }
         WebhookCommand::Test { id } => {
             let found = webhook::all(db).await?.into_iter().find(|webhook| webhook.id == *id);

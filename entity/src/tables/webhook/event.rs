@@ -1,0 +1,170 @@
+//! The table `webhook_event`: what a webhook is told. A trigger writes the events, in the commit that settles a key.
+
+use sea_orm::entity::prelude::*;
+use sea_orm::sea_query::{CommonTableExpression, ExprTrait as _, Query, WithClause};
+use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select};
+
+use super::Webhook;
+use crate::database::{Database, StoreError};
+
+/// Times are milliseconds since the Unix epoch, by the database's clock. [`Event`] explains the columns.
+#[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+#[sea_orm(table_name = "webhook_event")]
+pub struct Model {
+    #[sea_orm(primary_key)]
+    pub id: i64,
+    pub webhook_id: i64,
+    pub event_type: String,
+    pub operation: String,
+    pub reservation_id: String,
+    pub key_id: String,
+    pub client_reference: Option<String>,
+    pub created_at_ms: i64,
+    pub attempts: i64,
+    pub next_attempt_at_ms: Option<i64>,
+    pub delivered_at_ms: Option<i64>,
+    pub last_answer: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+pub enum Relation {
+    #[sea_orm(belongs_to = "super::Entity", from = "Column::WebhookId", to = "super::Column::Id")]
+    Webhook,
+}
+
+impl ActiveModelBehavior for ActiveModel {}
+
+/// An event for one webhook, with its account and the database's time.
+#[derive(Debug, Clone, PartialEq, Eq, FromQueryResult)]
+pub struct Event {
+    pub id: i64,
+    pub webhook_id: i64,
+    pub account: String,
+    /// Such as `reservation.confirmed`.
+    pub event_type: String,
+    /// The operationId of the request.
+    pub operation: String,
+    pub reservation_id: String,
+    /// The reference of the key.
+    pub key_id: String,
+    pub client_reference: Option<String>,
+    pub created_at_ms: i64,
+    pub attempts: i64,
+    /// `None`: delivered, or given up.
+    pub next_attempt_at_ms: Option<i64>,
+    pub delivered_at_ms: Option<i64>,
+    pub last_answer: Option<String>,
+    pub now_ms: i64,
+}
+
+impl Event {
+    /// For a person.
+    #[must_use]
+    pub const fn state(&self) -> &'static str {
+        match (self.next_attempt_at_ms, self.delivered_at_ms) {
+            (Some(_), _) => "waiting",
+            (None, Some(_)) => "delivered",
+            (None, None) => "given up",
+        }
+    }
+
+    /// The `webhook-id`, the same for every attempt. The time is part of it, because a restored database counts on from an old number.
+    #[must_use]
+    pub fn message_id(&self) -> String {
+        format!("msg_{}_{}", self.created_at_ms, self.id)
+    }
+}
+
+/// Which events to list, newest first.
+#[derive(Debug, Clone, Default)]
+pub struct EventFilter {
+    pub webhook_id: Option<i64>,
+    pub undelivered: bool,
+    /// Only events with a smaller id.
+    pub before: Option<i64>,
+    pub limit: u64,
+}
+
+/// The event is neither delivered nor given up.
+pub(super) fn waits() -> Expr {
+    Column::NextAttemptAtMs.is_not_null()
+}
+
+/// The databases take a signed `LIMIT`.
+pub(super) fn at_most(limit: u64) -> u64 {
+    Ord::min(limit, i64::MAX.unsigned_abs())
+}
+
+/// Chooses the events for a statement that changes those for which [`is_chosen`] holds.
+pub(super) fn choose(events: Select<Entity>) -> WithClause {
+    let mut chosen = CommonTableExpression::new();
+    // PostgreSQL may run a plain subquery once per row, and so exceed its `LIMIT`.
+    chosen.table_name("chosen").materialized(true).query(events.select_only().column(Column::Id).into_query());
+    WithClause::new().cte(chosen).to_owned()
+}
+
+pub(super) fn is_chosen() -> Expr {
+    Column::Id.in_subquery(Query::select().column(Column::Id).from("chosen").take())
+}
+
+/// Chooses events and locks them in the order of their ids. Otherwise two statements that change several could wait for each other.
+pub(super) fn lock_in_order(which: Expr) -> WithClause {
+    choose(Entity::find().filter(which).order_by_asc(Column::Id).lock_exclusive())
+}
+
+/// Returns an event that only tests the webhook. It is not stored.
+pub async fn test_event(db: &Database, webhook: &Webhook) -> Result<Event, StoreError> {
+    let rows = db.select("read clock", Query::select().expr(db.now())).await?;
+    let now_ms = rows.first().ok_or_else(StoreError::timed_out)?.try_get_by_index(0)?;
+    let nothing = uuid::Uuid::nil().to_string();
+    Ok(Event {
+        id: 0,
+        webhook_id: webhook.id,
+        account: webhook.account.clone(),
+        event_type: "webhook.test".into(),
+        operation: "test".into(),
+        reservation_id: nothing.clone(),
+        key_id: nothing,
+        client_reference: None,
+        created_at_ms: now_ms,
+        attempts: 1,
+        next_attempt_at_ms: None,
+        delivered_at_ms: None,
+        last_answer: None,
+        now_ms,
+    })
+}
+
+/// Lists events of all accounts.
+pub async fn events(db: &Database, filter: &EventFilter) -> Result<Vec<Event>, StoreError> {
+    let query = Entity::find()
+        .join(sea_orm::JoinType::InnerJoin, Relation::Webhook.def())
+        .column(super::Column::Account)
+        .expr_as(db.now(), "now_ms")
+        .apply_if(filter.webhook_id, |query, id| query.filter(Column::WebhookId.eq(id)))
+        .apply_if(filter.before, |query, id| query.filter(Column::Id.lt(id)))
+        .apply_if(filter.undelivered.then(|| Column::DeliveredAtMs.is_null()), QueryFilter::filter)
+        .order_by_desc(Column::Id)
+        .limit(at_most(filter.limit));
+    db.all("list events", &query.into_query()).await
+}
+
+/// Returns the age of the oldest event that waits for a webhook that is switched on.
+pub async fn oldest_waiting_ms(db: &Database) -> Result<Option<i64>, StoreError> {
+    let query = Entity::find()
+        .select_only()
+        .expr(db.now().sub(Expr::col(Column::CreatedAtMs)))
+        .filter(waits())
+        .filter(Column::WebhookId.in_subquery(super::switched_on()))
+        .order_by_asc(Column::Id)
+        .limit(1);
+    Ok(db.select("oldest waiting event", &query.into_query()).await?.first().map(|row| row.try_get_by_index(0)).transpose()?)
+}
+
+/// Deletes at most `limit` events that are older than `keep_ms`, and returns their number.
+pub async fn delete_old(db: &Database, keep_ms: i64, limit: u64) -> Result<u64, StoreError> {
+    // The oldest rows come first, so this never reads more than it may delete.
+    let oldest = choose(Entity::find().order_by_asc(Column::Id).limit(at_most(limit)));
+    let delete = Entity::delete_many().filter(is_chosen()).filter(Expr::col(Column::CreatedAtMs).lt(db.ago(keep_ms)));
+    db.execute_aside("delete old events", &delete.into_query().with(oldest)).await
+}

@@ -1,0 +1,150 @@
+//! The table `webhook`: who is told about the keys of an account. [`event`] has what it is told, and `delivery` says which event is sent when.
+
+mod delivery;
+pub mod event;
+
+use sea_orm::entity::prelude::*;
+use sea_orm::sea_query::{ExprTrait as _, Query, SelectStatement};
+use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select, UpdateMany};
+
+pub use delivery::{Again, Next, answered, due, send_again, take};
+pub use event::{Event, EventFilter, delete_old, events, oldest_waiting_ms, test_event};
+
+use crate::database::{Database, StoreError};
+
+/// How long the secret before the last rotation still signs, too.
+const OLD_SECRET_MS: i64 = 86_400_000;
+
+/// Times are milliseconds since the Unix epoch, by the database's clock.
+#[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+#[sea_orm(table_name = "webhook")]
+pub struct Model {
+    #[sea_orm(primary_key)]
+    pub id: i64,
+    pub account: String,
+    pub url: String,
+    pub secret: String,
+    pub old_secret: Option<String>,
+    pub old_secret_until_ms: Option<i64>,
+    pub allows_private: i64,
+    pub created_at_ms: i64,
+    pub disabled_at_ms: Option<i64>,
+    /// Its receiver asked to be left alone until then.
+    pub paused_until_ms: Option<i64>,
+}
+
+#[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+pub enum Relation {}
+
+impl ActiveModelBehavior for ActiveModel {}
+
+/// A webhook as it is now. Times are milliseconds since the Unix epoch, by the database's clock.
+#[derive(Debug, Clone, PartialEq, Eq, FromQueryResult)]
+pub struct Webhook {
+    pub id: i64,
+    pub account: String,
+    pub url: String,
+    /// `whsec_` and base64.
+    pub secret: String,
+    /// The secret before the last rotation, as long as it is valid.
+    pub old_secret: Option<String>,
+    /// 1 if the name in `url` may lead to a private address.
+    pub allows_private: i64,
+    pub created_at_ms: i64,
+    /// Its receiver answered 410. Its events wait until it is switched on again.
+    pub disabled_at_ms: Option<i64>,
+    /// Events that wait.
+    pub waiting: i64,
+}
+
+/// Selects the columns of [`Webhook`].
+fn select(db: &Database, waiting: impl Into<Expr>) -> Select<Entity> {
+    let old_secret = Expr::case(Expr::col(Column::OldSecretUntilMs).gt(db.now()), Expr::col(Column::OldSecret));
+    Entity::find()
+        .select_only()
+        .columns([
+            Column::Id,
+            Column::Account,
+            Column::Url,
+            Column::Secret,
+            Column::AllowsPrivate,
+            Column::CreatedAtMs,
+            Column::DisabledAtMs,
+        ])
+        .expr_as(old_secret, "old_secret")
+        .expr_as(waiting, "waiting")
+}
+
+/// Selects the ids of the webhooks that are switched on.
+fn switched_on() -> SelectStatement {
+    Entity::find().select_only().column(Column::Id).filter(Column::DisabledAtMs.is_null()).into_query()
+}
+
+/// The events of the webhook that the query around this one reads.
+fn its_events() -> Select<event::Entity> {
+    event::Entity::find().select_only().filter(event::Column::WebhookId.into_expr().equals((Entity, Column::Id)))
+}
+
+fn update(id: i64) -> UpdateMany<Entity> {
+    Entity::update_many().filter(Column::Id.eq(id))
+}
+
+/// Makes a webhook and returns its id. It gets an event for every key that is settled after this commit.
+///
+/// # Errors
+/// [`StoreError`]: it may have been made.
+pub async fn create(db: &Database, account: &str, url: &str, secret: &str, allows_private: bool) -> Result<i64, StoreError> {
+    let mut insert = Query::insert();
+    insert.into_table(Entity).columns([Column::Account, Column::Url, Column::Secret, Column::AllowsPrivate, Column::CreatedAtMs]);
+    insert.values_panic([account.into(), url.into(), secret.into(), i64::from(allows_private).into(), db.now()]).returning_all();
+    Ok(db.returning::<Model>("create webhook", &insert).await?.first().ok_or_else(StoreError::timed_out)?.id)
+}
+
+/// Returns all webhooks, oldest first.
+pub async fn all(db: &Database) -> Result<Vec<Webhook>, StoreError> {
+    let waiting = its_events().filter(event::waits()).expr(event::Column::Id.count()).into_query();
+    db.all("list webhooks", &select(db, waiting).order_by_asc(Column::Id).into_query()).await
+}
+
+/// Returns the number of webhooks that are switched off.
+pub async fn count_disabled(db: &Database) -> Result<usize, StoreError> {
+    let off = Entity::find().select_only().column(Column::Id).filter(Column::DisabledAtMs.is_not_null());
+    Ok(db.select("find disabled webhooks", &off.into_query()).await?.len())
+}
+
+/// Gives the webhook a new secret. The old one signs as well for another day. Returns false if there is no such webhook.
+pub async fn rotate(db: &Database, id: i64, secret: &str) -> Result<bool, StoreError> {
+    let rotate = update(id)
+        .col_expr(Column::OldSecret, Expr::col(Column::Secret))
+        .col_expr(Column::OldSecretUntilMs, db.now().add(OLD_SECRET_MS))
+        .col_expr(Column::Secret, secret.into());
+    Ok(db.execute_aside("rotate secret", &rotate.into_query()).await? > 0)
+}
+
+/// Switches the webhook on again, and ends its pause. Returns false if there is no such webhook.
+pub async fn enable(db: &Database, id: i64) -> Result<bool, StoreError> {
+    let enable = update(id).col_expr(Column::DisabledAtMs, Expr::null()).col_expr(Column::PausedUntilMs, Expr::null());
+    Ok(db.execute_aside("enable webhook", &enable.into_query()).await? > 0)
+}
+
+/// Switches the webhook off. Its events wait, because a receiver may answer 410 by mistake.
+pub async fn disable(db: &Database, id: i64) -> Result<(), StoreError> {
+    let disable = update(id).col_expr(Column::DisabledAtMs, db.now()).filter(Column::DisabledAtMs.is_null());
+    db.execute_aside("disable webhook", &disable.into_query()).await.map(drop)
+}
+
+/// Sends nothing to the webhook for a while.
+pub async fn pause(db: &Database, id: i64, ms: i64) -> Result<(), StoreError> {
+    db.execute_aside("pause webhook", &update(id).col_expr(Column::PausedUntilMs, db.now().add(ms)).into_query()).await.map(drop)
+}
+
+/// Deletes the webhook and its events. Returns false if there is no such webhook.
+///
+/// These are two commits: on PostgreSQL no key can be settled during the first, and there may be many events. After a crash in between, they are
+/// deleted when they are old.
+pub async fn delete(db: &Database, id: i64) -> Result<bool, StoreError> {
+    let deleted = db.execute_aside("delete webhook", &Entity::delete_many().filter(Column::Id.eq(id)).into_query()).await? > 0;
+    let events = event::Entity::delete_many().filter(event::is_chosen()).into_query();
+    db.execute_aside("delete events", &events.with(event::lock_in_order(event::Column::WebhookId.eq(id)))).await?;
+    Ok(deleted)
+}
