@@ -53,7 +53,10 @@ async fn a_start_that_waits_for_a_lock_names_its_holder_and_continues(case: &Cas
     for ((name, arguments), process) in waiting {
         match (name, arguments) {
             ("api", []) => process.wait_until_ready().await,
-            ("jobs", []) => process.terminate(),
+            ("jobs", []) => {
+                eventually("the scheduler runs", async || process.output().contains("the scheduler runs").then_some(())).await;
+                process.terminate();
+            }
             _ => {}
         }
         if (name, arguments.is_empty()) != ("api", true) {
