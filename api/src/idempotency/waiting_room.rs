@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use entity::key::{KeyDigest, Record, State};
+use jobs::booking::NoEffect;
 use jobs::gate::{Kind, Lane, Priority, Ticket};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
 use tokio::time::{Instant, timeout_at};
@@ -101,14 +102,16 @@ pub(super) async fn enter(
     precondition::refuse_if_busy(service, request).await?;
 
     let room = &service.waiting_room;
-    let Some(memory) = room.take_memory() else { return Err(no_turn(service, request, record.as_ref())) };
-    if record.is_some_and(|record| matches!(record.state, State::InProgress { .. }) && record.last_possible_send_ms().is_some()) {
-        // The outcome is unknown already, so a crash loses nothing. The lease keeps other retries out while the worker waits.
-        return Ok(Entry::Now(Place { ticket: None, _memory: Some(memory) }));
-    }
     let seat = room.take_seat(request.digest);
     if seat.is_none() && !policy.accepts_202() && Instant::now() >= policy.duplicate_until {
         return Err(problems::key_is_waiting());
+    }
+    // The first request with this key waits too, and may book at any moment.
+    let is_duplicate = seat.is_none();
+    let Some(memory) = room.take_memory() else { return Err(no_turn(service, request, is_duplicate || record.is_some())) };
+    if record.is_some_and(|record| matches!(record.state, State::InProgress { .. }) && record.last_possible_send_ms().is_some()) {
+        // The outcome is unknown already, so a crash loses nothing. The lease keeps other retries out while the worker waits.
+        return Ok(Entry::Now(Place { ticket: None, _memory: Some(memory) }));
     }
     let waited = tokio::select! {
         biased;
@@ -123,7 +126,7 @@ pub(super) async fn enter(
     // A duplicate may have claimed the key meanwhile, also in another process. Then "nothing was booked" would be untrue.
     match find(service, request).await? {
         Some(record) if !would_be_taken(&record, request) => Ok(Entry::NoWork),
-        record => Err(no_turn(service, request, record.as_ref())),
+        record => Err(no_turn(service, request, is_duplicate || record.is_some())),
     }
 }
 
@@ -145,11 +148,11 @@ fn would_be_taken(record: &Record, request: &IdempotentRequest) -> bool {
     is_free && request.fingerprints.contains(&record.fingerprint)
 }
 
-/// Only a key that is not stored certainly has no send and no hold.
-fn no_turn(service: &Service, request: &IdempotentRequest, record: Option<&Record>) -> Problem {
+/// `is_in_use`: the key is stored, or another request has it. Only a key that is not in use certainly has no send and no hold.
+fn no_turn(service: &Service, request: &IdempotentRequest, is_in_use: bool) -> Problem {
     let retry_after_s = service.settler.gate().retry_after_s();
-    match record {
-        None => problems::unclaimed(jobs::booking::NoEffect::Busy { retry_after_s }, request.action.operation()),
-        Some(record) => problems::outcome_pending(record).retry_after_s(retry_after_s),
+    match is_in_use {
+        true => problems::outcome_pending_soon().retry_after_s(retry_after_s),
+        false => problems::unclaimed(NoEffect::Busy { retry_after_s }, request.action.operation()),
     }
 }

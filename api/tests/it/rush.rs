@@ -17,6 +17,9 @@ tests!(both [
     the_queue_leaves_memory_for_replays,
     a_429_holds_all_calls_back_until_a_probe_succeeds,
     the_429_of_a_lookup_holds_calls_back_too,
+    a_probe_that_gets_429_undoes_no_202,
+    a_duplicate_of_a_waiting_request_is_never_told_that_nothing_was_booked,
+    a_refusal_is_stored_although_its_lookup_had_to_wait,
     the_rate_counts_calls_and_not_replays,
     operators_wait_at_the_same_gate,
     retries_do_not_multiply_lookups,
@@ -225,6 +228,46 @@ async fn the_429_of_a_lookup_holds_calls_back_too(case: &Case) {
     assert_eq!(service.post(&case.key(), &body).prefer("wait=4").await.status, 202);
     until_waiting(&service, 1).await;
     assert_eq!((upstream.requests("GET").len(), gate_metric(&service, "paused").await), (1, 1));
+}
+
+async fn a_probe_that_gets_429_undoes_no_202(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = one_at_a_time(case, &upstream).set("BOOKING_TIMEOUT", "8s").start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Gate("go on"), Busy(429, "3600")], vec![Busy(429, "3600")], vec![Answer]]);
+    let first = service.post(&case.key(), &body).in_flight();
+    upstream.wait_for_post(&body).await;
+    assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+    upstream.open_gate("go on");
+    first.await.unwrap().expect_problem(503, "booking-system-busy");
+    service.wait_for_state(&key, "completed").await;
+    assert_eq!(upstream.posts(&body).len(), 3);
+}
+
+async fn a_duplicate_of_a_waiting_request_is_never_told_that_nothing_was_booked(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = one_at_a_time(case, &upstream).set("REQUEST_MEMORY", "1MiB").start().await;
+    let _first = take_the_turn(case, &upstream, &service).await;
+    let (key, body) = (case.key(), case.body());
+    let waiting = service.post(&key, &body).in_flight();
+    until_waiting(&service, 1).await;
+    // Fill the queue.
+    while service.post(&case.key(), &case.body()).prefer("respond-async").await.status == 202 {}
+    service.post(&key, &body).await.expect_problem(409, "key-in-progress");
+    service.post(&key, &body).prefer("respond-async").await.expect_problem(503, "outcome-pending");
+    upstream.open_gate("go on");
+    waiting.await.unwrap().expect_created();
+}
+
+async fn a_refusal_is_stored_although_its_lookup_had_to_wait(case: &Case) {
+    let upstream = case.upstream().await;
+    // The refusal comes after 2 s, and the next turn after 6 s.
+    let setup = one_call_only(case, &upstream).set("BOOKING_RATE", "10/m").set("BOOKING_TIMEOUT", "5s").set("ANSWER_WITHIN", "5s");
+    let service = setup.start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Delay(2000), Status(409)]]);
+    service.post(&key, &body).await.expect_problem(503, "outcome-pending");
+    service.wait_for_state(&key, "completed").await;
 }
 
 async fn the_rate_counts_calls_and_not_replays(case: &Case) {

@@ -43,8 +43,6 @@ pub enum Priority {
     Settling,
     /// The first call for a request.
     New,
-    /// Gets a turn only if nobody else wants it.
-    Background,
 }
 
 /// Calls of one lane wait in the order of their arrival. Lanes share the turns evenly.
@@ -152,7 +150,6 @@ impl Gate {
         }
         if state.is_closed {
             state.schedule.queue.dismiss(Priority::New);
-            state.schedule.queue.dismiss(Priority::Background);
             if state.schedule.pace.is_paused(now) {
                 state.schedule.queue.dismiss(Priority::Settling);
             }
@@ -219,6 +216,12 @@ impl Drop for Ticket {
 pub struct Turn(Ticket);
 
 impl Turn {
+    /// Whether this call goes through a pause, so that it will probably get 429.
+    #[must_use]
+    pub fn is_probe(&self) -> bool {
+        self.0.grant.is_some_and(|(grant, _)| grant.is_probe)
+    }
+
     /// Makes the call, and learns from its result and its duration.
     pub async fn call<R: CallResult>(mut self, call: impl Future<Output = R>) -> R {
         let ticket = &mut self.0;

@@ -3,18 +3,23 @@
 //! Calls wait in *lanes*, one per account, item and kind of call. The account with the fewest calls under way goes first, and within it the lane with the
 //! fewest. So a rush takes only the turns that nobody else wants.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use super::{Lane, Priority, Signal};
 
 /// After so many turns for settling, one goes to a new request.
 const SETTLING_IN_A_ROW: u32 = 3;
 
+/// How many failing lanes are remembered while they are not in use.
+const REMEMBERED: usize = 64;
+
 /// `W` stands for one who waits.
 #[derive(Debug)]
 pub(super) struct Queue<W> {
     lanes: HashMap<Lane, LaneState<W>>,
     accounts: HashMap<u64, Account>,
+    /// Lanes that are not in use and whose last call failed, oldest first.
+    failed: VecDeque<Lane>,
     /// Orders arrivals and turns.
     counter: u64,
     waiting: usize,
@@ -43,7 +48,7 @@ struct Account {
 struct LaneState<W> {
     share: Share,
     /// By [`Priority`], in the order of arrival.
-    waiting: [BTreeMap<u64, W>; 3],
+    waiting: [BTreeMap<u64, W>; 2],
     /// Its last call failed.
     is_failing: bool,
 }
@@ -61,14 +66,14 @@ pub(super) struct Place {
 pub(super) enum Room {
     Unlimited,
     Exactly(usize),
-    /// One more, if a single lane has taken them all: its calls may hang.
+    /// If a few lanes have taken them all, their calls may hang. Then other lanes get one more each, up to half of the limit.
     About(usize),
 }
 
 impl<W> Queue<W> {
     pub(super) fn new() -> Self {
-        let (lanes, accounts) = Default::default();
-        Self { lanes, accounts, counter: 0, waiting: 0, running: 0, running_lanes: 0, suspects: 0, settling_in_a_row: 0 }
+        let (lanes, accounts, failed) = Default::default();
+        Self { lanes, accounts, failed, counter: 0, waiting: 0, running: 0, running_lanes: 0, suspects: 0, settling_in_a_row: 0 }
     }
 
     pub(super) const fn waiting(&self) -> usize {
@@ -85,7 +90,8 @@ impl<W> Queue<W> {
         let share = Share { running: 0, since: self.counter };
         let state = self.lanes.entry(lane).or_insert_with(|| {
             self.accounts.entry(lane.account).or_insert(Account { share, lanes: 0 }).lanes += 1;
-            LaneState { share, waiting: Default::default(), is_failing: false }
+            let failed = self.failed.iter().position(|failed| *failed == lane).and_then(|at| self.failed.remove(at));
+            LaneState { share, waiting: Default::default(), is_failing: failed.is_some() }
         });
         state.waiting[priority as usize].insert(self.counter, waiter);
         Place { lane, priority, number: self.counter }
@@ -112,7 +118,7 @@ impl<W> Queue<W> {
         let (limit, has_spare) = match room {
             Room::Unlimited => (usize::MAX, false),
             Room::Exactly(limit) => (limit, false),
-            Room::About(limit) => (limit, self.running_lanes == 1),
+            Room::About(limit) => (limit, self.running_lanes <= (limit / 2).max(1)),
         };
         let is_full = self.running >= limit;
         if is_full && !has_spare {
@@ -129,8 +135,8 @@ impl<W> Queue<W> {
             first.map(|(lane, _)| (*lane, priority))
         };
         let order = match self.settling_in_a_row < SETTLING_IN_A_ROW {
-            true => [Priority::Settling, Priority::New, Priority::Background],
-            false => [Priority::New, Priority::Settling, Priority::Background],
+            true => [Priority::Settling, Priority::New],
+            false => [Priority::New, Priority::Settling],
         };
         let (lane, priority) = order.into_iter().find_map(first_of)?;
 
@@ -168,7 +174,10 @@ impl<W> Queue<W> {
     /// Callers choose the items, so only lanes in use may take memory.
     fn forget_if_idle(&mut self, lane: Lane) {
         if self.lanes.get(&lane).is_some_and(|state| state.share.running == 0 && state.waiting.iter().all(BTreeMap::is_empty)) {
-            self.lanes.remove(&lane);
+            if self.lanes.remove(&lane).is_some_and(|state| state.is_failing) {
+                self.failed.push_back(lane);
+                self.failed.drain(..self.failed.len().saturating_sub(REMEMBERED));
+            }
             if let Some(account) = self.accounts.get_mut(&lane.account) {
                 account.lanes -= 1;
                 if account.lanes == 0 {

@@ -22,7 +22,7 @@ pub(super) struct Schedule<W> {
 pub(super) struct Grant {
     lane: Lane,
     round: u64,
-    is_probe: bool,
+    pub(super) is_probe: bool,
     is_suspect: bool,
 }
 

@@ -187,8 +187,8 @@ fn failures_halve_the_limit_once_and_only_a_used_limit_grows() {
 fn failures_leave_four_turns_to_a_system_that_answers_other_calls_quickly() {
     for (answered_in, limit) in [(ms(100), 4), (ms(3000), 1)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        for signal in [Signal::Answered(answered_in)].into_iter().chain([Signal::Failed; 5]) {
-            schedule.queue.push(lane("seat"), Priority::New, ());
+        for (item, signal) in [Signal::Answered(answered_in)].into_iter().chain([Signal::Failed; 5]).enumerate() {
+            schedule.queue.push(lane(&item.to_string()), Priority::New, ());
             let ((), grant) = schedule.next(ms(0)).unwrap();
             schedule.ended(grant, send(signal), ms(0));
         }
@@ -214,8 +214,8 @@ fn order(waiting: &[(&'static str, &'static str, Priority)]) -> String {
 
 #[test]
 fn settling_goes_first_but_cannot_starve_new_requests() {
-    let waiting = [vec![("a", "b", Priority::Background)], vec![("a", "n", Priority::New); 2], vec![("a", "s", Priority::Settling); 7]];
-    assert_eq!(order(&waiting.concat()), "sssnsssnsb");
+    let waiting = [vec![("a", "n", Priority::New); 2], vec![("a", "s", Priority::Settling); 7]];
+    assert_eq!(order(&waiting.concat()), "sssnsssns");
 }
 
 #[test]
@@ -250,6 +250,29 @@ fn an_item_that_hangs_leaves_turns_to_the_others() {
         schedule.ended(grant, call, TIMEOUT);
     }
     assert_eq!(std::iter::from_fn(|| schedule.next(TIMEOUT)).count(), 4);
+}
+
+#[test]
+fn several_items_that_hang_leave_a_turn_too() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    for item in ["a", "b", "c"].repeat(10) {
+        schedule.queue.push(lane(item), Priority::New, item);
+    }
+    assert_eq!(std::iter::from_fn(|| schedule.next(ms(0))).count(), 8);
+    for item in ["x", "y", "z"] {
+        schedule.queue.push(lane(item), Priority::New, item);
+    }
+    assert_eq!(std::iter::from_fn(|| schedule.next(ms(0))).map(|(item, _)| item).collect::<String>(), "xy");
+}
+
+#[test]
+fn a_failing_item_is_remembered_while_nobody_asks_for_it() {
+    let mut schedule = Schedule::new(&settings("4", "off"));
+    schedule.queue.push(lane("hangs"), Priority::New, ());
+    let ((), grant) = schedule.next(ms(0)).unwrap();
+    schedule.ended(grant, send(Signal::Failed), ms(0));
+    (0..4).for_each(|_| _ = schedule.queue.push(lane("hangs"), Priority::New, ()));
+    assert_eq!(std::iter::from_fn(|| schedule.next(ms(0))).count(), 1);
 }
 
 #[test]

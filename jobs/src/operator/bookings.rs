@@ -136,6 +136,7 @@ impl Operator {
         match booking.look_up(&known_as).await {
             LookupResult::Found(found) if found.booking_id == booking_id => {}
             LookupResult::Found(found) => return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id))),
+            LookupResult::Unknown(why) => return Err(OperatorError::NoSuchBooking(format!("it gave no clear answer ({why})"))),
             _ => return Err(OperatorError::NoSuchBooking("it has none that is confirmed".into())),
         }
         if self.is_unsettled(&reference).await? {

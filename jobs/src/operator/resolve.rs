@@ -13,7 +13,7 @@ use entity::tables::reservation::{self, Details, Reservation};
 use super::cause::Contradiction;
 use super::{Finding, Operator, OperatorError};
 use crate::booking::shown::{Change, Shown};
-use crate::booking::{Booking, LookupResult, Refusal};
+use crate::booking::{Booking, LookupResult, Refusal, Unknown};
 use crate::engine::representation;
 use crate::engine::settle::booked;
 use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
@@ -52,6 +52,10 @@ impl Operator {
         }
         let found = self.look_up(&key.reservation_id).await?;
         match (&found, finding) {
+            // The system was not heard, or not even asked because there was no turn. It may well show a booking.
+            (LookupResult::Unknown(why @ (Unknown::TimedOut | Unknown::Status(429))), _) => {
+                return Err(Contradiction::NO_ANSWER.error(&why.to_string()));
+            }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
             _ if !answers_lookups && !matches!(found, LookupResult::Found(_)) => return Ok(()),
             (LookupResult::Held, _) => return Err(Contradiction::HELD.error("")),

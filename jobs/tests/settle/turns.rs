@@ -2,9 +2,11 @@
 
 use std::time::Duration;
 
+use entity::tables::operator_action::OperatorAction;
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
 use jobs::gate::{Gate, GateSettings, Kind, Lane, Priority};
+use jobs::operator::{Finding, Operator};
 use sea_orm::ConnectionTrait as _;
 
 use super::world::{DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, ends_in, start_worker};
@@ -53,4 +55,18 @@ async fn nothing_is_sent_if_the_key_is_forgotten_during_the_wait() {
     let worker = start_worker(world.settler_with_key_retention(DEDUPLICATION, SETTLES_AFTER_MS + 1500), leased, JOB);
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), [""; 0]);
+}
+
+/// The booking system might have shown the booking, although nobody relies on its lookups.
+#[tokio::test]
+async fn an_operator_is_not_believed_if_the_check_got_no_turn() {
+    let mut world = World::new().await;
+    let leased = world.claim().await;
+    world.keys.mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS * 2), None).await.unwrap();
+    let seen = world.record(&leased).await.unwrap();
+    block_the_gate(&mut world);
+    let operator = Operator::of(&world.settler_with(NEITHER, |settings| settings.answer_within = Duration::from_millis(10)));
+    let action = OperatorAction { said: "not booked".into(), reason: "r".into(), operator: "o".into() };
+    let refused = operator.resolve(&seen, &Finding::NotBooked, &action, false).await.unwrap_err();
+    assert!(refused.to_string().contains("no response in time"), "{refused}");
 }

@@ -31,6 +31,8 @@ pub(super) struct Attempt<'a> {
     answer_from: BootInstant,
     /// The place at the gate that the request took before its claim.
     ticket: Option<Ticket>,
+    /// The request was claimed before its turn, so its caller got a 202.
+    is_accepted: bool,
     /// When this attempt began its last request to the booking system that may have had an effect.
     pub(super) last_sent: Option<BootInstant>,
     /// No booking exists under the current reference, and no earlier request can still make one: a lookup showed this, or the reference is new.
@@ -39,6 +41,8 @@ pub(super) struct Attempt<'a> {
     pub(super) replacement_reference: Option<String>,
     /// This attempt has noted that reference.
     pub(super) has_new_reference: bool,
+    /// The least time until the release job tries a change again.
+    pub(super) recheck_after_ms: i64,
     pauses: u32,
 }
 
@@ -48,7 +52,7 @@ impl<'a> Attempt<'a> {
         leased: LeasedKey,
         trigger: Trigger,
         live_lease: &'a LiveLease,
-        ticket: Option<Ticket>,
+        mut ticket: Option<Ticket>,
     ) -> Self {
         let LeasedKey { lease, origin, record, before } = leased;
         // The clock starts after the claim returned, so the ages that `situation` returns are never too large.
@@ -63,11 +67,13 @@ impl<'a> Attempt<'a> {
             before,
             started,
             answer_from: started,
+            is_accepted: ticket.as_mut().is_some_and(|ticket| !ticket.has_turn()),
             ticket,
             last_sent: None,
             absent: false,
             replacement_reference: None,
             has_new_reference: false,
+            recheck_after_ms: 0,
             pauses: 0,
         }
     }
@@ -172,10 +178,23 @@ impl<'a> Attempt<'a> {
             self.answer_from = BootInstant::now();
             return turn;
         }
+        // A lookup may wait beyond `ANSWER_WITHIN`. Without it, a refusal could not be stored.
+        let left = self.answer_left_ms().filter(|_| kind == Kind::Send).map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
+        self.settler.gate().turn(self.lane(kind), Priority::Settling, left.unwrap_or(self.settings().answer_within)).await
+    }
+
+    fn lane(&self, kind: Kind) -> Lane {
         let item = representation::stored_details(&self.record).map(|details| details.item_code).unwrap_or_default();
-        let left = self.answer_left_ms().map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
-        let within = left.unwrap_or(self.settings().answer_within);
-        self.settler.gate().turn(Lane::new(&self.record.account, &item, kind), Priority::Settling, within).await
+        Lane::new(&self.record.account, &item, kind)
+    }
+
+    /// Lines an accepted request up again if it got 429 as a probe, and returns whether it did. Otherwise each probe of a pause would undo a 202.
+    pub(super) fn lines_up_again(&mut self, was_probe: bool, no_effect: NoEffect) -> bool {
+        let again = self.is_accepted && was_probe && matches!(no_effect, NoEffect::Busy { .. });
+        if again {
+            self.ticket = Some(self.settler.gate().line_up(self.lane(Kind::Send), Priority::New));
+        }
+        again
     }
 
     pub(super) async fn turn_to_look_up(&mut self) -> Option<Turn> {

@@ -29,6 +29,8 @@ enum Round {
     Applied,
     Refused(Refusal),
     Ended(Outcome),
+    /// It had no effect, and waits for another turn.
+    LinedUp,
     /// Sending it again may tell.
     Inconclusive,
     /// No lookup can settle this key, so an operator may have to.
@@ -55,6 +57,7 @@ impl Attempt<'_> {
                     let situation = self.situation();
                     return self.mark_unknown(&situation).await;
                 }
+                Round::LinedUp => continue,
                 Round::Inconclusive => {}
             }
             if !self.pause().await {
@@ -65,6 +68,7 @@ impl Attempt<'_> {
 
     async fn round(&mut self, turn: Turn, change: Option<&Update>) -> Round {
         let (began, before) = (BootInstant::now(), self.situation());
+        let is_probe = turn.is_probe();
         let result = match change {
             Some(change) => self.send_change(turn, &change.before.details, &change.details).await,
             None => self.send_cancellation(turn).await,
@@ -74,6 +78,7 @@ impl Attempt<'_> {
             SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 self.refused_or_applied(change, refusal, before.may_unclaim(), began).await
             }
+            SendResult::NoEffect(no_effect) if before.may_unclaim() && self.lines_up_again(is_probe, no_effect) => Round::LinedUp,
             SendResult::NoEffect(no_effect) if before.may_unclaim() => Round::Ended(self.unclaim(no_effect).await),
             SendResult::Refused(_) | SendResult::Spent | SendResult::NoEffect(_) => Round::Inconclusive,
             // An earlier copy had its time. What a lookup shows now is what the booking will show.
@@ -86,6 +91,10 @@ impl Attempt<'_> {
             SendResult::Unknown(why @ Unknown::NotShown) => {
                 self.last_sent = Some(began);
                 self.log_unknown("change", &why);
+                if self.settings().capabilities.lookup {
+                    // An earlier recheck would send once more, and so postpone the moment from which a lookup decides.
+                    self.recheck_after_ms = self.timing().settles_after_ms();
+                }
                 Round::Undecidable
             }
             SendResult::Unknown(why) => {

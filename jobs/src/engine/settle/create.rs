@@ -82,6 +82,7 @@ impl Attempt<'_> {
         // `absent` is also set for a new reference, which was never used.
         let used_before = (self.absent || self.record.maybe_sent_until_ms.is_some()) && !self.has_new_reference;
         self.absent = false;
+        let is_probe = turn.is_probe();
         match self.send_creation(turn, details, used_before).await {
             SendResult::Done { result: Created::Booked(booking), .. } => Break(self.store_booking(details.clone(), booking).await),
             SendResult::Done { result: Created::Held, .. } => Continue(Step::Confirm),
@@ -90,6 +91,7 @@ impl Attempt<'_> {
                 tracing::info!(reference = %self.record.reference, status = refusal.status, "the booking system refused");
                 self.refused_or_booked(details, refusal, began, &before).await
             }
+            SendResult::NoEffect(no_effect) if before.may_unclaim() && self.lines_up_again(is_probe, no_effect) => Continue(Step::Send),
             SendResult::NoEffect(no_effect) if before.may_unclaim() => Break(self.unclaim(no_effect).await),
             // An earlier request may still arrive there, so this response proves nothing.
             SendResult::Refused(_) | SendResult::NoEffect(_) => Continue(self.next_step().await),

@@ -48,7 +48,7 @@ impl Attempt<'_> {
         let next_check = match self.record.operation {
             Operation::Create => situation.next_check_in_ms(self.timing(), self.record.recheck_count),
             // A change may always be sent again, so the release job always goes on.
-            Operation::Change | Operation::Cancel => Some(policy::backoff_ms(self.record.recheck_count)),
+            Operation::Change | Operation::Cancel => Some(policy::backoff_ms(self.record.recheck_count).max(self.recheck_after_ms)),
         };
         let next_check = next_check.map(add_jitter_ms);
         let sent = self.last_sent_ms_ago();
