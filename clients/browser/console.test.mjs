@@ -279,7 +279,7 @@ test("what cannot be read is shown as unknown", async () => {
 test("a page that was just opened knows the calls that failed before", async () => {
   await lose();
   const { page } = await signedIn({ locale: "en-GB" });
-  assert.match(await page.locator("#health li", { hasText: "Booking system" }).textContent(), /\d+ of \d+ calls failed/);
+  assert.match(await page.locator("#health li", { hasText: "Booking system" }).textContent(), /\d+ of \d+ calls failed.* at most \d+ calls at once · \d+ waiting, last wait \d+\.\d s/);
 });
 
 test("a key that a filter hides is no longer selected", async () => {

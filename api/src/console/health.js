@@ -28,8 +28,28 @@ function bookingSystem(metrics) {
   const failed = metric(metrics, 'recent_booking_calls{result="failed"}');
   const all = failed + metric(metrics, 'recent_booking_calls{result="answered"}');
   if (Number.isNaN(all)) return unknown(name);
-  if (all === 0) return { name, look: "unknown", text: t("noCalls") };
-  return { name, look: failed > all / 5 ? "bad" : "", text: failed > 0 ? fill("failing", { n: failed, all }) : t("good") };
+  if (all === 0) return { name, look: "unknown", text: `${t("noCalls")} · ${gate(metrics)}` };
+  return { name, look: failed > all / 5 ? "bad" : "", text: `${failed > 0 ? fill("failing", { n: failed, all }) : t("good")} · ${gate(metrics)}` };
+}
+
+/** The calls that had their turn until the reading before, and how long they had waited together. */
+let turnsBefore = { count: 0, seconds: 0 };
+
+/**
+ * The limit, the queue, and the mean wait of the calls since the reading before.
+ * @type {(metrics: string) => string}
+ */
+function gate(metrics) {
+  const turns = { count: metric(metrics, "booking_gate_wait_seconds_count"), seconds: metric(metrics, "booking_gate_wait_seconds_sum") };
+  const waited = turns.count > turnsBefore.count ? Math.max(0, turns.seconds - turnsBefore.seconds) / (turns.count - turnsBefore.count) : 0;
+  turnsBefore = turns;
+  const limit = metric(metrics, "booking_gate_limit");
+  const parts = [
+    Number.isNaN(limit) ? t("noLimit") : fill("limit", { n: limit }),
+    fill("queue", { n: metric(metrics, "booking_gate_waiting"), seconds: waited.toFixed(1) }),
+    ...(metric(metrics, "booking_gate_paused") === 1 ? [t("paused")] : []),
+  ];
+  return parts.join(" · ");
 }
 
 /** @returns {Promise<Line[]>} */
