@@ -85,7 +85,6 @@ async function pictureOfResponse(page, name) {
   await page.screenshot({ path: `${PICTURES}/${name}.png`, fullPage: true, clip });
 }
 
-// B60
 test("the steps suggested on the page work", async () => {
   const service = await startService();
   try {
@@ -243,7 +242,6 @@ test("without a token the page shows why", async () => {
   }
 });
 
-// B59
 for (const strips of [true, false]) {
   test(`under a sub-path, behind a proxy that ${strips ? "strips it" : "passes it on"}`, async (t) => {
     const port = await freePort();

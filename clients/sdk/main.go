@@ -95,7 +95,7 @@ func main() {
 	_, response, err = create(later, body("ROOM", 1, "proxy: 503 once"), "wait=20")
 	must(err == nil && response.StatusCode == 201, "then success", err)
 
-	// B67: the first response is lost. Go's transport may retry by itself, because the request has an Idempotency-Key.
+	// The first response is lost. Go's transport may retry by itself, because the request has an Idempotency-Key.
 	cut := newKey()
 	_, response, err = create(cut, body("ROOM", 1, "proxy: cut once"), "wait=20")
 	if err != nil {

@@ -116,7 +116,6 @@ async fn a_refusal_names_its_reservation_in_the_language_of_the_caller(case: &Ca
     }
 }
 
-/// B13
 async fn a_message_about_no_effect_names_the_operation(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("ANSWER_WITHIN", "1s").start().await;

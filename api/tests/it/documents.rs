@@ -31,7 +31,6 @@ async fn the_served_and_the_committed_document_are_the_same(case: &Case) {
     assert!(committed.trim() == served.text().trim(), "openapi.yaml is out of date: run 'make openapi' and commit it");
 }
 
-/// B60, B61, B62, B63, B64, B67
 async fn the_document_has_everything_that_generators_need(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let document = service.get("/openapi.json").await.json();
@@ -88,7 +87,6 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
     }
 }
 
-/// B59
 async fn the_docs_page_loads_nothing_from_other_hosts(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let root = service.get("/").await;
@@ -127,7 +125,6 @@ async fn health_and_metrics_report_the_state(case: &Case) {
     .await;
 }
 
-/// B67
 async fn pages_of_allowed_origins_may_call(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("CORS_ORIGINS", "https://shop.example").start().await;
@@ -176,7 +173,6 @@ async fn pages_of_allowed_origins_may_call(case: &Case) {
     }
 }
 
-/// B59
 async fn responses_contain_the_public_address(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("PUBLIC_URL", "https://shop.example/booking").set("API_TOKENS", TOKENS).start().await;
@@ -192,7 +188,6 @@ async fn responses_contain_the_public_address(case: &Case) {
     assert_eq!(service.get("/openapi.json").await.json()["servers"][0]["url"], ".");
 }
 
-/// B59
 async fn a_proxy_may_strip_the_sub_path_or_keep_it(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("PUBLIC_URL", "https://shop.example/booking/").set("API_TOKENS", TOKENS).start().await;
@@ -250,7 +245,7 @@ async fn a_preflight_is_subject_to_the_host_check(case: &Case) {
     preflight("rebound.example").await.expect_problem(403, "forbidden");
 }
 
-/// B61: the examples are recorded responses. The service still returns the same for requests that need no waiting.
+/// The examples are recorded responses. The service still returns the same for requests that need no waiting.
 async fn the_examples_are_real_responses(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let document = service.get("/openapi.json").await.json();

@@ -3,13 +3,6 @@
 //! No test calls the code of the service. `support/ledger.rs` checks the rules that hold for every test.
 #![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stderr, reason = "a test that cannot continue reports why and stops")]
 
-// People reported these faults in public for systems of this kind. The labels stand above the tests: `git grep -w B67`.
-//
-// - B09, B10, B13: Spelling differences in JSON do not matter; differences in meaning do. `1.0` for an integer gets 400, never 422.
-// - B59, B60, B61: Swagger UI works under a sub-path and sends the token. The document is valid.
-// - B62, B63, B64: Generated clients for Rust, Python and TypeScript compile, and read every response.
-// - B67: A client keeps its key over retries, also in a browser.
-
 #[path = "../common/mod.rs"]
 mod common;
 #[macro_use]

@@ -10,7 +10,7 @@ pub static DOCUMENT: OnceLock<Value> = OnceLock::new();
 /// Headers with a meaning for callers. The document must declare each one that is sent.
 const HEADERS: [&str; 7] = ["location", "etag", "idempotent-replayed", "preference-applied", "retry-after", "link", "www-authenticate"];
 
-/// B61: describes how the response differs from the document. Also `None` if the path belongs to no operation.
+/// Describes how the response differs from the document. Also `None` if the path belongs to no operation.
 pub fn undeclared_fault(method: &str, target: &str, reply: &Reply) -> Option<String> {
     let document = DOCUMENT.get()?;
     let path = target.split('?').next().unwrap_or_default();
