@@ -65,7 +65,7 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
 
     let setting = |names: &[&str], variable| value(&parameters, names).map(str::to_owned).or_else(|| environment(variable));
     let roots = match setting(&ROOT_CERTIFICATE, "PGSSLROOTCERT").as_deref() {
-        Some("system") => {
+        Some("system") if setting(&SSL_MODE, "PGSSLMODE").as_deref() != Some("disable") => {
             // As in libpq: anybody can get a certificate from a public authority, so only the name in it proves something.
             if setting(&SSL_MODE, "PGSSLMODE").is_some_and(|mode| mode != "verify-full") {
                 return Err("sslrootcert=system needs sslmode=verify-full".into());

@@ -97,8 +97,11 @@ async fn real_bookings_of_an_earlier_release_refuse_the_sandbox(case: &Case) {
     let id = service.settle(&case.key(), &case.body()).await.id();
     service.kill_9();
     case.database.execute("DELETE FROM booking_system").await;
-    let ended = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port())).run().await;
-    assert!(ended.expect_refusal().stderr.contains(&id), "{ended:?}");
+    for booking_id in ["48151", "BK-2026-12-0001"] {
+        case.database.execute(&format!("UPDATE reservation SET booking_id = '{booking_id}'")).await;
+        let ended = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port())).run().await;
+        assert!(ended.expect_refusal().stderr.contains(&id), "{ended:?}");
+    }
 }
 
 /// `jobs` reaches the built-in sandbox by a `BOOKING_URL`, which must not count.

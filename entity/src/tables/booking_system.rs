@@ -2,7 +2,7 @@
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::OnConflict;
-use sea_orm::{ActiveValue::Set, QuerySelect as _, QueryTrait as _};
+use sea_orm::{ActiveValue::Set, Condition, QuerySelect as _, QueryTrait as _};
 
 use super::reservation;
 use crate::database::{Database, StoreError};
@@ -22,7 +22,7 @@ pub enum Relation {}
 
 impl ActiveModelBehavior for ActiveModel {}
 
-/// The booking ids of the two sandboxes, as patterns of `LIKE`.
+/// The booking ids of the two sandboxes, as patterns of `LIKE`. Each `_` is a hexadecimal digit in small letters.
 const SANDBOX_IDS: [&str; 2] = ["BK-____________", "OC-____________"];
 
 /// Notes that a server books at `origin`. A usual restart writes nothing.
@@ -45,7 +45,9 @@ pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     if let Some(origin) = noted(db).await? {
         return Ok(Some(format!("the booking system at {origin}")));
     }
-    let real = SANDBOX_IDS.iter().fold(reservation::Entity::find(), |all, id| all.filter(reservation::Column::BookingId.not_like(*id)));
+    let other_shape = SANDBOX_IDS.iter().fold(Condition::all(), |all, id| all.add(reservation::Column::BookingId.not_like(*id)));
+    let not_hexadecimal = Expr::cust("ltrim(substr(booking_id, 4), '0123456789abcdef') <> ''");
+    let real = reservation::Entity::find().filter(Condition::any().add(other_shape).add(not_hexadecimal));
     let found = db.all::<reservation::Model>("find real booking", &real.limit(1).into_query()).await?;
     Ok(found.first().map(|real| format!("a booking system (see the reservation {})", real.id)))
 }

@@ -10,7 +10,7 @@ use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::unreadable::because;
 use crate::booking::{
-    Booking, BookingSystem, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Refusal, SendResult, Unknown, is_booking_id,
+    Booking, BookingSystem, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown, is_booking_id,
 };
 
 #[derive(Debug, Clone)]
@@ -124,12 +124,18 @@ fn done(reply: &Reply, reference: &str) -> SendResult {
 /// Classifies a status that means the same for all methods.
 fn class<T>(reply: &Reply) -> SendResult<T> {
     match reply.status {
-        409 if reply.asks_to_come_again() => SendResult::Unknown(Unknown::Status(409)),
+        409 if reply.asks_to_come_again() && !has_code_of_refusal(reply) => SendResult::Unknown(Unknown::Status(409)),
         400 | 402 | 409 | 410 | 422 => SendResult::Refused(refusal(reply)),
         status @ (401 | 403 | 405 | 407) => SendResult::NoEffect(NoEffect::Misconfigured { status }),
         429 => SendResult::NoEffect(NoEffect::Busy { retry_after_s: reply.retry_after_s }),
         status => SendResult::Unknown(Unknown::Status(status)),
     }
+}
+
+/// Only the exact codes of the contract count: words in a text would be a guess.
+fn has_code_of_refusal(reply: &Reply) -> bool {
+    let said: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
+    [Reason::SoldOut, Reason::NotAvailable, Reason::TooMany].iter().any(|reason| said["code"] == reason.as_str())
 }
 
 /// A refusal may say why: with `code` and `message`, or as a problem document (RFC 9457).
@@ -181,6 +187,15 @@ fn booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Unk
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_409_with_retry_after_is_a_refusal_only_with_a_code_of_refusal() {
+        for (body, is_refusal) in [(r#"{"code":"sold_out"}"#, true), (r#"{"code":"locked","message":"unavailable"}"#, false), ("", false)] {
+            let headers = [(reqwest::header::RETRY_AFTER, "5".parse().unwrap())].into_iter().collect();
+            let reply = Reply { status: 409, headers, retry_after_s: 5, json: true, body: body.into() };
+            assert_eq!(matches!(class::<()>(&reply), SendResult::Refused(_)), is_refusal, "{body}");
+        }
+    }
 
     #[test]
     fn a_booking_must_have_an_id_and_name_no_other_reference() {

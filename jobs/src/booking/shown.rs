@@ -45,7 +45,7 @@ impl Shown {
             _ => None,
         };
         Self {
-            quantity: members.get("quantity").and_then(Value::as_i64),
+            quantity: members.get("quantity").and_then(whole_number),
             starts_at: time("starts_at"),
             ends_at: time("ends_at"),
             note: match members.get("note") {
@@ -137,6 +137,13 @@ impl ShownTime {
             (Some(_), None) | (None, Some(_)) => false,
         }
     }
+}
+
+/// Booking systems also write 2 as `"2"` or `2.0`.
+fn whole_number(value: &Value) -> Option<i64> {
+    let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
+    let (whole, fraction) = text.split_once('.').unwrap_or((&text, ""));
+    whole.parse().ok().filter(|_| fraction.bytes().all(|digit| digit == b'0'))
 }
 
 #[cfg(test)]
@@ -242,5 +249,12 @@ mod tests {
         assert_eq!(effect(&json!({"ends_at": "2031-05-06T10:00:00Z"}), &before, &after), Change::Undecidable);
         assert_eq!(effect(&json!({"ends_at": null}), &before, &after), Change::Undecidable);
         assert_eq!(effect(&json!({"ends_at": null}), &before, &json!({})), Change::Applied);
+    }
+
+    #[test]
+    fn a_quantity_is_read_as_booking_systems_write_it() {
+        let read = |quantity: &str| Shown::read(format!(r#"{{"quantity":{quantity}}}"#).as_bytes()).quantity;
+        assert_eq!(["2", "2.0", r#""2""#, r#""2.00""#].map(read), [Some(2); 4]);
+        assert_eq!(["2.5", r#""two""#, "null", "[2]"].map(read), [None; 4]);
     }
 }
