@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
 use jobs::config::{BookingArgs, DatabaseArgs, KeyArgs, Protocol, ScheduleArgs, account, duration, duration_or_zero};
+use jobs::gate::RateOrOff;
 pub use jobs::operator::cli::octo::OctoCommand;
 pub use jobs::operator::cli::tokens::TokenCommand;
 use jobs::operator::cli::webhooks::WebhookCommand;
@@ -213,20 +214,9 @@ fn size(text: &str) -> Option<usize> {
 }
 
 fn rate_limit(text: &str) -> Result<RateLimit, String> {
-    if text == "off" {
-        return Ok(RateLimit(None));
-    }
-    let (count, unit) = text.split_once('/').unwrap_or((text, "s"));
-    let period_s = match unit {
-        "s" => Some(1),
-        "m" => Some(60),
-        "h" => Some(3600),
-        _ => None,
-    };
-    match (count.parse(), period_s) {
-        (Ok(count), Some(period_s)) => Ok(RateLimit(Some((count, Duration::from_secs(period_s))))),
-        _ => Err("must be off, or a rate such as 100/s, 600/m or 5000/h".into()),
-    }
+    // A bare number counts per second.
+    let RateOrOff(rate) = text.parse().or_else(|_| format!("{text}/s").parse::<RateOrOff>())?;
+    Ok(RateLimit(rate.map(|rate| (rate.count, rate.period))))
 }
 
 fn cors_origins(text: &str) -> Result<OriginList, String> {
