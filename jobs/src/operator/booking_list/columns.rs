@@ -16,21 +16,8 @@ const AFFIRMED: [&str; 8] = ["confirmed", "isconfirmed", "booked", "isbooked", "
 const LIKE_STATUS: [&str; 12] =
     ["status", "state", "result", "outcome", "zustand", "statut", "estado", "stato", "ステータス", "状態", "状況", "結果"];
 /// Parts of the name of a column that may speak against a booking.
-const LIKE_CANCELLED: [&str; 13] = [
-    "cancelled",
-    "canceled",
-    "cancellation",
-    "canceldate",
-    "deleted",
-    "refunded",
-    "voided",
-    "rejected",
-    "failed",
-    "storn",
-    "annul",
-    "キャンセル",
-    "取消",
-];
+const LIKE_CANCELLED: [&str; 10] =
+    ["cancel", "deleted", "refunded", "voided", "rejected", "failed", "storn", "annul", "キャンセル", "取消"];
 /// A column with one of these words may be a status, whatever its name.
 const STATUS_WORDS: [&str; 17] = [
     "confirmed",
@@ -90,6 +77,8 @@ pub(super) struct Columns {
     booking_id: Vec<usize>,
     quantity: Option<usize>,
     statuses: Vec<(usize, Kind)>,
+    /// Some row has a status, so a row without one says nothing.
+    is_filled: bool,
     confirmed: Option<String>,
 }
 
@@ -111,6 +100,16 @@ pub(super) fn names_a_booking_id(names: &[String], format: &ExportFormat) -> boo
     !places(names, format.list.booking_id_column.as_deref(), &BOOKING_ID).is_empty()
 }
 
+fn is_status_word(text: &str) -> bool {
+    let word = plain(text);
+    STATUS_WORDS.contains(&&*word) || word.starts_with("cancelled") || word.starts_with("canceled")
+}
+
+/// Whether the text is a status of a booking that may not stand.
+pub(super) fn speaks_against(text: &str) -> bool {
+    is_status_word(text) && !CONFIRMED.contains(&&*plain(text))
+}
+
 impl Columns {
     pub(super) fn find(table: &Table, format: &ExportFormat) -> Result<Self, ExportError> {
         let header = table.names.as_deref().unwrap_or_default();
@@ -125,24 +124,30 @@ impl Columns {
         };
         let reference = required(format.list.reference_column.as_deref(), &REFERENCE, (0, "reference"), "--reference-column")?[0];
         let booking_id = required(format.list.booking_id_column.as_deref(), &BOOKING_ID, (1, "booking_id"), "--booking-id-column")?;
-        let named = format.status_column.as_deref().map(|name| required(Some(name), &[], (0, ""), "--status-column")).transpose()?;
         let width = table.rows.first().map_or(0, |(_, cells)| cells.len());
         let names = table.names.clone().unwrap_or_else(|| (1..=width).map(|number| number.to_string()).collect());
-        let has_status_word =
-            |at: usize| table.rows.iter().filter_map(|(_, cells)| cells.get(at)).any(|cell| STATUS_WORDS.contains(&&*plain(cell)));
+        let named = match format.status_column.as_deref().map(|name| (name, places(&names, Some(name), &[]))) {
+            None => None,
+            Some((name, places)) if name == "none" || !places.is_empty() => Some(places),
+            Some((name, _)) => Some(required(Some(name), &[], (0, ""), "--status-column")?),
+        };
+        let column = |at: usize| table.rows.iter().filter_map(move |(_, cells)| cells.get(at));
+        let has_status_word = |at: usize| column(at).any(|cell| is_status_word(cell));
         let kind = |at: usize| match &*plain(&names[at]) {
             _ if at == reference || booking_id.contains(&at) => None,
             name if CANCELLED.contains(&name) => Some(Kind::Cancelled),
             _ if let Some(named) = &named => named.contains(&at).then_some(Kind::Status),
             name if STATUS.contains(&name) => Some(Kind::Status),
             name if AFFIRMED.contains(&name) => Some(Kind::Affirmed),
+            "cancellable" | "cancelable" | "iscancellable" | "cancancel" => None,
             name if LIKE_CANCELLED.iter().any(|part| name.contains(part)) => Some(Kind::MaybeCancelled),
             name if LIKE_STATUS.iter().any(|part| name.contains(part)) => Some(Kind::MaybeStatus),
             _ => (table.names.is_none() || has_status_word(at)).then_some(Kind::MaybeStatus),
         };
-        let statuses = (0..names.len()).filter_map(|at| Some((at, kind(at)?))).collect();
+        let statuses: Vec<_> = (0..names.len()).filter_map(|at| Some((at, kind(at)?))).collect();
+        let is_filled = statuses.iter().any(|(at, kind)| *kind == Kind::Status && column(*at).any(|cell| !unquoted(cell).is_empty()));
         let quantity = places(header, None, &QUANTITY).first().copied();
-        Ok(Self { names, reference, booking_id, quantity, statuses, confirmed: format.list.confirmed_status.clone() })
+        Ok(Self { names, reference, booking_id, quantity, statuses, is_filled, confirmed: format.list.confirmed_status.clone() })
     }
 
     /// An export without rows, which names the columns.
@@ -185,6 +190,7 @@ impl Columns {
         let is_named = self.confirmed.as_deref().is_some_and(|named| named == cell || (!word.is_empty() && plain(named) == word));
         match kind {
             Kind::Status if matches!(word, "cancelled" | "canceled") => Standing::Cancelled,
+            Kind::Status if cell.is_empty() && self.is_filled => Standing::Unclear("(empty)"),
             Kind::Cancelled if YES.contains(&word) => Standing::Cancelled,
             Kind::Status | Kind::MaybeStatus if cell.is_empty() || CONFIRMED.contains(&word) || is_named => Standing::Confirmed,
             Kind::Cancelled | Kind::MaybeCancelled if cell.is_empty() || NO.contains(&word) => Standing::Confirmed,

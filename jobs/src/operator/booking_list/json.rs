@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use super::cells::{plain, references};
-use super::columns::names_a_reference;
+use super::columns::{names_a_reference, speaks_against};
 use super::{ExportError, ExportFormat, ListError, Place, Table};
 
 type Object = Map<String, Value>;
@@ -61,18 +61,34 @@ impl<'a> Walk<'a> {
             Value::Array(values) => values.iter().for_each(|value| self.visit(value, Some(around.unwrap_or(&Object::new())))),
             // A booking may lack the reference, because it came through another sales channel.
             Value::Object(object) if names_a_reference(object.keys(), self.format) || !self.holds_bookings(value) => {
-                self.bookings.push(around.into_iter().flatten().chain(object).map(|(name, value)| (name.clone(), value.clone())).collect());
+                let members = around.into_iter().flatten().chain(object).map(|(name, value)| (name.clone(), value.clone()));
+                self.bookings.push(members.chain(inner_statuses(object)).collect());
             }
             Value::Object(object) => {
                 let (inner, beside): (Vec<_>, Vec<_>) = object.iter().partition(|(_, value)| self.holds_bookings(value));
-                let outer = beside.iter().map(|(name, value)| (format!("outer {name}"), (*value).clone()));
-                let around: Option<Object> = around.map(|around| around.clone().into_iter().chain(outer).collect());
+                for (key, value) in &inner {
+                    let mut outer = around.cloned().unwrap_or_default();
+                    // The status of the envelope of a whole list is that of the request.
+                    if around.is_some() || value.as_object().is_some_and(|one| names_a_reference(one.keys(), self.format)) {
+                        outer.extend(beside.iter().map(|(name, value)| (format!("outer {name}"), (*value).clone())));
+                    }
+                    // Bookings may be grouped by their status.
+                    if inner.len() > 1 || speaks_against(key) {
+                        outer.insert("status of the group".into(), key.as_str().into());
+                    }
+                    self.visit(value, (around.is_some() || !outer.is_empty()).then_some(&outer));
+                }
                 self.beside.extend(beside.into_iter().map(|(name, value)| (&**name, value)));
-                inner.into_iter().for_each(|(_, value)| self.visit(value, around.as_ref()));
             }
             _ => {}
         }
     }
+}
+
+/// Members of the objects in a booking that say it may not stand, such as the status of its order.
+fn inner_statuses(booking: &Object) -> impl Iterator<Item = (String, Value)> {
+    let members = booking.values().filter_map(Value::as_object).flatten();
+    members.filter(|(_, value)| value.as_str().is_some_and(speaks_against)).map(|(name, value)| (format!("inner {name}"), value.clone()))
 }
 
 /// The first object that stands in an array.
@@ -89,15 +105,19 @@ fn sign_of_a_page(name: &str, value: &Value, rows: usize) -> Option<String> {
     let number = value.as_u64().or_else(|| value.as_str()?.parse().ok());
     let is_set = !matches!(value, Value::Null | Value::Bool(false)) && value != "" && value != "false" && number != Some(0);
     let is_sign = match &*plain(name) {
-        "total" | "count" | "totalcount" | "totalitems" | "totalresults" | "totalelements" | "totalrecords" | "totalsize"
-        | "odatacount" => number > Some(rows as u64),
-        "page" | "currentpage" | "pages" | "totalpages" | "pagecount" | "lastpage" => number > Some(1),
-        "more" | "hasmore" | "truncated" | "istruncated" | "offset" | "cursor" | "continuationtoken" | "odatanextlink" => is_set,
+        "page" | "currentpage" | "pages" | "totalpages" | "pagecount" | "lastpage" if number.is_some() => number > Some(1),
+        "last" | "islast" | "lastpage" | "islastpage" | "done" | "complete" => value == false,
+        "rel" => value == "next" || value == "prev",
+        "truncated" | "istruncated" | "offset" | "cursor" | "continuationtoken" | "odatanextlink" => is_set,
+        name if name.contains("more") => is_set,
+        name if ["amount", "price", "revenue"].iter().any(|money| name.contains(money)) => false,
+        name if name.contains("total") || matches!(name, "count" | "odatacount") => number > Some(rows as u64),
         name => is_set && ["next", "hasnext", "prev", "hasprev"].iter().any(|begin| name.starts_with(begin)),
     };
     match value {
         _ if is_sign => Some(format!("{name}: {}", if value.is_boolean() || number.is_some() { value.to_string() } else { "...".into() })),
         Value::Object(object) => object.iter().find_map(|(name, value)| sign_of_a_page(name, value, rows)),
+        Value::Array(values) => values.iter().find_map(|value| sign_of_a_page("", value, rows)),
         _ => None,
     }
 }

@@ -51,7 +51,7 @@ pub struct ListFormat {
 pub struct ExportFormat {
     #[command(flatten)]
     pub list: ListFormat,
-    /// Name of the column with the status; others that only look like one are then ignored
+    /// Name or number of the column with the status, or none; others that only look like one are then ignored
     #[arg(long, value_name = "NAME")]
     pub status_column: Option<String>,
 }

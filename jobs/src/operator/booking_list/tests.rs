@@ -252,3 +252,38 @@ fn one_page_of_several_is_not_complete() {
 fn only_a_booking_with_one_row_has_a_quantity() {
     assert_eq!(export("reference,id,Qty\n@,BK-1,2\n%,BK-2,1\n%,BK-2,1").quantities, BTreeMap::from([(ID.into(), 2)]));
 }
+
+#[test]
+fn a_status_counts_wherever_it_stands() {
+    for text in [
+        r#"{"confirmed":[{"reference":"%","id":"BK-1"}],"cancelled":[{"reference":"@","id":"BK-2"}]}"#,
+        r#"{"failed":[{"reference":"@","id":"BK-2"}]}"#,
+        r#"[{"reference":"%","id":"BK-1","order":{"status":"paid"}},{"reference":"@","id":"BK-2","order":{"status":"cancelled"}}]"#,
+        r#"{"status":"cancelled","booking":{"reference":"@","id":"BK-2"}}"#,
+        "reference,id,status\n%,BK-1,confirmed\n@,BK-2,",
+        "reference,id,Cancel,cancellable\n%,BK-1,N,true\n@,BK-2,Y,true",
+        "reference,id,cancel_reason\n%,BK-1,\n@,BK-2,ill",
+        "reference,id,Stage\n@,BK-2,Cancelled by guest",
+    ] {
+        assert_eq!(export(text).list.unconfirmed.into_keys().collect::<Vec<_>>(), [ID], "{text}");
+    }
+}
+
+#[test]
+fn a_page_is_noticed_by_many_names() {
+    let with = |member: &str| examine_text(&format!(r#"{{"data":[{{"reference":"@","id":"BK-1"}}],{member}}}"#), &ExportFormat::default());
+    for member in [r#""links":[{"rel":"next"}]"#, r#""isLast":false"#, r#""more_results":true"#, r#""recordsTotal":500"#] {
+        assert!(matches!(with(member), Err(ExportError::Page(_))), "{member}");
+    }
+    for member in [r#""links":[{"rel":"self"}]"#, r#""isLast":true"#, r#""total_bookings":1"#, r#""total_amount":500"#] {
+        assert!(with(member).is_ok(), "{member}");
+    }
+}
+
+#[test]
+fn the_status_of_a_list_without_a_header_is_named_by_its_number() {
+    for (text, column) in [("@,BK-1,Hanako,confirmed", "4"), ("@,BK-1,Hanako", "none")] {
+        let format = ExportFormat { status_column: Some(column.into()), ..ExportFormat::default() };
+        assert_eq!(examine_text(text, &format).unwrap().list.unconfirmed, BTreeMap::new(), "{text}");
+    }
+}

@@ -9,7 +9,7 @@ use program::terminal::printable;
 
 use super::read_list;
 use crate::operator::Operator;
-use crate::operator::booking_list::{Export, ExportFormat};
+use crate::operator::booking_list::{Export, ExportFormat, Flaw};
 use crate::operator::bookings::{Difference, Listed, Standing};
 
 #[derive(Debug, Subcommand)]
@@ -34,12 +34,16 @@ pub async fn run(
     operator: &Operator,
     BookingsCommand::Compare { file, format, complete }: &BookingsCommand,
 ) -> Result<String, Box<dyn Error>> {
-    let Export { list, skipped, quantities, .. } = read_list(file.as_deref(), format, *complete)?;
-    // "Nothing is missing" must not mean "nothing was read".
-    if let Some((place, flaw)) = skipped.first() {
+    let Export { list, skipped, unread, quantities, .. } = read_list(file.as_deref(), format, *complete)?;
+    // "Nothing is missing" must not mean "nothing was read". A total below the list hides no booking.
+    let may_hide_a_booking = |flaw: &Flaw| !unread.is_empty() || !matches!(flaw, Flaw::Fields { .. });
+    if let Some((place, flaw)) = skipped.iter().find(|(_, flaw)| may_hide_a_booking(flaw)) {
         return Err(format!("{place} cannot be read: {flaw}").into());
     }
     let (mut text, mut differences) = (String::new(), 0);
+    for (place, flaw) in &skipped {
+        let _ = writeln!(text, "skipped {place}: {flaw}");
+    }
     let mut line = |what: &str, reference: &str, booking_id: &str, more: &str| {
         let _ = writeln!(text, "{what}  {}  {}{}", printable(reference), printable(booking_id), printable(more));
     };
