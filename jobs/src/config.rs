@@ -24,13 +24,13 @@ use crate::scheduled::scheduler::check_schedule;
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database")]
 pub struct DatabaseArgs {
-    /// `sqlite://FILE?mode=rwc` or `postgres://USER@HOST/NAME`; the schema is brought up to date at the start
+    /// `sqlite://FILE?mode=rwc` or `postgres://USER@HOST/NAME`
     #[arg(long, env, value_name = "URL", default_value = "sqlite://data/reservations.db?mode=rwc", hide_env_values = true, global = true)]
     pub database_url: String,
     /// Connections to the database at most
     #[arg(long, env, value_name = "NUMBER", default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1000), global = true)]
     pub database_pool: u32,
-    /// How long a request waits for the database before it gets 503
+    /// How long a request or a command waits for the database
     #[arg(long, env, value_name = "DURATION", default_value = "5s", value_parser = duration, global = true)]
     pub database_acquire_timeout: Duration,
 }

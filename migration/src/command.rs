@@ -24,9 +24,6 @@ impl MigrationCommand {
     /// # Errors
     /// One line for the user. The schema is as it was before, or up to date.
     pub async fn run(&self, database_url: &str, timeout: Duration, stop: &mut StopSignal) -> Result<String, Box<dyn Error>> {
-        if matches!(self, Self::Status) {
-            connect::require_file(database_url)?;
-        }
         let mut start = Start { database_url, stop };
         let sessions = Sessions::of(database_url);
         let mut options = connect::options(database_url)?;

@@ -117,7 +117,9 @@ async fn work_continues_at_whatever_moment_the_caller_hangs_up(case: &Case) {
 /// They give their claims up after `DATABASE_ACQUIRE_TIMEOUT`, like callers who wait.
 async fn callers_who_hang_up_during_an_outage_are_not_served_after_it(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "60s").set("SCHEDULER", "off").start().await;
+    let setup = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "60s").set("SCHEDULER", "off");
+    // Every request tries to claim. One that waited for its turn would be sent away with the first claim that fails.
+    let service = setup.set("BOOKING_CONCURRENCY", "off").start().await;
     let blocked = case.database.block_writes().await;
     for _ in 0..20 {
         let wire = service.post(&case.key(), &case.body()).send().await.unwrap();

@@ -208,7 +208,7 @@ async fn the_clock_of_the_database_jumps(case: &Case) {
          CREATE FUNCTION clock.statement_timestamp() RETURNS timestamptz STABLE LANGUAGE sql \
          AS 'SELECT pg_catalog.statement_timestamp() + shift FROM clock.jump'";
     case.database.execute(clock).await;
-    case.database.run_as_admin(&format!("ALTER DATABASE {} SET search_path = clock, pg_catalog, public", case.database.name())).await;
+    case.database.run_as_admin(&format!("ALTER DATABASE {} SET search_path = public, clock, pg_catalog", case.database.name())).await;
     service.kill_9();
     service.restart().await;
     let begin = async || case.database.execute("UPDATE clock.jump SET shift = '10 minutes'").await;

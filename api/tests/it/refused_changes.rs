@@ -82,7 +82,7 @@ async fn an_inconclusive_lookup_leaves_the_outcome_unknown(case: &Case) {
     let upstream = case.upstream().await;
     let service = start_with_short_timeouts(case, &upstream).await;
     let first = reserve(case, &service).await;
-    for shown in [json!({}), json!({"note": "window"}), json!({"quantity": 5}), json!({"quantity": "7"})] {
+    for shown in [json!({}), json!({"note": "window"}), json!({"quantity": 5}), json!({"quantity": "seven"})] {
         upstream.on_change([vec![Book, Close], vec![Status(409)]]);
         upstream.on_lookup([vec![Showing(shown.clone())]]);
         let (key, change) = (case.key(), json!({"quantity": 7}));

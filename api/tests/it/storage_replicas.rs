@@ -86,7 +86,7 @@ async fn a_killed_migration_is_never_half_applied(case: &Case) {
         let (applied, pending) = (seen.expect_success().stdout.contains("applied"), seen.stdout.contains("pending"));
         assert!(!(applied && pending), "{}", seen.stdout);
         interrupted += u32::from(pending);
-        case.jobs(&upstream).set("DATABASE_URL", &url).arguments(["keys", "list"]).run().await.expect_success();
+        case.api(&upstream).set("DATABASE_URL", &url).arguments(["token", "create", "--account", "acme"]).run().await.expect_success();
         assert!(!status().await.expect_success().stdout.contains("pending"));
     }
     eprintln!("{interrupted} of 12 migrations were interrupted");

@@ -12,6 +12,7 @@ use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::{Event, Record, State, StoredResponse};
 use crate::tables::operator_action::OperatorAction;
+use crate::tables::reservation::Details;
 use crate::tables::reservation::{self, FIELDS, Reservation, Status};
 
 /// What the response says about the reservation.
@@ -176,13 +177,14 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
             Ok(true)
         }
         Effect::Change { after, busy_for_ms } => {
-            let details = &after.details;
+            // Without `..`, so that the compiler asks whether a change stores a new field.
+            let Details { quantity, starts_at, ends_at, note, item_code: _, reserved_by: _, client_reference: _ } = &after.details;
             let values = vec![
                 after.id.clone().into(),
-                i64::from(details.quantity).into(),
-                details.starts_at.map(|t| t.micros()).into(),
-                details.ends_at.map(|t| t.micros()).into(),
-                details.note.clone().into(),
+                i64::from(*quantity).into(),
+                starts_at.map(|t| t.micros()).into(),
+                ends_at.map(|t| t.micros()).into(),
+                note.clone().into(),
                 after.version.into(),
                 after.updated_at_ms.into(),
                 (*busy_for_ms).into(),

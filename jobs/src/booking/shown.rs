@@ -196,7 +196,7 @@ mod tests {
             (json!({"quantity": 2, "note": "window"}), Change::NotApplied),
             (json!({"note": "window"}), Change::NotApplied),
             (json!({}), Change::Undecidable),
-            (json!({"quantity": "7"}), Change::Undecidable),
+            (json!({"quantity": "seven"}), Change::Undecidable),
             (json!({"note": "aisle"}), Change::Undecidable),
             // A booking system may keep or shorten a text.
             (json!({"quantity": 7, "note": "window"}), Change::Applied),

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use entity::database::Database;
 use program::StopSignal;
-use program::terminal::{say, show_progress};
+use program::terminal::{print_error, say, show_progress};
 use tokio_util::sync::CancellationToken;
 
 use crate::scheduled::scheduler::{CLEANUP, ScheduledJob};
@@ -30,8 +30,11 @@ pub(super) async fn run(jobs: &[ScheduledJob], db: &Database) -> bool {
         };
         show_progress("");
         succeeded &= told.is_ok();
-        let (Ok(sentence) | Err(sentence)) = told;
-        say(format_args!("{}: {sentence}", job.name()));
+        match told {
+            Ok(sentence) => say(format_args!("{}: {sentence}", job.name())),
+            // A crontab line drops the standard output.
+            Err(sentence) => print_error(format_args!("{}: {sentence}", job.name())),
+        }
     }
     succeeded
 }

@@ -101,7 +101,10 @@ impl Command {
                 stop.unless("the database", tokens::run(&db, command)).await?
             }
             Self::Webhook(command) => {
-                let db = config::open_existing(database, stop).await?;
+                let db = match command {
+                    WebhookCommand::Create { .. } => open_or_create(database, stop).await?,
+                    _ => config::open_existing(database, stop).await?,
+                };
                 stop.unless("the database", webhooks::run(&db, command)).await?
             }
             // The database is not opened: a restore replaces the file, which may be damaged.
@@ -136,12 +139,12 @@ impl Settings<'_> {
     }
 }
 
-/// A server that others can reach needs a token before its first start. In the wrong folder, a new file is a mistake, so it is named.
+/// A server that others can reach needs a token before its first start, and may need a webhook. In the wrong folder, a new file is a mistake, so it is named.
 async fn open_or_create(database: &DatabaseArgs, stop: &mut StopSignal) -> Result<entity::database::Database, Box<dyn Error>> {
     let missing = migration::connect::missing_file(&database.database_url);
     let db = config::open(database, stop).await?;
     if let Some(file) = missing {
-        print_error(format_args!("created the database {}; the token works only for a server that uses this file", file.display()));
+        print_error(format_args!("created the database {}; this counts only for a server that uses this file", file.display()));
     }
     Ok(db)
 }

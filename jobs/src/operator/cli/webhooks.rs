@@ -101,7 +101,10 @@ pub async fn run(db: &Database, command: &WebhookCommand) -> Result<(String, Opt
         }
         WebhookCommand::Enable { id } => {
             changed(webhook::enable(db, *id).await?)?;
-            (String::new(), Some("enabled; the webhook job sends the events that have waited".into()))
+            (
+                String::new(),
+                Some("enabled; the webhook job sends the events that have waited, and `send-again` those that were given up".into()),
+            )
         }
         WebhookCommand::Test { id } => {
             let found = webhook::all(db).await?.into_iter().find(|webhook| webhook.id == *id);
