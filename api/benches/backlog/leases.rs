@@ -81,6 +81,8 @@ async fn create_backlog(setup: &Setup<'_>, booking: &Booking, leases: usize) {
     let short = [
         ("SCHEDULER", "off"),
         ("LEASE", "2s"),
+        // The gate would keep most requests from being sent.
+        ("BOOKING_CONCURRENCY", "off"),
         ("BOOKING_TIMEOUT", "100ms"),
         ("BOOKING_CONNECT_TIMEOUT", "100ms"),
         ("ANSWER_WITHIN", "100ms"),

@@ -22,7 +22,7 @@ pub async fn run(callers: usize, servers: &Servers) -> Outcome<()> {
 }
 
 async fn measure(callers: usize, servers: &Servers, server: &Server) -> Outcome<()> {
-    let process = servers.start(server, &[("DATABASE_POOL", "10")])?;
+    let process = servers.start(server, &[("DATABASE_POOL", "10"), ("BOOKING_CONCURRENCY", "off")])?;
     // The first requests fill the pools.
     Connection::open(process.port).await?.exchange(new_key(), Expected::Created).await?;
     let before = process.peak_mib();

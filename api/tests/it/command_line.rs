@@ -18,7 +18,7 @@ tests!(both [a_command_creates_no_tables_in_an_empty_database, a_single_cleanup_
 ]);
 
 /// These need what a server has stored.
-const COMMANDS: [&str; 7] = ["--once", "--once --job cleanup", "keys list", "report", "token list", "webhook list", "webhook list"];
+const COMMANDS: [&str; 6] = ["--once", "--once --job cleanup", "keys list", "report", "token list", "webhook list"];
 
 fn ctl(case: &Case, arguments: &str) -> Setup {
     case.program("reservation-ctl").arguments(arguments.split_whitespace())
@@ -123,7 +123,7 @@ async fn a_single_run_that_runs_out_of_time_fails(case: &Case) {
     let (upstream, clock) = (case.upstream().await, Clock::new(case.folder(), "clock"));
     for job in ["release", "webhooks"] {
         let ended = case.jobs(&upstream).arguments(["--once", "--job", job]).clock(&clock).set("FAST_BOOT_CLOCK", 1).run().await;
-        assert!(ended.status == Some(1) && ended.stdout.contains("more may be due"), "{ended:?}");
+        assert!(ended.status == Some(1) && ended.stderr.contains("more may be due"), "{ended:?}");
     }
 }
 

@@ -227,6 +227,9 @@ async fn a_list_that_says_nothing_is_an_error(case: &Case) {
         compare(text.into()).await.expect_refusal();
     }
     let (reference, id) = (booking.reference.to_uppercase(), &booking.booking_id);
+    let with_total = compare(format!("reference,id\n{reference},{id}\nTotal: 1\n")).await;
+    assert!(with_total.expect_success().stdout.starts_with("skipped line 3"), "{with_total:?}");
+    compare(format!("reference,guest,id\n{reference},Taro,{id}\n{reference},Sato, Hanako,{id}\n")).await.expect_refusal();
     let list = compare(format!("\u{feff}Status;Booking ID;Reference\r\nconfirmed;BK-2;ORDER-17\r\nconfirmed;{id};{reference}\r\n")).await;
     let expected = "other sales channel  ORDER-17  BK-2\n1 compared, 0 need attention, 1 of other sales channels\n";
     assert_eq!(list.expect_success().stdout, expected);

@@ -36,7 +36,7 @@ pub async fn run(
 ) -> Result<String, Box<dyn Error>> {
     let Export { list, skipped, unread, quantities, .. } = read_list(file.as_deref(), format, *complete)?;
     // "Nothing is missing" must not mean "nothing was read". A total below the list hides no booking.
-    let may_hide_a_booking = |flaw: &Flaw| !unread.is_empty() || !matches!(flaw, Flaw::Fields { .. });
+    let may_hide_a_booking = |flaw: &Flaw| list.ours.is_empty() || !unread.is_empty() || !matches!(flaw, Flaw::Fields { .. });
     if let Some((place, flaw)) = skipped.iter().find(|(_, flaw)| may_hide_a_booking(flaw)) {
         return Err(format!("{place} cannot be read: {flaw}").into());
     }

@@ -81,7 +81,7 @@ pub struct Settings<'a> {
 }
 
 impl Command {
-    /// Runs the command and prints its result. Only `token create` and `migration up` create a database.
+    /// Runs the command and prints its result. Only `token create`, `webhook create` and `migration` create a database.
     ///
     /// # Errors
     /// One line for the user.
