@@ -129,7 +129,7 @@ def missing_server_is_reported_at_once(c: Case) -> None:
 
 @faults(*[p.respond_with(503, b"busy")] * 5000)
 def zero_pauses_cause_no_busy_loop(c: Case) -> None:
-    c.check(c.call(pause=0, deadline=1.5), "unknown", requests=range(2, 16), bookings=0)
+    c.check(c.call(pause=0, deadline=4), "unknown", requests=range(2, 42), bookings=0)
     at = [seen.at for seen in c.proxy.seen]
     assert min(later - earlier for earlier, later in zip(at, at[1:], strict=False)) >= 0.09, at
 
