@@ -106,12 +106,13 @@ impl Gate {
         self.change(|state, _| state.is_closed = true);
     }
 
-    /// When a caller who got no turn should come back. Callers spread over the time that the queue needs, so they keep it filled.
+    /// When a caller who got no turn should come back. Callers spread over a quarter of the time that the queue needs: most of
+    /// it may be about to give up too, and then the booking system would stand idle.
     #[must_use]
     pub fn retry_after_s(&self) -> u64 {
         let (closed_for, needs) = self.lock().schedule.backlog(self.0.started.elapsed());
         let earliest = (closed_for.as_secs() + 1).min(RETRY_WITHIN_S / 2);
-        rand::random_range(earliest..=earliest.saturating_add(needs.as_secs().max(1)).min(RETRY_WITHIN_S))
+        rand::random_range(earliest..=earliest.saturating_add((needs.as_secs() / 4).max(1)).min(RETRY_WITHIN_S))
     }
 
     pub(crate) fn register(&self, registry: &mut Registry) {

@@ -376,10 +376,10 @@ async fn a_timer_gives_the_turn_that_only_the_rate_held_back() {
 }
 
 #[tokio::test]
-async fn callers_are_spread_over_the_time_that_the_queue_needs() {
+async fn callers_are_spread_further_if_the_queue_is_long() {
     let gate = Gate::new(&settings("1", "off"));
     let spread = || (0..500).map(|_| gate.retry_after_s()).collect::<std::collections::BTreeSet<_>>();
     assert!(spread().into_iter().eq(1..=2));
-    let _waiting: Vec<_> = (0..11).map(|_| gate.line_up(lane("a"), Priority::New)).collect();
+    let _waiting: Vec<_> = (0..41).map(|_| gate.line_up(lane("a"), Priority::New)).collect();
     assert!(spread().into_iter().eq(1..=11));
 }
