@@ -10,7 +10,8 @@ use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::unreadable::because;
 use crate::booking::{
-    Booking, BookingSystem, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown, is_booking_id,
+    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
+    is_booking_id,
 };
 
 #[derive(Debug, Clone)]
@@ -66,11 +67,12 @@ impl BookingSystem for HttpBookingSystem {
         }
     }
 
-    async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
-        self.change_from(details, reference, key, details, lease_lasts).await
+    async fn change(&self, reference: &str, key: &str, details: &Details, _: LeaseLasts<'_>) -> SendResult {
+        self.change_with(&Context::new(reference), key, details).await
     }
 
-    async fn change_from(&self, before: &Details, reference: &str, key: &str, details: &Details, _: LeaseLasts<'_>) -> SendResult {
+    async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
+        let (reference, before) = (context.reference, context.details.unwrap_or(details));
         let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(reference, details));
         match self.0.exchange("change", request).await {
             Err(failed) => failed.into(),

@@ -5,6 +5,7 @@
 
 pub(crate) mod client;
 mod content_coding;
+mod context;
 pub mod http;
 pub mod octo;
 pub(crate) mod proxy;
@@ -16,6 +17,7 @@ use async_trait::async_trait;
 use entity::tables::reservation::Details;
 
 pub use client::{HttpSettings, SetUpError};
+pub use context::Context;
 pub use refusal::{Reason, Refusal};
 
 /// One kind of booking system. An adapter keeps no state about bookings: every process must reach the same conclusions.
@@ -38,23 +40,31 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
     /// see [`NewBooking`].
     async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult;
 
-    /// As [`BookingSystem::change`], for an adapter that needs the values `before` the change to tell whether its response shows the change.
-    async fn change_from(
-        &self,
-        _before: &Details,
-        reference: &str,
-        key: &str,
-        details: &Details,
-        lease_lasts: LeaseLasts<'_>,
-    ) -> SendResult {
-        self.change(reference, key, details, lease_lasts).await
-    }
-
     /// Cancels the booking or the hold of `reference`. The cancellation has a `key` of its own.
     async fn cancel(&self, reference: &str, key: &str) -> SendResult;
 
     /// Looks up the booking of `reference`. This has no effect.
     async fn look_up(&self, reference: &str) -> LookupResult;
+
+    /// As [`BookingSystem::look_up`], for an adapter that needs more than the reference. The service calls this one, as it does the next two.
+    async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
+        self.look_up(context.reference).await
+    }
+
+    /// As [`BookingSystem::change`]. The `context` has the values before the change, which tell whether a response shows the change.
+    async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
+        self.change(context.reference, key, details, context.lease_lasts).await
+    }
+
+    /// As [`BookingSystem::cancel`].
+    async fn cancel_with(&self, context: &Context<'_>, key: &str) -> SendResult {
+        self.cancel(context.reference, key).await
+    }
+
+    /// Returns a reference as it stands in the booking system, if that accepts no UUID.
+    fn form_of(&self, reference: &str) -> String {
+        reference.to_owned()
+    }
 
     /// Reads all that the booking of `reference` says about its reservation, for an operator. `None` if it does not say enough.
     async fn describe(&self, _reference: &str) -> Option<Details> {

@@ -9,7 +9,9 @@ use async_trait::async_trait;
 use entity::tables::reservation::Details;
 
 use super::{CallResult, Gate, Lane, Priority};
-use crate::booking::{Booking, BookingSystem, CheckError, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, SendResult, Unknown};
+use crate::booking::{
+    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, SendResult, Unknown,
+};
 
 #[derive(Debug)]
 struct Gated {
@@ -60,23 +62,28 @@ impl BookingSystem for Gated {
         self.send(self.booking.change(reference, key, details, lease_lasts)).await
     }
 
-    async fn change_from(
-        &self,
-        before: &Details,
-        reference: &str,
-        key: &str,
-        details: &Details,
-        lease_lasts: LeaseLasts<'_>,
-    ) -> SendResult {
-        self.send(self.booking.change_from(before, reference, key, details, lease_lasts)).await
-    }
-
     async fn cancel(&self, reference: &str, key: &str) -> SendResult {
         self.send(self.booking.cancel(reference, key)).await
     }
 
     async fn look_up(&self, reference: &str) -> LookupResult {
         self.call(self.booking.look_up(reference)).await.unwrap_or(LookupResult::Unknown(Unknown::TimedOut))
+    }
+
+    async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
+        self.call(self.booking.look_up_with(context)).await.unwrap_or(LookupResult::Unknown(Unknown::TimedOut))
+    }
+
+    async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
+        self.send(self.booking.change_with(context, key, details)).await
+    }
+
+    async fn cancel_with(&self, context: &Context<'_>, key: &str) -> SendResult {
+        self.send(self.booking.cancel_with(context, key)).await
+    }
+
+    fn form_of(&self, reference: &str) -> String {
+        self.booking.form_of(reference)
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {

@@ -7,7 +7,7 @@ use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation, Status};
 
 use super::{Operator, OperatorError};
-use crate::booking::LookupResult;
+use crate::booking::{Context, LookupResult};
 
 /// A booking as the booking system lists it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -133,7 +133,7 @@ impl Operator {
             Some(reference) => reference.to_owned(),
             None => self.booked_as(&reference).await?,
         };
-        match booking.look_up(&known_as).await {
+        match booking.look_up_with(&Context { booking_id: Some(&booking_id), ..Context::of(&known_as, given.as_ref(), None) }).await {
             LookupResult::Found(found) if found.booking_id == booking_id => {}
             LookupResult::Found(found) => return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id))),
             LookupResult::Unknown(why) => return Err(OperatorError::NoSuchBooking(format!("it gave no clear answer ({why})"))),

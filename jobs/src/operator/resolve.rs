@@ -13,7 +13,7 @@ use entity::tables::reservation::{self, Details, Reservation};
 use super::cause::Contradiction;
 use super::{Finding, Operator, OperatorError};
 use crate::booking::shown::{Change, Shown};
-use crate::booking::{Booking, LookupResult, Refusal, Unknown};
+use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown};
 use crate::engine::representation;
 use crate::engine::settle::booked;
 use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
@@ -27,7 +27,13 @@ impl Operator {
     /// [`OperatorError::NoBookingSystem`], or [`StoreError`].
     pub async fn look_up(&self, reservation_id: &str) -> Result<LookupResult, OperatorError> {
         let booking = self.booking.as_ref().ok_or(OperatorError::NoBookingSystem)?;
-        Ok(booking.look_up(&self.booked_as(reservation_id).await?).await)
+        let reservation = reservation::find_any(self.keys.db(), reservation_id).await?;
+        let key = match reservation {
+            Some(_) => self.keys.find_unsettled_change(reservation_id).await?,
+            None => self.keys.find_by_reference(reservation_id).await?,
+        };
+        let request = key.and_then(|key| representation::stored_details(&key).ok());
+        Ok(booking.look_up_with(&Context::of(&self.booked_as(reservation_id).await?, request.as_ref(), reservation.as_ref())).await)
     }
 
     /// The reference under which the booking system knows this reservation.

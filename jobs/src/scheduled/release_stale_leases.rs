@@ -12,7 +12,7 @@ use entity::tables::booking_reference;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::booking::{LookupResult, SendResult, Unknown};
+use crate::booking::{Context, LookupResult, SendResult, Unknown};
 use crate::engine::representation;
 use crate::engine::retry::add_jitter_ms;
 use crate::engine::settle::policy::{Trigger, backoff_ms};
@@ -144,11 +144,13 @@ impl ReleaseStaleLeases {
             Err(_) => return LookupResult::Unknown(Unknown::Undecided),
         };
         let booking = self.settler.gated_booking(Priority::Settling);
-        match booking.look_up(&reference).await {
+        let request = representation::stored_details(record).ok();
+        let context = Context::of(&reference, request.as_ref(), None);
+        match booking.look_up_with(&context).await {
             LookupResult::Held => {
                 let next = uuid::Uuid::new_v4().to_string();
                 match booking_reference::note_released(self.settler.keys().db(), record, &next).await {
-                    Ok(true) => match booking.cancel(&reference, &record.reference).await {
+                    Ok(true) => match booking.cancel_with(&context, &record.reference).await {
                         SendResult::Done { .. } => LookupResult::HoldCancelled,
                         // It expires by itself.
                         _ => LookupResult::Unknown(Unknown::Undecided),

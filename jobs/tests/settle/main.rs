@@ -6,6 +6,7 @@
 
 mod booking;
 mod changes;
+mod contexts;
 mod creations;
 mod holds;
 mod octo;

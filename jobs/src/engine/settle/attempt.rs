@@ -24,7 +24,7 @@ pub(super) struct Attempt<'a> {
     pub(super) lease: Lease,
     pub(super) trigger: Trigger,
     pub(super) live_lease: &'a LiveLease,
-    /// The reservation that this key changes, if its claim has read it.
+    /// The reservation that this key changes or cancels, once its claim or this attempt has read it.
     pub(super) before: Option<Arc<Reservation>>,
     started: BootInstant,
     /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn of the `ticket`.

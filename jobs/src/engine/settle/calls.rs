@@ -4,7 +4,8 @@ use entity::tables::reservation::Details;
 
 use super::attempt::Attempt;
 use super::journal::{CallEntry, lookup_entry, send_entry};
-use crate::booking::{Booking, Created, LeaseLasts, LookupResult, NewBooking, SendResult, Unknown};
+use crate::booking::{Booking, Context, Created, LeaseLasts, LookupResult, NewBooking, SendResult, Unknown};
+use crate::engine::representation;
 use crate::gate::Turn;
 use crate::process::boot_clock::BootInstant;
 
@@ -16,6 +17,11 @@ impl Attempt<'_> {
 
     fn new_booking<'a>(&'a self, details: &'a Details, used_before: bool, lease_lasts: LeaseLasts<'a>) -> NewBooking<'a> {
         NewBooking { reference: self.booking_reference(), reservation_id: &self.record.reservation_id, details, used_before, lease_lasts }
+    }
+
+    /// `request` is what the key asks for, unless it cancels.
+    fn context<'a>(&'a self, request: Option<&'a Details>, lease_lasts: LeaseLasts<'a>) -> Context<'a> {
+        Context { lease_lasts, ..Context::of(self.booking_reference(), request, self.before.as_deref()) }
     }
 
     fn lease_lasts(&self) -> bool {
@@ -47,24 +53,27 @@ impl Attempt<'_> {
         result
     }
 
-    pub(super) async fn send_change(&self, turn: Turn, before: &Details, details: &Details) -> SendResult {
+    pub(super) async fn send_change(&self, turn: Turn, details: &Details) -> SendResult {
         let began = BootInstant::now();
-        let (reference, key) = (self.booking_reference(), &self.record.reference);
-        let result = turn.call(self.settler.booking().change_from(before, reference, key, details, &|| self.lease_lasts())).await;
+        let lease_lasts = || self.lease_lasts();
+        let context = self.context(Some(details), &lease_lasts);
+        let result = turn.call(self.settler.booking().change_with(&context, &self.record.reference, details)).await;
         self.call_ended("change", send_entry(&result), began);
         result
     }
 
     pub(super) async fn send_cancellation(&self, turn: Turn) -> SendResult {
         let began = BootInstant::now();
-        let result = turn.call(self.settler.booking().cancel(self.booking_reference(), &self.record.reference)).await;
+        let result =
+            turn.call(self.settler.booking().cancel_with(&self.context(None, &|| self.lease_lasts()), &self.record.reference)).await;
         self.call_ended("cancel", send_entry(&result), began);
         result
     }
 
     pub(super) async fn look_up(&self, turn: Turn) -> LookupResult {
         let began = BootInstant::now();
-        let result = turn.call(self.settler.booking().look_up(self.booking_reference())).await;
+        let request = representation::stored_details(&self.record).ok();
+        let result = turn.call(self.settler.booking().look_up_with(&self.context(request.as_ref(), &|| true))).await;
         self.call_ended("look up", lookup_entry(&result), began);
         result
     }

@@ -40,7 +40,11 @@ enum Round {
 impl Attempt<'_> {
     pub(super) async fn change(&mut self) -> Outcome {
         let change = match self.record.operation {
-            Operation::Cancel => None,
+            // Only some adapters need the reservation, and they send nothing without it.
+            Operation::Cancel => {
+                self.reservation().await;
+                None
+            }
             Operation::Create | Operation::Change => match (representation::stored_details(&self.record), self.reservation().await) {
                 (Ok(details), Some(before)) => Some(Update { before, details }),
                 (Err(error), _) => return self.stop_unreadable(&error).await,
@@ -70,7 +74,7 @@ impl Attempt<'_> {
         let (began, before) = (BootInstant::now(), self.situation());
         let is_probe = turn.is_probe();
         let result = match change {
-            Some(change) => self.send_change(turn, &change.before.details, &change.details).await,
+            Some(change) => self.send_change(turn, &change.details).await,
             None => self.send_cancellation(turn).await,
         };
         match result {
@@ -148,11 +152,12 @@ impl Attempt<'_> {
 
     /// The reservation before the change. `None`: it cannot be read now.
     async fn reservation(&mut self) -> Option<Arc<Reservation>> {
-        if let Some(before) = self.before.take() {
-            return Some(before);
+        if self.before.is_none() {
+            let found = reservation::find(self.settler.keys().db(), &self.record.account, &self.record.reservation_id).await;
+            self.before =
+                found.inspect_err(|error| tracing::warn!(%error, "cannot read the reservation to change")).ok().flatten().map(Arc::new);
         }
-        let found = reservation::find(self.settler.keys().db(), &self.record.account, &self.record.reservation_id).await;
-        found.inspect_err(|error| tracing::warn!(%error, "cannot read the reservation to change")).ok().flatten().map(Arc::new)
+        self.before.clone()
     }
 
     async fn store_refusal(&mut self, refusal: Refusal) -> Outcome {
