@@ -374,6 +374,18 @@ components:
           type: "string"
       title: "ChangeReservation"
       type: "object"
+    Contact:
+      additionalProperties: true
+      description: "How to reach the person who reserves."
+      properties:
+        email:
+          description: "E-mail address. Absent if the request had none."
+          type: "string"
+        phone:
+          description: "Telephone number. Absent if the request had none."
+          type: "string"
+      title: "Contact"
+      type: "object"
     CreateReservation:
       additionalProperties: false
       description: "A new reservation. An optional member may be absent or null; both mean the same."
@@ -392,6 +404,12 @@ components:
           minLength: 1
           nullable: true
           type: "string"
+        contact:
+          allOf:
+            -
+              "$ref": "#/components/schemas/NewContact"
+          description: "How to reach the person who reserves. The booking system gets it. It cannot be changed later."
+          nullable: true
         ends_at:
           description: "End of the period, after its start; kept to the microsecond."
           format: "date-time"
@@ -402,6 +420,14 @@ components:
           maxLength: 64
           minLength: 1
           type: "string"
+        metadata:
+          additionalProperties:
+            maxLength: 500
+            type: "string"
+          description: "Up to 50 pairs of texts of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later."
+          maxProperties: 50
+          nullable: true
+          type: "object"
         note:
           description: "Free text; up to 1000 Unicode characters."
           maxLength: 1000
@@ -590,6 +616,24 @@ components:
         - "createReservation"
         - "changeReservation"
       type: "string"
+    NewContact:
+      additionalProperties: false
+      description: "How to reach the person who reserves. A contact without any value is the same as none."
+      properties:
+        email:
+          description: "E-mail address: text before and after an `@`, without spaces or control characters."
+          maxLength: 254
+          minLength: 3
+          nullable: true
+          type: "string"
+        phone:
+          description: "Telephone number in the form that the booking system takes, without control characters."
+          maxLength: 32
+          minLength: 1
+          nullable: true
+          type: "string"
+      title: "NewContact"
+      type: "object"
     Problem:
       additionalProperties: true
       description: "An error response (RFC 9457)."
@@ -698,6 +742,11 @@ components:
         client_reference:
           description: "The caller's own reference. Absent if the request had none."
           type: "string"
+        contact:
+          allOf:
+            -
+              "$ref": "#/components/schemas/Contact"
+          description: "How to reach the person who reserves. Absent if the request had none."
         created_at:
           description: "When its key was claimed."
           format: "date-time"
@@ -715,6 +764,11 @@ components:
         item_code:
           description: "Code of the reserved item."
           type: "string"
+        metadata:
+          additionalProperties:
+            type: "string"
+          description: "The caller's own pairs of texts. Absent if the request had none."
+          type: "object"
         note:
           description: "Free text."
           nullable: true

@@ -16,6 +16,16 @@ LAST = "9999-12-31T23:59:59Z"
 CONTROL_CHARACTERS = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 
+def correct_extras(body: dict) -> None:
+    contact = body.get("contact") or {}
+    if contact.get("email"):
+        contact["email"] = "hanako@example.com"
+    if contact.get("phone"):
+        contact["phone"] = CONTROL_CHARACTERS.sub("0", contact["phone"])
+    if metadata := body.get("metadata"):
+        body["metadata"] = {CONTROL_CHARACTERS.sub("0", name[:40]) or "0": value.replace("\0", "0") for name, value in metadata.items()}
+
+
 @schemathesis.hook
 def before_call(context, case, kwargs):
     if case.meta is None or case.meta.generation.mode is not GenerationMode.POSITIVE:
@@ -42,6 +52,7 @@ def before_call(context, case, kwargs):
                 case.body["starts_at"] = "2030-01-02T10:00:00+09:00"
         elif case.body.get("ends_at") and case.operation.label.startswith("PATCH"):
             case.body["starts_at"] = None
+        correct_extras(case.body)
         for name, value in case.body.items():
             if isinstance(value, str):
                 case.body[name] = value.replace("\0", "0")

@@ -7,6 +7,7 @@
 
 pub mod crash_point;
 pub mod database;
+pub mod extras;
 pub mod key;
 pub mod lifecycle;
 pub mod tables;

@@ -58,6 +58,7 @@ export const TEXTS = {
   changeReservation: ["changeReservation", "予約の変更"], cancelReservation: ["cancelReservation", "予約のキャンセル"], confirmed: ["confirmed", "確定"],
   cancelled: ["cancelled", "キャンセル済み"], item_code: ["item_code", "商品"], quantity: ["quantity", "数量"], reserved_by: ["reserved_by", "予約者"],
   starts_at: ["starts_at", "開始"], ends_at: ["ends_at", "終了"], note: ["note", "メモ"], client_reference: ["client_reference", "注文番号など"],
+  contact: ["contact", "連絡先"], metadata: ["metadata", "メタデータ"],
   "release-stale-leases": ["Release job", "解放ジョブ"], "delete-expired-keys": ["Cleanup job", "削除ジョブ"], "deliver-webhooks": ["Webhook job", "Webhook ジョブ"],
   deliveries: ["Webhook deliveries", "Webhook の配信"], undelivered: ["not delivered", "未配信"], all: ["all", "すべて"],
   noDeliveries: ["None.", "ありません。"], event: ["Event", "イベント"], webhook: ["Webhook", "Webhook"], lastAnswer: ["Last answer", "最後の応答"],

@@ -5,7 +5,7 @@ use entity::tables::reservation::Details;
 
 use super::fingerprint;
 use super::precondition::IfMatch;
-use crate::reservations::fields::Change;
+use crate::reservations::fields::{Change, Creation};
 
 /// A requested operation with its valid headers and body.
 #[derive(Debug, Clone)]
@@ -51,12 +51,23 @@ impl IdempotentRequest {
     /// `key` is the decoded idempotency key.
     #[must_use]
     pub fn new(account: String, action: Action, key: &str) -> Self {
-        let digest = KeyDigest::of(&account, action.operation(), key);
         let body = match &action {
             Action::Create(details) => fingerprint::canonical(details),
             Action::Change { change, .. } => fingerprint::canonical(change),
             Action::Cancel { .. } => fingerprint::canonical(&()),
         };
+        Self::with_body(account, action, key, body)
+    }
+
+    /// A creation with its extras.
+    #[must_use]
+    pub fn of_creation(account: String, creation: Creation, key: &str) -> Self {
+        let body = creation.canonical();
+        Self::with_body(account, Action::Create(creation.details), key, body)
+    }
+
+    fn with_body(account: String, action: Action, key: &str, body: Vec<u8>) -> Self {
+        let digest = KeyDigest::of(&account, action.operation(), key);
         let fingerprints = fingerprint::fingerprints(action.operation(), action.path_id(), &body);
         Self { account, action, digest, body, fingerprints }
     }

@@ -1,13 +1,13 @@
 //! `POST /reservations`.
 
-use entity::tables::reservation::Details;
 use poem::Request;
 
+use super::fields::Creation;
 use crate::auth::Caller;
 use crate::idempotency::flow;
 use crate::idempotency::key::IdempotencyKey;
 use crate::idempotency::prefer::Preference;
-use crate::idempotency::request::{Action, IdempotentRequest};
+use crate::idempotency::request::IdempotentRequest;
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::Problem;
 use crate::query::QueryParameters;
@@ -18,10 +18,10 @@ pub(super) async fn create(
     caller: Caller,
     key: IdempotencyKey,
     preference: Preference,
-    details: Details,
+    creation: Creation,
 ) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
-    let creation = IdempotentRequest::new(caller.principal.account, Action::Create(details), key.as_str());
+    let creation = IdempotentRequest::of_creation(caller.principal.account, creation, key.as_str());
     flow::respond(&service, &creation, preference).await
 }

@@ -5,7 +5,6 @@ mod create;
 pub mod fields;
 mod read;
 
-use entity::tables::reservation::Details;
 use poem::{Request, Result};
 use poem_openapi::param::Path;
 use poem_openapi::{Enum, OpenApi, Tags};
@@ -17,7 +16,7 @@ use crate::idempotency::response::KeyedResponse;
 use crate::openapi::parameters::{EntityTags, Header, KeyParameter, Query};
 use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
-use fields::Change;
+use fields::{Change, Creation};
 use read::{ClientReference, Cursor, Limit};
 
 pub struct ReservationsApi;
@@ -53,7 +52,7 @@ impl ReservationsApi {
         /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
         #[oai(name = "Prefer")]
         prefer: Header<Preference>,
-        body: StrictJson<Details>,
+        body: StrictJson<Creation>,
     ) -> Result<KeyedResponse> {
         Ok(create::create(request, caller, key.0, prefer.0, body.0).await?)
     }

@@ -1,6 +1,7 @@
 //! The bookings that callers send to the sandbox and get back, and their validation.
 
 use chrono::{DateTime, FixedOffset};
+use entity::extras::Extras;
 use serde::{Deserialize, Serialize};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -18,6 +19,8 @@ pub(super) struct NewBooking {
     pub reserved_by: String,
     #[serde(flatten)]
     pub values: Values,
+    #[serde(flatten)]
+    pub extras: Extras,
 }
 
 /// The body of `PATCH /bookings/{reference}`. It replaces all four values, so an absent member becomes null.

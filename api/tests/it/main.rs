@@ -22,6 +22,7 @@ mod crash_points;
 mod documents;
 mod draining;
 mod expired;
+mod extras;
 mod failover;
 mod forgotten_connections;
 mod framework_errors;

@@ -24,8 +24,8 @@ const ACCOUNT: &str = "INSERT INTO api_token VALUES (sha256('{a}'), '{a}', 'clie
     INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES ('{a}', 'https://{a}.example/', 's', 0, 1);
     INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, state, attempt,
         created_at_ms) VALUES (sha256('{a}'), '{a}', 'createReservation', 1, sha256(''), '{}', '{a}-2', '{a}-2', 'outcome_unknown', 1, 1);
-    INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, note, booking_id, client_reference, created_at_ms, updated_at_ms)
-        VALUES ('{a}-1', '{a}', 'confirmed', 'ROOM', 1, '花子', E'a\\n\\\\.\\n', 'b', 'order', 1, 1);
+    INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, note, booking_id, client_reference, extras, created_at_ms, updated_at_ms)
+        VALUES ('{a}-1', '{a}', 'confirmed', 'ROOM', 1, '花子', E'a\\n\\\\.\\n', 'b', 'order', '{\"metadata\":{\"a\":\"\\n\"}}', 1, 1);
     INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVERRIDING SYSTEM VALUE
         SELECT (SELECT coalesce(max(id), 0) FROM booking_reference) + n, '{a}-' || name, '{a}-1', 1 FROM (VALUES (2, 'latest'), (1, 'spent')) AS new (n, name);
     INSERT INTO webhook_event (webhook_id, event_type, operation, reservation_id, key_id, created_at_ms, next_attempt_at_ms)

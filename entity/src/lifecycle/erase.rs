@@ -45,7 +45,7 @@ statement!(KEYS as Sql, {
 // The new version makes a change fail that was claimed with the old name.
 statement!(
     ERASE_RESERVATION = "erase reservation",
-    "UPDATE reservation SET reserved_by = $2, note = NULL, version = version + 1 WHERE id{{by_bytes}} = $1"
+    "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1 WHERE id{{by_bytes}} = $1"
 );
 statement!(
     ERASE_KEY = "erase key",
@@ -78,12 +78,17 @@ impl Found {
             change_to: row.try_get("", "change_to")?,
         })
     }
+
+    /// The statement also finds the request of another person whose `metadata` has a `reserved_by`. An unreadable request counts.
+    fn is_for(&self, name: &str) -> bool {
+        let details = serde_json::from_slice::<Details>(self.change_to.as_ref().unwrap_or(&self.request));
+        details.ok().is_none_or(|details| details.reserved_by == name)
+    }
 }
 
-/// The details without the person; an unreadable text is removed completely.
+/// The details without the person and without the extras; an unreadable text is removed completely.
 fn without_person(json: &[u8]) -> Vec<u8> {
     let details = serde_json::from_slice(json).map(|details| {
-        // Names every field, so that the compiler asks whether a new one is personal. If so, `ERASE_RESERVATION` must clear it, too.
         let Details { reserved_by: _, note: _, client_reference, item_code, quantity, starts_at, ends_at } = details;
         Details { reserved_by: ERASED_NAME.into(), note: None, client_reference, item_code, quantity, starts_at, ends_at }
     });
@@ -111,6 +116,7 @@ impl Keys {
         for row in tx.query(&KEYS, vec![id.clone().into(), in_request.into()]).await? {
             keys.push(Found::read(&row)?);
         }
+        keys.retain(|key| name.as_ref().is_none_or(|name| key.is_for(name)));
         // Read them again: a worker may have stored a new one while we waited for its key.
         let rows = tx.query(&RESERVATIONS, vec![id.into(), name.into()]).await?;
         let reservations: Vec<(String, String)> =

@@ -8,6 +8,7 @@ use strum::{EnumString, IntoStaticStr};
 
 use crate::database::batch::Kind;
 use crate::database::{Database, StoreError};
+use crate::extras::Extras;
 use crate::timestamp::Timestamp;
 
 /// Times end with their unit: milliseconds or microseconds since the Unix epoch.
@@ -26,6 +27,8 @@ pub struct Model {
     pub note: Option<String>,
     /// Empty if an earlier release wrote the row. The database then takes the reference from the key.
     pub client_reference: Option<String>,
+    /// [`Extras`] as JSON, if there are any.
+    pub extras: Option<String>,
     pub booking_id: String,
     pub version: i64,
     pub busy_until_ms: Option<i64>,
@@ -47,7 +50,7 @@ pub enum Status {
     Cancelled,
 }
 
-/// The members of a reservation that the caller decides.
+/// The members of a reservation that the caller decides. Adapters construct this struct, so it gets no new field: see [`Extras`].
 ///
 /// They stand in sorted order and leave out absent members, so their JSON is the canonical form (RFC 8785) that a key stores and that its fingerprint
 /// covers.
@@ -89,6 +92,7 @@ pub struct Reservation {
     pub account: String,
     pub status: Status,
     pub details: Details,
+    pub extras: Extras,
     /// The booking system's id.
     pub booking_id: String,
     /// The latest reference of the booking. `None`: it is still the reservation's id.
@@ -120,7 +124,7 @@ fn whole(db: &Database, reservations: Select<Entity>) -> SelectStatement {
 }
 
 /// The columns that a new reservation takes from its request and its booking, in the order of [`Reservation::fields`]. Every insert uses this list.
-pub(crate) const FIELDS: [(&str, Kind); 8] = [
+pub(crate) const FIELDS: [(&str, Kind); 9] = [
     ("booking_id", Kind::Text),
     ("item_code", Kind::Text),
     ("quantity", Kind::Number),
@@ -129,6 +133,7 @@ pub(crate) const FIELDS: [(&str, Kind); 8] = [
     ("ends_at_us", Kind::Number),
     ("note", Kind::Text),
     ("client_reference", Kind::Text),
+    ("extras", Kind::Text),
 ];
 
 impl Reservation {
@@ -136,12 +141,23 @@ impl Reservation {
     #[must_use]
     pub const fn new(id: String, account: String, details: Details, booking_id: String, created_at_ms: i64) -> Self {
         let (status, updated_at_ms) = (Status::Confirmed, created_at_ms);
-        Self { id, account, status, details, booking_id, booked_as: None, version: 1, busy_for_ms: None, created_at_ms, updated_at_ms }
+        Self {
+            id,
+            account,
+            status,
+            details,
+            extras: Extras::NONE,
+            booking_id,
+            booked_as: None,
+            version: 1,
+            busy_for_ms: None,
+            created_at_ms,
+            updated_at_ms,
+        }
     }
 
     /// The values of [`FIELDS`].
     pub(crate) fn fields(&self) -> [Value; FIELDS.len()] {
-        // Names every field, so that the compiler asks where to store a new one.
         let Details { client_reference, ends_at, item_code, note, quantity, reserved_by, starts_at } = self.details.clone();
         [
             self.booking_id.clone().into(),
@@ -152,6 +168,7 @@ impl Reservation {
             ends_at.map(Timestamp::micros).into(),
             note.into(),
             client_reference.into(),
+            (!self.extras.is_empty()).then(|| serde_json::json!(self.extras).to_string()).into(),
         ]
     }
 
@@ -170,6 +187,7 @@ impl Reservation {
                 ends_at: time("ends_at_us", model.ends_at_us)?,
                 note: model.note,
             },
+            extras: model.extras.map_or(Ok(Extras::default()), |json| serde_json::from_str(&json)).map_err(|_| unreadable("extras"))?,
             id: model.id,
             account: model.account,
             status: model.status,

@@ -60,7 +60,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::erase::ERASE_RESERVATION
 UPDATE reservation
-  SET reserved_by = $2, note = NULL, version = version + 1
+  SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1
   WHERE id COLLATE "C" = $1;
 
 -- entity::lifecycle::erase::KEYS
@@ -270,25 +270,25 @@ UPDATE idempotency_key
   AND state IN ('in_progress', 'outcome_unknown');
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
-WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bytea[], $8::bigint[], $9::text[], $10::text[], $11::bigint[], $12::text[], $13::bigint[], $14::bigint[], $15::text[], $16::text[]) AS item), completed AS (UPDATE idempotency_key
+WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bytea[], $8::bigint[], $9::text[], $10::text[], $11::bigint[], $12::text[], $13::bigint[], $14::bigint[], $15::text[], $16::text[], $17::text[]) AS item), completed AS (UPDATE idempotency_key
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retention_ms FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state IN ('in_progress', 'outcome_unknown')
-  RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference)
-  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference FROM completed JOIN batch USING (leased_digest, leased_token)
+  RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras)
+  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras FROM completed JOIN batch USING (leased_digest, leased_token)
   WHERE true
   AND booking_id IS NOT NULL
   ON CONFLICT DO NOTHING)
   SELECT leased_digest, leased_token FROM completed;
 -- for one row
-WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::text, $5::text, $6::text, $7::bytea, $8::bigint, $9::text, $10::text, $11::bigint, $12::text, $13::bigint, $14::bigint, $15::text, $16::text), completed AS (UPDATE idempotency_key
+WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::text, $5::text, $6::text, $7::bytea, $8::bigint, $9::text, $10::text, $11::bigint, $12::text, $13::bigint, $14::bigint, $15::text, $16::text, $17::text), completed AS (UPDATE idempotency_key
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + retention_ms FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state IN ('in_progress', 'outcome_unknown')
-  RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference)
-  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference FROM completed JOIN batch USING (leased_digest, leased_token)
+  RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), booked AS (INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras)
+  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras FROM completed JOIN batch USING (leased_digest, leased_token)
   WHERE true
   AND booking_id IS NOT NULL
   ON CONFLICT DO NOTHING)

@@ -60,7 +60,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::erase::ERASE_RESERVATION
 UPDATE reservation
-  SET reserved_by = $2, note = NULL, version = version + 1
+  SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1
   WHERE id = $1;
 
 -- entity::lifecycle::erase::KEYS
@@ -266,15 +266,15 @@ UPDATE idempotency_key
   AND state IN ('in_progress', 'outcome_unknown');
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
-WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE leased_digest IS NOT NULL) UPDATE idempotency_key
   SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, answer_content_type = content_type, answer_location = location, answer_etag = etag, answer_body = body, completed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + retention_ms FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state IN ('in_progress', 'outcome_unknown')
-  RETURNING digest, lease_token;WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference) AS (VALUES {rows}), batch AS (SELECT * FROM given
-  WHERE leased_digest IS NOT NULL) INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference)
-  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference FROM batch CROSS JOIN idempotency_key
+  RETURNING digest, lease_token;WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (VALUES {rows}), batch AS (SELECT * FROM given
+  WHERE leased_digest IS NOT NULL) INSERT INTO reservation (id, account, status, created_at_ms, updated_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras)
+  SELECT reservation_id, account, 'confirmed', created_at_ms, created_at_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras FROM batch CROSS JOIN idempotency_key
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state = 'completed'

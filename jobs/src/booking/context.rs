@@ -1,5 +1,6 @@
-//! What an adapter learns about a booking that it looks up, changes or cancels.
+//! What an adapter learns about a booking that it makes, looks up, changes or cancels.
 
+use entity::extras::Extras;
 use entity::tables::reservation::{Details, Reservation};
 
 use super::LeaseLasts;
@@ -14,6 +15,8 @@ pub struct Context<'a> {
     pub details: Option<&'a Details>,
     /// All values after the change that is under way. The booking may show either.
     pub changed_to: Option<&'a Details>,
+    /// The contact and the metadata. Empty if there are none, or they are not known.
+    pub extras: &'a Extras,
     /// `None` until the booking is confirmed.
     pub booking_id: Option<&'a str>,
     /// See [`super::NewBooking::lease_lasts`].
@@ -24,17 +27,24 @@ impl<'a> Context<'a> {
     /// A booking of which only the reference is known.
     #[must_use]
     pub fn new(reference: &'a str) -> Self {
-        Self { reference, details: None, changed_to: None, booking_id: None, lease_lasts: &|| true }
+        static NO_EXTRAS: Extras = Extras::NONE;
+        Self { reference, details: None, changed_to: None, extras: &NO_EXTRAS, booking_id: None, lease_lasts: &|| true }
     }
 
-    /// `request` is what a key asks for: a new booking, or a change of the `reservation`.
+    /// `request` is what a key asks for: a new booking, or a change of the `reservation`. See also [`Context::or_extras`].
     #[must_use]
     pub fn of(reference: &'a str, request: Option<&'a Details>, reservation: Option<&'a Reservation>) -> Self {
         match reservation {
-            Some(Reservation { details, booking_id, .. }) => {
-                Self { details: Some(details), changed_to: request, booking_id: Some(booking_id), ..Self::new(reference) }
+            Some(Reservation { details, extras, booking_id, .. }) => {
+                Self { details: Some(details), changed_to: request, extras, booking_id: Some(booking_id), ..Self::new(reference) }
             }
             None => Self { details: request, ..Self::new(reference) },
         }
+    }
+
+    /// Adds the extras of a request, unless the context has those of a reservation.
+    #[must_use]
+    pub fn or_extras(self, extras: &'a Extras) -> Self {
+        if self.extras.is_empty() { Self { extras, ..self } } else { self }
     }
 }

@@ -1,6 +1,7 @@
 //! Our own protocol (contract, section 5). Every failure and every status becomes exactly one class.
 
 use async_trait::async_trait;
+use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use reqwest::{Method, RequestBuilder};
 use serde::{Deserialize, Serialize};
@@ -27,6 +28,8 @@ struct BookingRequest<'a> {
     starts_at: Option<entity::timestamp::Timestamp>,
     ends_at: Option<entity::timestamp::Timestamp>,
     note: Option<&'a str>,
+    #[serde(flatten)]
+    extras: &'a Extras,
 }
 
 #[derive(Deserialize)]
@@ -53,9 +56,13 @@ impl HttpBookingSystem {
 
 #[async_trait]
 impl BookingSystem for HttpBookingSystem {
-    /// The reference is also the idempotency key of the request.
     async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
-        let request = self.request(Method::POST, &["bookings"], new.reference).json(&body(new.reference, new.details));
+        self.create_with(new, &Context::new(new.reference)).await
+    }
+
+    /// The reference is also the idempotency key of the request.
+    async fn create_with(&self, new: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Created> {
+        let request = self.request(Method::POST, &["bookings"], new.reference).json(&body(new.reference, new.details, context.extras));
         match self.0.exchange("book", request).await {
             Err(failed) => failed.into(),
             Ok(Reply { status: status @ (200 | 201), body, .. }) => match booking(&body, new.reference, false) {
@@ -73,7 +80,7 @@ impl BookingSystem for HttpBookingSystem {
 
     async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
         let (reference, before) = (context.reference, context.details.unwrap_or(details));
-        let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(reference, details));
+        let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(reference, details, context.extras));
         match self.0.exchange("change", request).await {
             Err(failed) => failed.into(),
             Ok(reply @ Reply { status: 200 | 204, .. }) => match done(&reply, reference) {
@@ -147,7 +154,7 @@ fn refusal(reply: &Reply) -> Refusal {
     Refusal::said(reply.status, said["code"].as_str(), text)
 }
 
-fn body<'a>(reference: &'a str, details: &'a Details) -> BookingRequest<'a> {
+fn body<'a>(reference: &'a str, details: &'a Details, extras: &'a Extras) -> BookingRequest<'a> {
     BookingRequest {
         reference,
         item_code: &details.item_code,
@@ -156,6 +163,7 @@ fn body<'a>(reference: &'a str, details: &'a Details) -> BookingRequest<'a> {
         starts_at: details.starts_at,
         ends_at: details.ends_at,
         note: details.note.as_deref(),
+        extras,
     }
 }
 

@@ -31,9 +31,19 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
     /// Asks for a booking, or for a hold that [`BookingSystem::confirm`] turns into one.
     async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created>;
 
+    /// As [`BookingSystem::create`], for an adapter that sends [`Context::extras`]. The service calls this one.
+    async fn create_with(&self, new: &NewBooking<'_>, _context: &Context<'_>) -> SendResult<Created> {
+        self.create(new).await
+    }
+
     /// Turns the hold into a booking. Only systems whose `create` returns [`Created::Held`] need it.
     async fn confirm(&self, _held: &NewBooking<'_>) -> SendResult<Booking> {
         SendResult::Unknown(Unknown::Unreadable)
+    }
+
+    /// As [`BookingSystem::confirm`], with the context. The service calls this one.
+    async fn confirm_with(&self, held: &NewBooking<'_>, _context: &Context<'_>) -> SendResult<Booking> {
+        self.confirm(held).await
     }
 
     /// Changes the booking of `reference` to these values. The change has a `key` of its own, and repeating it has no further effect. For `lease_lasts`

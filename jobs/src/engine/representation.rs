@@ -3,9 +3,11 @@
 //! A response depends only on the record of the claim and on the booking's id. So a recovery stores exactly the response that the first caller
 //! would have got. Only the reason of a refusal is in the words of the booking system, and there the first stored response counts.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use chrono::{DateTime, Utc};
+use entity::extras::{Contact, Extras};
 use entity::key::{Record, State, StoredResponse};
 use entity::tables::reservation::{Details, Reservation, Status};
 use entity::timestamp::Timestamp;
@@ -63,6 +65,12 @@ pub struct ReservationBody {
     // Not null: the entity tags of reservations without it stay as earlier releases made them.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client_reference: Option<String>,
+    /// How to reach the person who reserves. Absent if the request had none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub contact: Option<ContactBody>,
+    /// The caller's own pairs of texts. Absent if the request had none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub metadata: Option<BTreeMap<String, String>>,
     /// Id that the booking system gave the booking; null until it is booked.
     #[oai(nullable)]
     pub booking_id: Option<String>,
@@ -70,6 +78,18 @@ pub struct ReservationBody {
     pub created_at: DateTime<Utc>,
     /// When it last changed.
     pub updated_at: DateTime<Utc>,
+}
+
+/// How to reach the person who reserves.
+#[derive(Debug, Clone, Serialize, Object)]
+#[oai(rename = "Contact")]
+pub struct ContactBody {
+    /// E-mail address. Absent if the request had none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub email: Option<String>,
+    /// Telephone number. Absent if the request had none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub phone: Option<String>,
 }
 
 /// One page of reservations, newest first.
@@ -131,6 +151,14 @@ pub fn stored_details(record: &Record) -> Result<Details, UnreadableRequest> {
     serde_json::from_slice(record.change_to.as_deref().unwrap_or(&record.request)).map_err(UnreadableRequest)
 }
 
+/// As [`stored_details`], with the extras. The key of a change has none: they are those of its reservation.
+///
+/// # Errors
+/// This release did not write the record.
+pub fn stored_creation(record: &Record) -> Result<(Details, Extras), UnreadableRequest> {
+    Ok((stored_details(record)?, serde_json::from_slice(&record.request).map_err(UnreadableRequest)?))
+}
+
 #[must_use]
 pub fn represent(reservation: &Reservation) -> Representation {
     Representation::of(&ReservationBody::from(reservation))
@@ -158,7 +186,7 @@ impl From<&Reservation> for ReservationBody {
         Self {
             booking_id: Some(reservation.booking_id.clone()),
             updated_at: Timestamp::from_millis(reservation.updated_at_ms).into(),
-            ..Self::unbooked(&reservation.id, status, reservation.details.clone(), reservation.created_at_ms)
+            ..Self::unbooked(&reservation.id, status, reservation.details.clone(), reservation.extras.clone(), reservation.created_at_ms)
         }
     }
 }
@@ -173,14 +201,16 @@ impl TryFrom<&Record> for ReservationBody {
             State::Released { .. } => ShownStatus::Released,
             State::Completed { .. } => ShownStatus::Rejected,
         };
-        Ok(Self::unbooked(&record.reservation_id, status, stored_details(record)?, record.created_at_ms))
+        let (details, extras) = stored_creation(record)?;
+        Ok(Self::unbooked(&record.reservation_id, status, details, extras, record.created_at_ms))
     }
 }
 
 impl ReservationBody {
-    fn unbooked(id: &str, status: ShownStatus, details: Details, created_at_ms: i64) -> Self {
-        // Names every field, so that the compiler asks how to show a new one.
+    fn unbooked(id: &str, status: ShownStatus, details: Details, extras: Extras, created_at_ms: i64) -> Self {
         let Details { client_reference, ends_at, item_code, note, quantity, reserved_by, starts_at } = details;
+        // Names every field, so that the compiler asks how to show a new one.
+        let Extras { contact, metadata } = extras;
         let created_at = Timestamp::from_millis(created_at_ms).into();
         Self {
             id: id.to_owned(),
@@ -192,6 +222,8 @@ impl ReservationBody {
             ends_at: ends_at.map(Into::into),
             note,
             client_reference,
+            contact: contact.map(|Contact { email, phone }| ContactBody { email, phone }),
+            metadata: Some(metadata).filter(|metadata| !metadata.is_empty()),
             booking_id: None,
             created_at,
             updated_at: created_at,

@@ -54,8 +54,16 @@ impl BookingSystem for Gated {
         self.send(self.booking.create(new)).await
     }
 
+    async fn create_with(&self, new: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Created> {
+        self.send(self.booking.create_with(new, context)).await
+    }
+
     async fn confirm(&self, held: &NewBooking<'_>) -> SendResult<Booking> {
         self.send(self.booking.confirm(held)).await
+    }
+
+    async fn confirm_with(&self, held: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Booking> {
+        self.send(self.booking.confirm_with(held, context)).await
     }
 
     async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use entity::extras::Extras;
 use entity::lifecycle::{Erased, KeyFilter, Person};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details};
@@ -10,7 +11,7 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::{Operator, OperatorError};
 use crate::engine::representation;
 
-/// Text by which a reservation may still name a person: its `reserved_by` or its `note`.
+/// Text by which a reservation may still name a person: its `reserved_by`, its `note`, its e-mail address or a value of its `metadata`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Similar {
     pub reservation_id: String,
@@ -41,14 +42,15 @@ impl Operator {
         const PAGE: u64 = 1000;
         let name_words = words(name);
         let mut found = BTreeSet::new();
-        let mut look_at = |id: &str, details: &Details| {
+        let mut look_at = |id: &str, details: &Details, extras: &Extras| {
             // A reservation of exactly this name is erased with its note.
             if details.reserved_by == name {
                 return;
             }
-            for text in [&details.reserved_by].into_iter().chain(&details.note) {
+            let texts = [&details.reserved_by].into_iter().chain(&details.note).chain(extras.metadata.values());
+            for text in texts.map(String::as_str).chain(extras.email()) {
                 if mentions(&words(text), &name_words) {
-                    found.insert((id.to_owned(), text.clone()));
+                    found.insert((id.to_owned(), text.to_owned()));
                 }
             }
         };
@@ -57,7 +59,7 @@ impl Operator {
             let page = reservation::page(self.keys.db(), &after, PAGE).await?;
             let Some(last) = page.last() else { break };
             after.clone_from(&last.id);
-            page.iter().for_each(|reservation| look_at(&reservation.id, &reservation.details));
+            page.iter().for_each(|reservation| look_at(&reservation.id, &reservation.details, &reservation.extras));
         }
         // A refused request has no reservation, and an earlier note may stand only in the request.
         let mut filter = KeyFilter::default();
@@ -67,8 +69,8 @@ impl Operator {
                 break;
             }
             for key in &page {
-                if let Ok(details) = representation::stored_details(key) {
-                    look_at(&key.reservation_id, &details);
+                if let Ok((details, extras)) = representation::stored_creation(key) {
+                    look_at(&key.reservation_id, &details, &extras);
                 }
             }
         }

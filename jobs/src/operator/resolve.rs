@@ -32,8 +32,9 @@ impl Operator {
             Some(_) => self.keys.find_unsettled_change(reservation_id).await?,
             None => self.keys.find_by_reference(reservation_id).await?,
         };
-        let request = key.and_then(|key| representation::stored_details(&key).ok());
-        Ok(booking.look_up_with(&Context::of(&self.booked_as(reservation_id).await?, request.as_ref(), reservation.as_ref())).await)
+        let (request, extras) = key.and_then(|key| representation::stored_creation(&key).ok()).unzip();
+        let (reference, extras) = (self.booked_as(reservation_id).await?, extras.unwrap_or_default());
+        Ok(booking.look_up_with(&Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras)).await)
     }
 
     /// The reference under which the booking system knows this reservation.
@@ -183,7 +184,7 @@ impl Operator {
             }
             (Operation::Create, Finding::Booked(id)) => {
                 let booking = Booking { booking_id: id.clone(), shown: Shown::default() };
-                booked(&settings.public_base, seen, representation::stored_details(seen)?, booking)
+                booked(&settings.public_base, seen, representation::stored_creation(seen)?, booking)
             }
             (Operation::Change, Finding::Booked(_)) => {
                 let (before, details) = self.before_and_after(seen).await?;

@@ -144,8 +144,9 @@ impl ReleaseStaleLeases {
             Err(_) => return LookupResult::Unknown(Unknown::Undecided),
         };
         let booking = self.settler.gated_booking(Priority::Settling);
-        let request = representation::stored_details(record).ok();
-        let context = Context::of(&reference, request.as_ref(), None);
+        let (request, extras) = representation::stored_creation(record).ok().unzip();
+        let extras = extras.unwrap_or_default();
+        let context = Context::of(&reference, request.as_ref(), None).or_extras(&extras);
         match booking.look_up_with(&context).await {
             LookupResult::Held => {
                 let next = uuid::Uuid::new_v4().to_string();
@@ -177,10 +178,10 @@ impl ReleaseStaleLeases {
             LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled | LookupResult::Refused(_) => "not booked",
         });
         let stored = match &looked {
-            LookupResult::Found(booking) => match representation::stored_details(record) {
-                Ok(details) => {
+            LookupResult::Found(booking) => match representation::stored_creation(record) {
+                Ok(creation) => {
                     let (response, effect) =
-                        crate::engine::settle::booked(&settler.settings().public_base, record, details, booking.clone());
+                        crate::engine::settle::booked(&settler.settings().public_base, record, creation, booking.clone());
                     let found = keys.find_late(record, &response, &effect, retention_ms).await;
                     if matches!(found, Ok(Transition::Applied)) {
                         settler.counts().add(counts::BOOKINGS);

@@ -1,9 +1,12 @@
 //! The OCTO adapter against single responses, which decide what a worker does next. `api/tests/it` tests it against whole suppliers.
 
+use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use jobs::booking::octo::{Items, OctoBookingSystem};
-use jobs::booking::{BookingSystem as _, CheckError, Created, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown};
+use jobs::booking::{
+    BookingSystem as _, CheckError, Context, Created, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
+};
 use jobs::config::{self, BookingArgs, KeyArgs};
 use reqwest::header::HeaderMap;
 use serde_json::{Value, json};
@@ -15,10 +18,11 @@ const ID: &str = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";
 const NOTHING: &str = "{}";
 const GONE: &str = r#"{"error":"INVALID_BOOKING_UUID"}"#;
 
-/// An item that is booked without a date, one that starts at certain times, and one that is open for some hours.
+/// An item that is booked without a date, one that starts at certain times, one that needs a contact, and one that is open for some hours.
 const ITEMS: &str = r#"
     items.ROOM-101 = { product = "room", option = "o", unit = "u" }
     items.TOUR = { product = "tour", option = "o", unit = "u" }
+    items.CRUISE = { product = "cruise", option = "o", unit = "u" }
     items.MUSEUM = { product = "museum", option = "o", unit = "u" }
 "#;
 /// The supplier also has a product that nobody can read.
@@ -26,6 +30,8 @@ const PRODUCTS: &str = r#"[
     {"id": "odd", "timeZone": 1, "options": "none"}, 7,
     {"id": "room", "availabilityRequired": false, "options": [{"id": "o", "units": [{"id": "u"}]}]},
     {"id": "tour", "timeZone": "Europe/London", "options": [{"id": "o", "units": [{"id": "u", "requiredContactFields": ["lastName"]}]}]},
+    {"id": "cruise", "availabilityRequired": false, "options": [{"id": "o", "requiredContactFields": ["emailAddress"],
+        "units": [{"id": "u", "requiredContactFields": ["phoneNumber"]}]}]},
     {"id": "museum", "timeZone": "Europe/London", "availabilityType": "OPENING_HOURS", "options": [{"id": "o", "units": [{"id": "u"}]}]}
 ]"#;
 
@@ -304,6 +310,33 @@ async fn both_steps_of_a_booking_name_the_parts_of_the_name_if_they_must() {
     let responses = [(200, &*booked)];
     let (confirmed, ()) = tokio::join!(supplier.system.confirm(&new), supplier.server.respond(&responses));
     assert!(matches!(confirmed, SendResult::Done { .. }), "{confirmed:?}");
+    assert_eq!(supplier.last_body()["contact"], contact);
+}
+
+#[tokio::test]
+async fn a_required_contact_is_sent_or_nothing_is() {
+    let mut supplier = Supplier::new().await;
+    let cruise = Details { item_code: "CRUISE".into(), reserved_by: "taro".into(), ..details(1) };
+    let new = NewBooking { reference: ID, reservation_id: ID, details: &cruise, used_before: false, lease_lasts: &|| true };
+    let extras = |contact: Value| serde_json::from_value::<Extras>(json!({"contact": contact})).unwrap();
+    for (given, missing) in [
+        (Value::Null, "`contact.email` and `contact.phone`"),
+        (json!({"phone": "110"}), "`contact.email`"),
+        (json!({"email": "t@example.com"}), "`contact.phone`"),
+    ] {
+        let refusal = Refusal::before_sending(Reason::Other, format!("A booking of this item needs {missing}."));
+        assert_eq!(supplier.system.create_with(&new, &Context::new(ID).or_extras(&extras(given))).await, SendResult::Refused(refusal));
+    }
+    let given = extras(json!({"email": "t@example.com", "phone": "110"}));
+    let given = Context::new(ID).or_extras(&given);
+    let contact = json!({"fullName": "taro", "emailAddress": "t@example.com", "phoneNumber": "110"});
+    let (held, booked) = (booking("ON_HOLD", &json!({})), confirmed());
+    let (held, booked) = ([(200, &*held)], [(200, &*booked)]);
+    let (result, ()) = tokio::join!(supplier.system.create_with(&new, &given), supplier.server.respond(&held));
+    assert_eq!(result, SendResult::Done { status: 200, result: Created::Held });
+    assert_eq!((&supplier.last_body()["contact"], &supplier.last_body()["unitItems"][0]["contact"]), (&contact, &contact));
+    let (result, ()) = tokio::join!(supplier.system.confirm_with(&new, &given), supplier.server.respond(&booked));
+    assert!(matches!(result, SendResult::Done { .. }), "{result:?}");
     assert_eq!(supplier.last_body()["contact"], contact);
 }
 

@@ -1,5 +1,7 @@
 //! How the API description shows the request bodies. A test compares its limits with those in `validate`.
 
+use std::collections::BTreeMap;
+
 use chrono::{DateTime, FixedOffset};
 use poem_openapi::{Object, types::Example};
 
@@ -28,6 +30,24 @@ pub struct CreateReservationBody {
     /// Your own reference, such as an order number; 1 to 255 Unicode characters without control characters. Several reservations may have the same one.
     #[oai(nullable, validator(min_length = 1, max_length = 255))]
     pub client_reference: Option<String>,
+    /// How to reach the person who reserves. The booking system gets it. It cannot be changed later.
+    #[oai(nullable)]
+    pub contact: Option<NewContactBody>,
+    /// Up to 50 pairs of texts of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later.
+    #[oai(nullable, validator(max_properties = 50, max_length = 500))]
+    pub metadata: Option<BTreeMap<String, String>>,
+}
+
+/// How to reach the person who reserves. A contact without any value is the same as none.
+#[derive(Debug, Clone, Object)]
+#[oai(rename = "NewContact", deny_unknown_fields, skip_serializing_if_is_none)]
+pub struct NewContactBody {
+    /// E-mail address: text before and after an `@`, without spaces or control characters.
+    #[oai(nullable, validator(min_length = 3, max_length = 254))]
+    pub email: Option<String>,
+    /// Telephone number in the form that the booking system takes, without control characters.
+    #[oai(nullable, validator(min_length = 1, max_length = 32))]
+    pub phone: Option<String>,
 }
 
 impl Example for CreateReservationBody {
@@ -40,6 +60,8 @@ impl Example for CreateReservationBody {
             ends_at: "2030-01-02T11:00:00+09:00".parse().ok(),
             note: Some("by the window".to_owned()),
             client_reference: Some("order-17".to_owned()),
+            contact: None,
+            metadata: None,
         }
     }
 }

@@ -2,6 +2,7 @@
 //! field belongs.
 
 mod change;
+mod creation;
 mod document;
 mod validate;
 
@@ -9,10 +10,19 @@ use entity::tables::reservation::Details;
 use serde_json::Value;
 
 pub use self::change::Change;
-pub use self::document::{ChangeReservationBody, CreateReservationBody};
-pub use self::validate::{change, check_period, create};
+pub use self::creation::Creation;
+pub use self::document::{ChangeReservationBody, CreateReservationBody, NewContactBody};
+pub use self::validate::{change, check_period, create, creation};
 use crate::body::StrictBody;
 use crate::problem::FieldError;
+
+impl StrictBody for Creation {
+    type Schema = CreateReservationBody;
+
+    fn validate(value: &Value) -> Result<Self, Vec<FieldError>> {
+        creation(value)
+    }
+}
 
 impl StrictBody for Details {
     type Schema = CreateReservationBody;
@@ -41,13 +51,18 @@ mod tests {
     #[test]
     fn the_schema_repeats_the_limits_of_the_validation() {
         let mut registry = Registry::new();
-        <StrictJson<Details> as Payload>::register(&mut registry);
+        <StrictJson<Creation> as Payload>::register(&mut registry);
         <StrictJson<Change> as Payload>::register(&mut registry);
         let create = serde_json::to_value(&registry.schemas["CreateReservation"]).unwrap();
         let change = serde_json::to_value(&registry.schemas["ChangeReservation"]).unwrap();
         assert_eq!(create["required"], serde_json::json!(["item_code", "quantity", "reserved_by"]));
         assert_eq!(create["properties"]["item_code"]["maxLength"], validate::ITEM_CODE_MAX);
         assert_eq!(create["properties"]["reserved_by"]["maxLength"], validate::RESERVED_BY_MAX);
+        assert_eq!(create["properties"]["metadata"]["maxProperties"], validate::METADATA_PAIRS_MAX);
+        assert_eq!(create["properties"]["metadata"]["additionalProperties"]["maxLength"], validate::METADATA_VALUE_MAX);
+        let contact = serde_json::to_value(&registry.schemas["NewContact"]).unwrap();
+        assert_eq!(contact["properties"]["email"]["maxLength"], validate::EMAIL_MAX);
+        assert_eq!(contact["properties"]["phone"]["maxLength"], validate::PHONE_MAX);
         assert!(change.get("required").is_none());
         for schema in [&create, &change] {
             let properties = &schema["properties"];

@@ -1,14 +1,16 @@
 //! Reads and validates the fields of a create or change body. The limits are in section 3 of the contract.
 
+use std::collections::BTreeMap;
 use std::sync::LazyLock;
 
+use entity::extras::{Contact, Extras};
 use entity::tables::reservation::{Details, client_reference};
 use entity::timestamp::Timestamp;
 use poem_openapi::registry::Registry;
 use poem_openapi::types::Type;
 use serde_json::{Map, Value};
 
-use super::{Change, ChangeReservationBody, CreateReservationBody};
+use super::{Change, ChangeReservationBody, CreateReservationBody, Creation, NewContactBody};
 use crate::body::to_member;
 use crate::problem::{FieldError, MAX_ERRORS};
 
@@ -16,9 +18,17 @@ use crate::problem::{FieldError, MAX_ERRORS};
 pub(super) const ITEM_CODE_MAX: usize = 64;
 pub(super) const RESERVED_BY_MAX: usize = 128;
 pub(super) const NOTE_MAX: usize = 1000;
+/// RFC 5321, section 4.5.3.1.3.
+pub(super) const EMAIL_MAX: usize = 254;
+pub(super) const PHONE_MAX: usize = 32;
+const METADATA_NAME_MAX: usize = 40;
+pub(super) const METADATA_VALUE_MAX: usize = 500;
+
+pub(super) const METADATA_PAIRS_MAX: usize = 50;
 
 // A member that the document lacks is refused.
 static CREATE: LazyLock<Vec<&str>> = LazyLock::new(members_of::<CreateReservationBody>);
+static CONTACT: LazyLock<Vec<&str>> = LazyLock::new(members_of::<NewContactBody>);
 static CHANGE: LazyLock<Vec<&str>> = LazyLock::new(members_of::<ChangeReservationBody>);
 
 fn members_of<Schema: Type>() -> Vec<&'static str> {
@@ -29,7 +39,7 @@ fn members_of<Schema: Type>() -> Vec<&'static str> {
 ///
 /// # Errors
 /// Every error in the body; the list is never empty.
-pub fn create(value: &Value) -> Result<Details, Vec<FieldError>> {
+pub fn creation(value: &Value) -> Result<Creation, Vec<FieldError>> {
     let mut members = Members::of(value, &CREATE)?;
     let item_code = members.required("item_code", |v| text(v, 1, ITEM_CODE_MAX));
     let quantity = members.required("quantity", quantity);
@@ -38,13 +48,47 @@ pub fn create(value: &Value) -> Result<Details, Vec<FieldError>> {
     let ends_at = members.nullable("ends_at", instant).flatten();
     let note = members.nullable("note", |v| text(v, 0, NOTE_MAX)).flatten();
     let reference = members.nullable("client_reference", |v| client_reference(v.as_str().unwrap_or_default())).flatten();
+    let extras = Extras { contact: members.object("contact", contact), metadata: members.object("metadata", metadata) };
     members.check_period(starts_at, ends_at);
     match (item_code, quantity, reserved_by) {
-        (Some(item_code), Some(quantity), Some(reserved_by)) if members.errors.is_empty() => {
-            Ok(Details { item_code, quantity, reserved_by, starts_at, ends_at, note, client_reference: reference })
-        }
+        (Some(item_code), Some(quantity), Some(reserved_by)) if members.errors.is_empty() => Ok(Creation {
+            details: Details { item_code, quantity, reserved_by, starts_at, ends_at, note, client_reference: reference },
+            extras,
+        }),
         _ => Err(members.errors),
     }
+}
+
+/// As [`creation`], for a body that may have no extras.
+///
+/// # Errors
+/// Every error in the body; the list is never empty.
+pub fn create(value: &Value) -> Result<Details, Vec<FieldError>> {
+    let Creation { details, extras } = creation(value)?;
+    if extras.is_empty() { Ok(details) } else { Err(vec![FieldError::new("", "this request has no contact or metadata")]) }
+}
+
+/// Generated clients send an empty object for a contact that was not set, so that means none.
+fn contact(value: &Value) -> Result<Option<Contact>, Vec<FieldError>> {
+    let mut members = Members::of(value, &CONTACT)?;
+    let email = members.nullable("email", email).flatten();
+    let contact = Contact { email, phone: members.nullable("phone", |v| line(v, PHONE_MAX)).flatten() };
+    if members.errors.is_empty() { Ok(Some(contact).filter(|contact| *contact != Contact::default())) } else { Err(members.errors) }
+}
+
+fn metadata(value: &Value) -> Result<BTreeMap<String, String>, Vec<FieldError>> {
+    let object = value.as_object().filter(|object| object.len() <= METADATA_PAIRS_MAX);
+    let object = object.ok_or_else(|| vec![FieldError::new("", format!("must be an object of at most {METADATA_PAIRS_MAX} strings"))])?;
+    let mut members = Members { object, errors: Vec::new() };
+    let pairs = object.keys().filter_map(|name| {
+        let value = members.present(name, |value| {
+            line(&name.as_str().into(), METADATA_NAME_MAX).map_err(|rule| format!("its name {rule}"))?;
+            text(value, 0, METADATA_VALUE_MAX)
+        });
+        Some((name.clone(), value?))
+    });
+    let pairs = pairs.collect();
+    if members.errors.is_empty() { Ok(pairs) } else { Err(members.errors) }
 }
 
 /// Validates the body of `PATCH /reservations/{id}`. An absent member keeps its value, and null clears it.
@@ -123,6 +167,15 @@ impl<'v> Members<'v> {
         }
     }
 
+    /// Reads a member that has members of its own. Absent and null mean the default.
+    fn object<T: Default>(&mut self, name: &str, read: impl FnOnce(&Value) -> Result<T, Vec<FieldError>>) -> T {
+        let Some(value) = self.object.get(name).filter(|value| !value.is_null()) else { return T::default() };
+        read(value).unwrap_or_else(|errors| {
+            errors.iter().for_each(|error| self.report(&format!("{}{}", to_member(name), error.pointer), &error.detail));
+            T::default()
+        })
+    }
+
     fn check_period(&mut self, starts: Option<Timestamp>, ends: Option<Timestamp>) {
         self.errors.extend(check_period(starts, ends).err());
     }
@@ -135,6 +188,19 @@ impl<'v> Members<'v> {
 fn text(value: &Value, min: usize, max: usize) -> Result<String, String> {
     let fits = |text: &&str| (min..=max).contains(&text.chars().count());
     value.as_str().filter(fits).map(str::to_owned).ok_or_else(|| format!("must be a string of {min} to {max} characters"))
+}
+
+/// A text that may end up in a header or a line of the booking system.
+fn line(value: &Value, max: usize) -> Result<String, String> {
+    let line = text(value, 1, max).ok().filter(|text| !text.contains(char::is_control));
+    line.ok_or_else(|| format!("must be a string of 1 to {max} characters, none of them a control character"))
+}
+
+/// Catches a value in the wrong member. The booking system decides which addresses it takes.
+fn email(value: &Value) -> Result<String, String> {
+    let has_both_parts = |address: &str| address.rsplit_once('@').is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty());
+    let address = line(value, EMAIL_MAX).ok().filter(|address| has_both_parts(address) && !address.contains(char::is_whitespace));
+    address.ok_or_else(|| format!("must be an e-mail address of at most {EMAIL_MAX} characters, such as hanako@example.com"))
 }
 
 /// Accepts integer literals only: for `serde_json`, `1.0`, `1e0` and `-0` are floating-point numbers.
@@ -215,6 +281,44 @@ mod tests {
         for value in [json!(null), json!([]), json!("x"), json!(1), json!([base(&json!({}))])] {
             assert_eq!(pointers(create(&value)), [""]);
         }
+    }
+
+    #[test]
+    fn contact_and_metadata_have_limits() {
+        let pairs = |count: usize| -> Value { (0..count).map(|n| (format!("{n:字>40}"), json!("値".repeat(500)))).collect() };
+        let email = |length: usize| format!("{}@b", "a".repeat(length - 2));
+        let largest = json!({"contact": {"email": email(254), "phone": "０".repeat(32)}, "metadata": pairs(50)});
+        assert_eq!(json!(creation(&base(&largest)).unwrap().extras), largest);
+        assert!(create(&base(&largest)).is_err(), "they are never dropped silently");
+        for wrong in ["", "a", "@b", "a@", "a b@c", "a@b\r\n", &email(255)] {
+            assert_eq!(pointers(creation(&base(&json!({"contact": {"email": wrong}})))), ["/contact/email"], "{wrong}");
+        }
+        for (over, want) in [
+            (json!({"contact": "a@b"}), "/contact"),
+            (json!({"contact": {"phone": 110}}), "/contact/phone"),
+            (json!({"contact": {"phone": ""}}), "/contact/phone"),
+            (json!({"contact": {"phone": "1\n"}}), "/contact/phone"),
+            (json!({"contact": {"phone": "1".repeat(33)}}), "/contact/phone"),
+            (json!({"metadata": []}), "/metadata"),
+            (json!({"metadata": pairs(51)}), "/metadata"),
+            (json!({"metadata": {"a": null}}), "/metadata/a"),
+            (json!({"metadata": {"a": {"b": "c"}}}), "/metadata/a"),
+            (json!({"metadata": {"a": "x".repeat(501)}}), "/metadata/a"),
+            (json!({"metadata": {"": "x"}}), "/metadata/"),
+            (json!({"metadata": {"a\n": "x"}}), "/metadata/a\n"),
+            (json!({"metadata": {"x".repeat(41): "x"}}), &format!("/metadata/{}", "x".repeat(41))),
+        ] {
+            assert_eq!(pointers(creation(&base(&over))), [want], "{over}");
+        }
+    }
+
+    /// Stored fingerprints cover these bytes, and the triggers of the database expect `client_reference` first.
+    #[test]
+    fn the_canonical_form_of_extras_never_changes() {
+        let extras =
+            json!({"client_reference": "o", "note": "n", "contact": {"phone": "1", "email": "a@b"}, "metadata": {"ａ": "1", "😀": "2"}});
+        let canonical = r#"{"client_reference":"o","contact":{"email":"a@b","phone":"1"},"item_code":"A","metadata":{"😀":"2","ａ":"1"},"note":"n","quantity":1,"reserved_by":"b"}"#;
+        assert_eq!(str::from_utf8(&creation(&base(&extras)).unwrap().canonical()), Ok(canonical));
     }
 
     #[test]

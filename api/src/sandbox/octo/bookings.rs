@@ -23,6 +23,8 @@ pub(super) struct Booking {
     pub units: Vec<String>,
     pub reseller_reference: Option<String>,
     pub full_name: Option<String>,
+    pub email_address: Option<String>,
+    pub phone_number: Option<String>,
     pub notes: Option<String>,
     pub created_at_ms: i64,
     pub expires_at_ms: i64,
@@ -77,6 +79,8 @@ impl Booking {
             units: Vec::new(),
             reseller_reference: None,
             full_name: None,
+            email_address: None,
+            phone_number: None,
             notes: None,
             created_at_ms: now_ms,
             expires_at_ms: now_ms + HOLD_MS,
@@ -116,7 +120,8 @@ impl Booking {
             "productId": self.product, "optionId": "DEFAULT", "cancellable": true,
             "cancellation": self.cancelled_at_ms.map(|ms| json!({"refund": "FULL", "reason": null, "utcCancelledAt": at(Some(ms))})),
             "freesale": self.availability.is_none(), "availabilityId": self.availability.as_ref().map(|a| a["id"].clone()),
-            "availability": self.availability, "contact": {"fullName": self.full_name}, "notes": self.notes,
+            "availability": self.availability, "notes": self.notes,
+            "contact": {"fullName": self.full_name, "emailAddress": self.email_address, "phoneNumber": self.phone_number},
             "deliveryMethods": ["VOUCHER"], "voucher": null, "unitItems": self.units.iter().map(unit).collect::<Vec<_>>(),
         })
     }

@@ -187,6 +187,8 @@ struct UnitItem {
 #[serde(rename_all = "camelCase")]
 struct Contact {
     full_name: Option<String>,
+    email_address: Option<String>,
+    phone_number: Option<String>,
 }
 
 impl Members {
@@ -228,7 +230,11 @@ impl Members {
         }
         booking.reseller_reference = self.reseller_reference.or(booking.reseller_reference.take());
         let stored = |text: String| if dialect == Dialect::Standard { text } else { text.trim().to_owned() };
-        booking.full_name = self.contact.and_then(|contact| contact.full_name).map(stored).or(booking.full_name.take());
+        if let Some(contact) = self.contact {
+            booking.full_name = contact.full_name.map(stored).or(booking.full_name.take());
+            booking.email_address = contact.email_address.or(booking.email_address.take());
+            booking.phone_number = contact.phone_number.or(booking.phone_number.take());
+        }
         match self.notes {
             Some(Some(text)) => booking.notes = Some(stored(text)).filter(|text| !text.is_empty()),
             Some(None) if dialect == Dialect::Standard => booking.notes = None,

@@ -51,7 +51,8 @@ pub fn schema_fault(document: &Value, schema: &Value, value: &Value, at: &str) -
             if let Some(missing) = required.into_iter().find(|name| !members.contains_key(*name)) {
                 return Some(format!("{at}/{missing} is missing"));
             }
-            members.iter().find_map(|(name, member)| match schema["properties"].get(name) {
+            let of_any_name = schema.get("additionalProperties").filter(|schema| schema.is_object());
+            members.iter().find_map(|(name, member)| match schema["properties"].get(name).or(of_any_name) {
                 None => Some(format!("{at}/{name} is not in the document")),
                 Some(schema) => schema_fault(document, schema, member, &format!("{at}/{name}")),
             })

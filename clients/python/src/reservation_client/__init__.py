@@ -3,7 +3,7 @@
 from ._client import AsyncClient, Client
 from ._errors import DamagedRecord, IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, Rejected, ReservationError
 from ._intents import Answer
-from ._models import ChangeReservation, FieldError, NewReservation, Problem, Reservation
+from ._models import ChangeReservation, Contact, FieldError, NewReservation, Problem, Reservation
 from ._record import Record, SavedAnswer, SavedRequest
 from ._store import FileStore, MemoryStore, Store
 from ._tables import PostgresStore, SqliteStore
@@ -13,6 +13,7 @@ __all__ = [
     "AsyncClient",
     "ChangeReservation",
     "Client",
+    "Contact",
     "DamagedRecord",
     "FieldError",
     "FileStore",

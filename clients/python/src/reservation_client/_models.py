@@ -3,6 +3,13 @@
 from typing import Any, Literal, NotRequired, TypedDict
 
 
+class Contact(TypedDict, total=False):
+    """How to reach the person who reserves."""
+
+    email: str
+    phone: str
+
+
 class NewReservation(TypedDict):
     """The body of a create request. Times are RFC 3339 with an offset."""
 
@@ -14,6 +21,9 @@ class NewReservation(TypedDict):
     note: NotRequired[str | None]
     #: Your own reference, such as an order number. The client fills in the intent if the server supports it.
     client_reference: NotRequired[str | None]
+    contact: NotRequired[Contact | None]
+    #: Up to 50 pairs of your own.
+    metadata: NotRequired[dict[str, str] | None]
 
 
 class ChangeReservation(TypedDict, total=False):
@@ -38,6 +48,8 @@ class Reservation(TypedDict):
     note: str | None
     booking_id: str | None
     client_reference: NotRequired[str]
+    contact: NotRequired[Contact]
+    metadata: NotRequired[dict[str, str]]
 
 
 class FieldError(TypedDict):

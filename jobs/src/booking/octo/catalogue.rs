@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Days, FixedOffset, NaiveDate, TimeDelta, Utc};
 use chrono_tz::Tz;
+use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde::Deserialize;
@@ -15,7 +16,7 @@ use super::time;
 use crate::booking::{Reason, Refusal, is_same_id};
 
 /// What we know of a person. Suppliers that ask for more can never confirm a booking of ours.
-const KNOWN_CONTACT_FIELDS: [&str; 4] = ["fullName", "firstName", "lastName", "notes"];
+const KNOWN_CONTACT_FIELDS: [&str; 6] = ["fullName", "firstName", "lastName", "notes", "emailAddress", "phoneNumber"];
 /// The response to a larger booking could be larger than we read.
 const MOST_UNITS: i64 = 1000;
 
@@ -36,6 +37,8 @@ pub(super) struct Bookable {
     splits_name: bool,
     /// The supplier asks for the contact of each unit.
     names_units: bool,
+    needs_email: bool,
+    needs_phone: bool,
 }
 
 /// How many units a booking asks for.
@@ -96,30 +99,48 @@ fn bookable(item: &Item, products: &[Value]) -> Result<Bookable, String> {
         max_units: max.unwrap_or(MOST_UNITS).min(MOST_UNITS),
         splits_name: contact_fields().any(|field| field == "firstName" || field == "lastName"),
         names_units: !unit.required_contact_fields.is_empty(),
+        needs_email: contact_fields().any(|field| field == "emailAddress"),
+        needs_phone: contact_fields().any(|field| field == "phoneNumber"),
     })
 }
 
 /// The person for whom the reservation is. `splits_name`: the last word is the last name. A single word is both names.
-pub(super) fn contact(details: &Details, splits_name: bool) -> Value {
+pub(super) fn contact(details: &Details, extras: &Extras, splits_name: bool) -> Value {
     let name = details.reserved_by.trim();
-    if !splits_name {
-        return json!({"fullName": details.reserved_by});
-    }
     let (first, last) = name.rsplit_once(char::is_whitespace).unwrap_or((name, name));
-    json!({"fullName": details.reserved_by, "firstName": first.trim_end(), "lastName": last})
+    let members = [
+        ("fullName", Some(&*details.reserved_by)),
+        ("firstName", splits_name.then_some(first.trim_end())),
+        ("lastName", splits_name.then_some(last)),
+        ("emailAddress", extras.email()),
+        ("phoneNumber", extras.phone()),
+    ];
+    members.into_iter().filter_map(|(name, text)| Some((name, text?))).collect()
 }
 
 impl Bookable {
-    pub(super) fn contact(&self, details: &Details) -> Value {
-        contact(details, self.splits_name)
+    pub(super) fn contact(&self, details: &Details, extras: &Extras) -> Value {
+        contact(details, extras, self.splits_name)
     }
 
     /// A unit to book.
-    pub(super) fn unit(&self, details: &Details) -> Value {
+    pub(super) fn unit(&self, details: &Details, extras: &Extras) -> Value {
         match self.names_units {
-            true => json!({"unitId": self.item.unit, "contact": self.contact(details)}),
+            true => json!({"unitId": self.item.unit, "contact": self.contact(details, extras)}),
             false => json!({"unitId": self.item.unit}),
         }
+    }
+
+    /// # Errors
+    /// The supplier would hold the places and then refuse to confirm them.
+    pub(super) fn check_contact(&self, extras: &Extras) -> Result<(), Refusal> {
+        let missing = match (self.needs_email && extras.email().is_none(), self.needs_phone && extras.phone().is_none()) {
+            (false, false) => return Ok(()),
+            (true, false) => "`contact.email`",
+            (false, true) => "`contact.phone`",
+            (true, true) => "`contact.email` and `contact.phone`",
+        };
+        Err(Refusal::before_sending(Reason::Other, format!("A booking of this item needs {missing}.")))
     }
 
     /// # Errors
@@ -280,8 +301,8 @@ mod tests {
         assert!(item(|p| p["id"] = json!("other")).unwrap_err().contains("the supplier has no product"));
         assert!(item(|p| p["options"][0]["id"] = json!("other")).unwrap_err().contains("the product has no option \"DEFAULT\""));
         assert!(item(|p| p["timeZone"] = json!(1)).unwrap_err().contains("in an unreadable way: invalid type"));
-        let phone = item(|p| p["options"][0]["units"][0]["requiredContactFields"] = json!(["fullName", "phoneNumber"]));
-        assert!(phone.unwrap_err().contains("\"phoneNumber\""));
+        let country = item(|p| p["options"][0]["units"][0]["requiredContactFields"] = json!(["fullName", "country"]));
+        assert!(country.unwrap_err().contains("\"country\""));
         assert!(item(|p| p["options"][0]["requiredContactFields"] = json!(["fullName", "notes"])).is_ok());
     }
 
@@ -303,11 +324,11 @@ mod tests {
                 json!({"item_code": "TOUR", "quantity": 2, "reserved_by": name, "starts_at": null, "ends_at": null, "note": null});
             serde_json::from_value::<Details>(details).unwrap()
         };
-        assert_eq!(item(|_| {}).unwrap().contact(&details("Taro Yamada")), json!({"fullName": "Taro Yamada"}));
+        assert_eq!(item(|_| {}).unwrap().contact(&details("Taro Yamada"), &Extras::NONE), json!({"fullName": "Taro Yamada"}));
         let tour = item(|p| p["options"][0]["units"][0]["requiredContactFields"] = json!(["firstName", "lastName"])).unwrap();
         for (name, first, last) in [("Ana María  López", "Ana María", "López"), ("taro", "taro", "taro")] {
             let contact = json!({"fullName": name, "firstName": first, "lastName": last});
-            assert_eq!(tour.unit(&details(name)), json!({"unitId": "adult", "contact": contact}));
+            assert_eq!(tour.unit(&details(name), &Extras::NONE), json!({"unitId": "adult", "contact": contact}));
         }
     }
 

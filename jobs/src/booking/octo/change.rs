@@ -10,11 +10,12 @@ use super::errors::{class, is_gone};
 use super::messages::Booking;
 use super::{OctoBookingSystem, not_in_catalogue, state};
 use crate::booking::shown::is_same_text;
-use crate::booking::{LeaseLasts, LookupResult, NoEffect, Reason, Refusal, SendResult, Unknown};
+use crate::booking::{Context, LookupResult, NoEffect, Reason, Refusal, SendResult, Unknown};
 
 impl OctoBookingSystem {
     /// Sends only what differs from the booking. Its units keep their ids. Until the change itself is sent, nothing has an effect.
-    pub(super) async fn change_booking(&self, reference: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
+    pub(super) async fn change_booking(&self, context: &Context<'_>, details: &Details) -> SendResult {
+        let Context { reference, extras, lease_lasts, .. } = *context;
         let before = match self.find(reference).await {
             Ok(Some(booking)) => booking,
             Ok(None) => return SendResult::Refused(Refusal::with_status(404)),
@@ -46,7 +47,7 @@ impl OctoBookingSystem {
                 return SendResult::Refused(refusal);
             }
             let kept = units.iter().map(|unit| json!({"uuid": unit.uuid, "unitId": unit.unit_id}));
-            let new = std::iter::repeat_with(|| item.unit(details));
+            let new = std::iter::repeat_with(|| item.unit(details, extras));
             body["unitItems"] = kept.chain(new).take(usize::try_from(quantity).unwrap_or(0)).collect();
         }
         let mut chosen = None;

@@ -24,8 +24,8 @@ pub use items::{Item, Items};
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
-    Booking, BookingSystem, CheckError, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
-    is_booking_id, is_same_id, unreadable,
+    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult,
+    Unknown, is_booking_id, is_same_id, unreadable,
 };
 use crate::process::boot_clock::{BootInstant, millis};
 use catalogue::{Wanted, contact};
@@ -109,8 +109,13 @@ impl BookingSystem for OctoBookingSystem {
         }
     }
 
-    /// Makes a hold. Nothing before its request has an effect.
     async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
+        self.create_with(new, &Context::new(new.reference)).await
+    }
+
+    /// Makes a hold. Nothing before its request has an effect.
+    async fn create_with(&self, new: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Created> {
+        let extras = context.extras;
         let (details, quantity) = (new.details, i64::from(new.details.quantity));
         if !self.items.0.contains_key(&details.item_code) {
             let detail = format!("There is no item `{}`.", details.item_code);
@@ -121,7 +126,7 @@ impl BookingSystem for OctoBookingSystem {
             Err(why) => return why.no_effect(),
         };
         let Some(item) = catalogue.find(&details.item_code) else { return not_in_catalogue() };
-        if let Err(refusal) = item.check_quantity(quantity) {
+        if let Err(refusal) = item.check_quantity(quantity).and_then(|()| item.check_contact(extras)) {
             return SendResult::Refused(refusal);
         }
         let availability = match self.availability(item, details.starts_at, Wanted { total: quantity, more: quantity }).await {
@@ -132,10 +137,10 @@ impl BookingSystem for OctoBookingSystem {
             "uuid": new.reference,
             "productId": item.item.product,
             "optionId": item.item.option,
-            "unitItems": vec![item.unit(details); usize::try_from(quantity).unwrap_or(0)],
+            "unitItems": vec![item.unit(details, extras); usize::try_from(quantity).unwrap_or(0)],
             "notes": details.note,
             "resellerReference": new.reservation_id,
-            "contact": item.contact(details),
+            "contact": item.contact(details, extras),
         });
         if let Some(availability) = availability {
             body["availabilityId"] = json!(availability.id);
@@ -163,6 +168,11 @@ impl BookingSystem for OctoBookingSystem {
     }
 
     async fn confirm(&self, held: &NewBooking<'_>) -> SendResult<Booking> {
+        self.confirm_with(held, &Context::new(held.reference)).await
+    }
+
+    async fn confirm_with(&self, held: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Booking> {
+        let extras = context.extras;
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
             Err(why) => return why.no_effect(),
@@ -172,7 +182,7 @@ impl BookingSystem for OctoBookingSystem {
         let body = json!({
             "emailReceipt": false,
             "resellerReference": held.reservation_id,
-            "contact": item.map_or_else(|| contact(held.details, false), |item| item.contact(held.details)),
+            "contact": item.map_or_else(|| contact(held.details, extras, false), |item| item.contact(held.details, extras)),
         });
         if !(held.lease_lasts)() {
             return SendResult::NoEffect(NoEffect::NoConnection);
@@ -193,8 +203,12 @@ impl BookingSystem for OctoBookingSystem {
         }
     }
 
-    async fn change(&self, reference: &str, _key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
-        self.change_booking(reference, details, lease_lasts).await
+    async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
+        self.change_with(&Context { lease_lasts, ..Context::new(reference) }, key, details).await
+    }
+
+    async fn change_with(&self, context: &Context<'_>, _key: &str, details: &Details) -> SendResult {
+        self.change_booking(context, details).await
     }
 
     async fn cancel(&self, reference: &str, _key: &str) -> SendResult {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use entity::extras::Extras;
 use entity::key::{Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
 use entity::tables::attempt_journal::Entry;
@@ -26,6 +27,8 @@ pub(super) struct Attempt<'a> {
     pub(super) live_lease: &'a LiveLease,
     /// The reservation that this key changes or cancels, once its claim or this attempt has read it.
     pub(super) before: Option<Arc<Reservation>>,
+    /// Those of the reservation that this key creates.
+    pub(super) extras: Extras,
     started: BootInstant,
     /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn of the `ticket`.
     answer_from: BootInstant,
@@ -65,6 +68,7 @@ impl<'a> Attempt<'a> {
             trigger,
             live_lease,
             before,
+            extras: Extras::NONE,
             started,
             answer_from: started,
             is_accepted: ticket.as_mut().is_some_and(|ticket| !ticket.has_turn()),

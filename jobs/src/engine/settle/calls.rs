@@ -21,7 +21,7 @@ impl Attempt<'_> {
 
     /// `request` is what the key asks for, unless it cancels.
     fn context<'a>(&'a self, request: Option<&'a Details>, lease_lasts: LeaseLasts<'a>) -> Context<'a> {
-        Context { lease_lasts, ..Context::of(self.booking_reference(), request, self.before.as_deref()) }
+        Context { lease_lasts, ..Context::of(self.booking_reference(), request, self.before.as_deref()).or_extras(&self.extras) }
     }
 
     fn lease_lasts(&self) -> bool {
@@ -41,14 +41,18 @@ impl Attempt<'_> {
 
     pub(super) async fn send_creation(&self, turn: Turn, details: &Details, used_before: bool) -> SendResult<Created> {
         let began = BootInstant::now();
-        let result = turn.call(self.settler.booking().create(&self.new_booking(details, used_before, &|| self.lease_lasts()))).await;
+        let lease_lasts = || self.lease_lasts();
+        let (new, context) = (self.new_booking(details, used_before, &lease_lasts), self.context(Some(details), &lease_lasts));
+        let result = turn.call(self.settler.booking().create_with(&new, &context)).await;
         self.call_ended("book", send_entry(&result), began);
         result
     }
 
     pub(super) async fn send_confirmation(&self, turn: Turn, details: &Details) -> SendResult<Booking> {
         let began = BootInstant::now();
-        let result = turn.call(self.settler.booking().confirm(&self.new_booking(details, true, &|| self.lease_lasts()))).await;
+        let lease_lasts = || self.lease_lasts();
+        let (held, context) = (self.new_booking(details, true, &lease_lasts), self.context(Some(details), &lease_lasts));
+        let result = turn.call(self.settler.booking().confirm_with(&held, &context)).await;
         self.call_ended("confirm", send_entry(&result), began);
         result
     }

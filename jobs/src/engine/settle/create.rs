@@ -3,6 +3,7 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 
+use entity::extras::Extras;
 use entity::key::{Record, StoredResponse};
 use entity::lifecycle::Effect;
 use entity::tables::booking_reference;
@@ -18,8 +19,9 @@ use crate::process::boot_clock::BootInstant;
 impl Attempt<'_> {
     pub(super) async fn create(&mut self) -> Outcome {
         // Read from the record, so the first attempt and a recovery send the same bytes.
-        let details = match representation::stored_details(&self.record) {
-            Ok(details) => details,
+        let details;
+        (details, self.extras) = match representation::stored_creation(&self.record) {
+            Ok(creation) => creation,
             Err(error) => return self.stop_unreadable(&error).await,
         };
         let mut step = self.situation().begin(self.origin, self.trigger);
@@ -204,13 +206,19 @@ impl Attempt<'_> {
     }
 
     async fn store_booking(&mut self, details: Details, booking: Booking) -> Outcome {
-        let (response, effect) = booked(&self.settings().public_base, &self.record, details, booking);
+        let (response, effect) = booked(&self.settings().public_base, &self.record, (details, self.extras.clone()), booking);
         self.finalize(response, effect).await
     }
 }
 
 /// The response and the reservation that follow from a booking. They are the same whoever finds the booking, and whenever.
-pub(crate) fn booked(public_base: &str, record: &Record, details: Details, booking: Booking) -> (Arc<StoredResponse>, Effect) {
+pub(crate) fn booked(
+    public_base: &str,
+    record: &Record,
+    (details, extras): (Details, Extras),
+    booking: Booking,
+) -> (Arc<StoredResponse>, Effect) {
     let new = Reservation::new(record.reservation_id.clone(), record.account.clone(), details, booking.booking_id, record.created_at_ms);
+    let new = Reservation { extras, ..new };
     (representation::created(public_base, &new), Effect::Create(new))
 }
