@@ -44,7 +44,8 @@ async fn one_tool_has_every_command_and_the_earlier_spellings_work(case: &Case) 
             assert!(ended.expect_success().stdout.contains(shown), "{ended:?}");
         }
     }
-    assert!(ctl(case, "migration status").run().await.expect_success().stdout.starts_with("applied "));
+    assert!(ctl(case, "migration status").set("BOOKING_URL", "").run().await.expect_success().stdout.starts_with("applied "));
+    assert!(ctl(case, "migration --version").run().await.expect_success().stdout.starts_with("migration "));
     assert!(ctl(case, "octo check").run().await.expect_refusal().stderr.starts_with("reservation-ctl: BOOKING_URL is not set"));
     let scheduler = ctl(case, "").set("BOOKING_URL", case.upstream().await.url()).spawn();
     case.wait_for_jobs().await;

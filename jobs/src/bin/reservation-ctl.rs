@@ -7,12 +7,20 @@ use program::terminal::print_error;
 
 fn main() -> ExitCode {
     let mut arguments = std::env::args_os().skip(1);
-    // `reservation-ctl api ...` and `reservation-ctl jobs ...` run these programs, which are installed beside this one.
-    let Some(program) = arguments.next().filter(|first| first == "api" || first == "jobs") else {
-        return jobs::command_line::reservation_ctl();
+    // `reservation-ctl api ...` runs `api`, which is installed beside this program. So do `jobs` and `migration`.
+    let program = arguments.next().unwrap_or_default();
+    let beside = || std::env::current_exe().ok().map(|path| path.with_file_name(&program)).filter(|path| path.exists());
+    let mut command = match program.to_str() {
+        Some("api" | "jobs") => Command::new(beside().unwrap_or_else(|| program.clone().into())),
+        // Unlike the command that is built in, that program reads no setting but those of the database.
+        Some("migration") if let Some(path) = beside() => {
+            let mut command = Command::new(path);
+            command.arg0("reservation-ctl migration");
+            command
+        }
+        _ => return jobs::command_line::reservation_ctl(),
     };
-    let beside = std::env::current_exe().ok().map(|path| path.with_file_name(&program)).filter(|path| path.exists());
-    let error = Command::new(beside.as_deref().unwrap_or(program.as_ref())).args(arguments).exec();
+    let error = command.args(arguments).exec();
     print_error(format_args!("cannot run `{}`: {error}", program.display()));
     ExitCode::FAILURE
 }
