@@ -106,6 +106,48 @@ components:
         starts_at: "2030-01-02T01:00:00Z"
         status: "pending"
         updated_at: "2026-12-02T05:31:34.376Z"
+    ensureReservation-200:
+      value:
+        booking_id: "BK-645e98cce7be"
+        client_reference: "order-17"
+        created_at: "2026-12-02T05:31:34.371Z"
+        ends_at: "2030-01-02T02:00:00Z"
+        id: "01a2353c-9c63-727a-835f-6f36fd3e6a8c"
+        item_code: "ROOM-101"
+        note: "by the window"
+        quantity: 1
+        reserved_by: "Hanako Yamada"
+        starts_at: "2030-01-02T01:00:00Z"
+        status: "confirmed"
+        updated_at: "2026-12-02T05:31:34.371Z"
+    ensureReservation-201:
+      value:
+        booking_id: "BK-645e98cce7be"
+        client_reference: "order-17"
+        created_at: "2026-12-02T05:31:34.371Z"
+        ends_at: "2030-01-02T02:00:00Z"
+        id: "01a2353c-9c63-727a-835f-6f36fd3e6a8c"
+        item_code: "ROOM-101"
+        note: "by the window"
+        quantity: 1
+        reserved_by: "Hanako Yamada"
+        starts_at: "2030-01-02T01:00:00Z"
+        status: "confirmed"
+        updated_at: "2026-12-02T05:31:34.371Z"
+    ensureReservation-202:
+      value:
+        booking_id: null
+        client_reference: "order-17"
+        created_at: "2026-12-02T05:31:34.376Z"
+        ends_at: "2030-01-02T02:00:00Z"
+        id: "01a2353c-9c68-726f-b105-575387a8e1d6"
+        item_code: "SLOW-3"
+        note: "by the window"
+        quantity: 1
+        reserved_by: "Hanako Yamada"
+        starts_at: "2030-01-02T01:00:00Z"
+        status: "pending"
+        updated_at: "2026-12-02T05:31:34.376Z"
     forbidden:
       value:
         code: "forbidden"
@@ -279,6 +321,30 @@ components:
         status: 409
         title: "Outcome of this request unknown"
         type: "/problems/outcome-unknown"
+    reference-reused:
+      value:
+        code: "reference-reused"
+        detail: "This order already has a reservation with other values. Nothing was done. Change or cancel that reservation."
+        instance: "/reservations/01a2353c-9c63-727a-835f-6f36fd3e6a8c"
+        mismatch:
+          - "/quantity"
+        reservation:
+          booking_id: "BK-645e98cce7be"
+          client_reference: "order-17"
+          created_at: "2026-12-02T05:31:34.371Z"
+          ends_at: "2030-01-02T02:00:00Z"
+          id: "01a2353c-9c63-727a-835f-6f36fd3e6a8c"
+          item_code: "ROOM-101"
+          note: "by the window"
+          quantity: 1
+          reserved_by: "Hanako Yamada"
+          starts_at: "2030-01-02T01:00:00Z"
+          status: "confirmed"
+          updated_at: "2026-12-02T05:31:34.371Z"
+        retry: "never"
+        status: 422
+        title: "Reference already used for another request"
+        type: "/problems/reference-reused"
     request-invalid:
       value:
         code: "request-invalid"
@@ -454,6 +520,75 @@ components:
         - "quantity"
         - "reserved_by"
       title: "CreateReservation"
+      type: "object"
+    EnsureReservation:
+      additionalProperties: false
+      description: "The reservation of an order. An optional member may be absent or null; both mean the same."
+      example:
+        client_reference: "order-17"
+        ends_at: "2030-01-02T11:00:00+09:00"
+        item_code: "ROOM-101"
+        note: "by the window"
+        quantity: 1
+        reserved_by: "Hanako Yamada"
+        starts_at: "2030-01-02T10:00:00+09:00"
+      properties:
+        client_reference:
+          description: "Identifies the order within your account, for good; 1 to 255 Unicode characters without control characters. It is compared exactly: `0017` and `17` are different orders."
+          maxLength: 255
+          minLength: 1
+          type: "string"
+        contact:
+          allOf:
+            -
+              "$ref": "#/components/schemas/NewContact"
+          description: "How to reach the person who reserves. The booking system gets it. It cannot be changed later."
+          nullable: true
+        ends_at:
+          description: "End of the period, after its start; kept to the microsecond."
+          format: "date-time"
+          nullable: true
+          type: "string"
+        item_code:
+          description: "Code of the item to reserve; 1 to 64 Unicode characters."
+          maxLength: 64
+          minLength: 1
+          type: "string"
+        metadata:
+          additionalProperties:
+            maxLength: 500
+            type: "string"
+          description: "Up to 50 pairs of texts of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later."
+          maxProperties: 50
+          nullable: true
+          type: "object"
+        note:
+          description: "Free text; up to 1000 Unicode characters."
+          maxLength: 1000
+          nullable: true
+          type: "string"
+        quantity:
+          description: "Number of items, written as an integer without a fraction or an exponent."
+          format: "int32"
+          maximum: 2147483647
+          minimum: 1
+          type: "integer"
+        reserved_by:
+          description: "Name of the person or company that reserves; 1 to 128 Unicode characters."
+          maxLength: 128
+          minLength: 1
+          type: "string"
+        starts_at:
+          description: "Start of the period; kept to the microsecond."
+          format: "date-time"
+          nullable: true
+          type: "string"
+      required:
+        - "item_code"
+        - "quantity"
+        - "reserved_by"
+        - "client_reference"
+      title: "EnsureReservation"
       type: "object"
     FieldError:
       additionalProperties: true
@@ -655,7 +790,7 @@ components:
           description: "Address of the reservation that the problem is about."
           type: "string"
         mismatch:
-          description: "Only with `key-reused`: JSON Pointers to the members that differ from the first request with this key."
+          description: "Only with `key-reused` and `reference-reused`: JSON Pointers to the members that differ from the first request."
           items:
             type: "string"
           type: "array"
@@ -668,6 +803,11 @@ components:
           description: "Only with `booking-rejected`: the words of the booking system, for people. At most 200 characters, in its language."
           maxLength: 200
           type: "string"
+        reservation:
+          allOf:
+            -
+              "$ref": "#/components/schemas/Reservation"
+          description: "Only with `reference-reused`, and only if the order has one: its reservation as it is now."
         retry:
           allOf:
             -
@@ -722,6 +862,7 @@ components:
         - "booking-system-busy"
         - "outcome-pending"
         - "storage-unavailable"
+        - "reference-reused"
       type: "string"
     RefusalReason:
       description: "Why the booking system refused.\n\n- `sold_out`: nothing is left.\n- `not_available`: the item cannot be booked, or not at this time.\n- `too_many`: the quantity is larger than what is left or allowed.\n- `other`: anything else."
@@ -795,16 +936,12 @@ components:
           format: "date-time"
           type: "string"
       required:
-        - "booking_id"
-        - "created_at"
-        - "ends_at"
         - "id"
+        - "status"
         - "item_code"
-        - "note"
         - "quantity"
         - "reserved_by"
-        - "starts_at"
-        - "status"
+        - "created_at"
         - "updated_at"
       title: "Reservation"
       type: "object"
@@ -858,7 +995,7 @@ components:
 info:
   contact:
     name: "The maintainers of the Reservation API"
-  description: "Reservations that can be retried safely. Every `POST` and `PATCH` needs an `Idempotency-Key`. Create one key for each operation that you intend, before its first attempt. Send the same request with the same key until you get a final response. The operation is carried out once, and every retry gets the same bytes.\n\nErrors are `application/problem+json` (RFC 9457). Their member `retry` says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: correct the request. Its key is not used up.\n- `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a new one.\n\nEvery response has a `Request-Id`. Name it when you report a problem."
+  description: "Reservations that can be retried safely. To create or change one, send an `Idempotency-Key`. Create one key for each operation that you intend, before its first attempt. Send the same request with the same key until you get a final response. The operation is carried out once, and every retry gets the same bytes.\n\nIf you have order numbers, `POST /reservations/ensure` is simpler: it books each `client_reference` once, for good, and that takes the place of the key.\n\nErrors are `application/problem+json` (RFC 9457). Their member `retry` says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: correct the request. Its key is not used up.\n- `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a new one.\n\nEvery response has a `Request-Id`. Name it when you report a problem."
   license:
     name: "MIT"
     url: "https://opensource.org/license/mit"
@@ -1615,6 +1752,378 @@ paths:
         -
           bearerToken: []
       summary: "Create a reservation"
+      tags:
+        - "Reservations"
+  /reservations/ensure:
+    post:
+      description: "Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It\nneeds no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final\nresponse, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the\nreservation as it is now: **check its `status`**, because it may have been cancelled."
+      operationId: "ensureReservation"
+      parameters:
+        -
+          description: "`wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240)."
+          in: "header"
+          name: "Prefer"
+          required: false
+          schema:
+            type: "string"
+      requestBody:
+        content:
+          application/json:
+            schema:
+              "$ref": "#/components/schemas/EnsureReservation"
+        required: true
+      responses:
+        "200":
+          content:
+            application/json:
+              examples:
+                ensureReservation-200:
+                  "$ref": "#/components/examples/ensureReservation-200"
+              schema:
+                "$ref": "#/components/schemas/Reservation"
+          description: "The order has a reservation already, and nothing was booked now. It may have been changed or cancelled since."
+          headers:
+            ETag:
+              description: "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`."
+              schema:
+                type: "string"
+            Location:
+              description: "Address of the reservation."
+              schema:
+                type: "string"
+            Preference-Applied:
+              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              schema:
+                type: "string"
+          links:
+            cancel:
+              operationId: "cancelReservation"
+              parameters:
+                id: "$response.body#/id"
+            change:
+              operationId: "changeReservation"
+              parameters:
+                id: "$response.body#/id"
+            read:
+              operationId: "getReservation"
+              parameters:
+                id: "$response.body#/id"
+        "201":
+          content:
+            application/json:
+              examples:
+                ensureReservation-201:
+                  "$ref": "#/components/examples/ensureReservation-201"
+              schema:
+                "$ref": "#/components/schemas/Reservation"
+          description: "Booked by this request."
+          headers:
+            ETag:
+              description: "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`."
+              schema:
+                type: "string"
+            Location:
+              description: "Address of the reservation."
+              schema:
+                type: "string"
+            Preference-Applied:
+              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              schema:
+                type: "string"
+          links:
+            cancel:
+              operationId: "cancelReservation"
+              parameters:
+                id: "$response.body#/id"
+            change:
+              operationId: "changeReservation"
+              parameters:
+                id: "$response.body#/id"
+            read:
+              operationId: "getReservation"
+              parameters:
+                id: "$response.body#/id"
+        "202":
+          content:
+            application/json:
+              examples:
+                ensureReservation-202:
+                  "$ref": "#/components/examples/ensureReservation-202"
+              schema:
+                "$ref": "#/components/schemas/Reservation"
+          description: "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Send the order again."
+          headers:
+            ETag:
+              description: "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`."
+              schema:
+                type: "string"
+            Location:
+              description: "Address of the reservation."
+              schema:
+                type: "string"
+            Preference-Applied:
+              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+          links:
+            cancel:
+              operationId: "cancelReservation"
+              parameters:
+                id: "$response.body#/id"
+            change:
+              operationId: "changeReservation"
+              parameters:
+                id: "$response.body#/id"
+            read:
+              operationId: "getReservation"
+              parameters:
+                id: "$response.body#/id"
+        "400":
+          content:
+            "application/problem+json":
+              examples:
+                request-invalid:
+                  "$ref": "#/components/examples/request-invalid"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`request-invalid`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "401":
+          content:
+            "application/problem+json":
+              examples:
+                unauthenticated:
+                  "$ref": "#/components/examples/unauthenticated"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`unauthenticated`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            WWW-Authenticate:
+              description: "`Bearer`."
+              schema:
+                type: "string"
+        "403":
+          content:
+            "application/problem+json":
+              examples:
+                forbidden:
+                  "$ref": "#/components/examples/forbidden"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`forbidden`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "408":
+          content:
+            "application/problem+json":
+              examples:
+                request-timeout:
+                  "$ref": "#/components/examples/request-timeout"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`request-timeout`: the body did not arrive in time."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "409":
+          content:
+            "application/problem+json":
+              examples:
+                key-in-progress:
+                  "$ref": "#/components/examples/key-in-progress"
+                outcome-unknown:
+                  "$ref": "#/components/examples/outcome-unknown"
+                reservation-busy:
+                  "$ref": "#/components/examples/reservation-busy"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. `outcome-unknown`: ask again with this reference, and do not use another one."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Preference-Applied:
+              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "410":
+          content:
+            "application/problem+json":
+              examples:
+                answer-erased:
+                  "$ref": "#/components/examples/answer-erased"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`answer-erased`: the order was refused, and the refusal held personal data that was erased."
+          headers:
+            Idempotent-Replayed:
+              description: "`true` if this response was stored for an earlier request; absent from the first response."
+              schema:
+                type: "string"
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "413":
+          content:
+            "application/problem+json":
+              examples:
+                body-too-large:
+                  "$ref": "#/components/examples/body-too-large"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`body-too-large`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "415":
+          content:
+            "application/problem+json":
+              examples:
+                media-type-unsupported:
+                  "$ref": "#/components/examples/media-type-unsupported"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`media-type-unsupported`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "422":
+          content:
+            "application/problem+json":
+              examples:
+                booking-rejected:
+                  "$ref": "#/components/examples/booking-rejected"
+                reference-reused:
+                  "$ref": "#/components/examples/reference-reused"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`reference-reused`: the order has a reservation, or a request under way, with other values. `booking-rejected`: the booking system refused; a corrected order may book."
+          headers:
+            Idempotent-Replayed:
+              description: "`true` if this response was stored for an earlier request; absent from the first response."
+              schema:
+                type: "string"
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Preference-Applied:
+              description: "`wait=N` or `respond-async`, if the server applied it (RFC 7240)."
+              schema:
+                type: "string"
+        "429":
+          content:
+            "application/problem+json":
+              examples:
+                too-many-requests:
+                  "$ref": "#/components/examples/too-many-requests"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`too-many-requests`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "500":
+          content:
+            "application/problem+json":
+              examples:
+                internal:
+                  "$ref": "#/components/examples/internal"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`internal`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "502":
+          content:
+            "application/problem+json":
+              examples:
+                booking-system-misconfigured:
+                  "$ref": "#/components/examples/booking-system-misconfigured"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-system-misconfigured`: nothing was booked."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "503":
+          content:
+            "application/problem+json":
+              examples:
+                booking-system-busy:
+                  "$ref": "#/components/examples/booking-system-busy"
+                booking-system-unavailable:
+                  "$ref": "#/components/examples/booking-system-unavailable"
+                outcome-pending:
+                  "$ref": "#/components/examples/outcome-pending"
+                storage-unavailable:
+                  "$ref": "#/components/examples/storage-unavailable"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this request booked nothing. `outcome-pending`: retry."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+      security:
+        -
+          bearerToken: []
+      summary: "Ensure that an order is booked"
       tags:
         - "Reservations"
   /reservations/{id}:

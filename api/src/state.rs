@@ -131,6 +131,11 @@ impl Service {
     /// Called once the attempt of a request has ended.
     pub fn attempt_ended(&self, record: &Record, outcome: &Outcome, claim_sent_at: BootInstant) {
         match outcome {
+            // No response to an order comes from memory. After a refusal, a corrected body counts as a new request.
+            Outcome::Completed(_) if record.digest.order(&record.account, &record.request).is_some() => {
+                self.known.insert(*record.digest.as_bytes(), ());
+                self.admitted.invalidate(record.digest.as_bytes());
+            }
             Outcome::Completed(response) => {
                 let content = Content::new(response, &self.public_base);
                 // The retention begins with the completion, which is later than the claim.

@@ -5,6 +5,8 @@
 //! 3. A request that will call the booking system waits for its turn (`waiting_room.rs`).
 //! 4. The request claims its key (`claim.rs`). The record of the key tells what to do: replay, conflict, mismatch, or work.
 //! 5. The work runs in a task of its own. The request only waits for its outcome (`outcome.rs`).
+//!
+//! An order (`order.rs`) skips step 1. Unless its claim succeeds, its reservation answers before its key does.
 
 use std::sync::Arc;
 
@@ -14,6 +16,7 @@ use jobs::engine::settle::counts;
 use tokio::time::Instant;
 
 use super::claim::{Claimed, claim};
+use super::order;
 use super::outcome::{accepted, respond_to_work};
 use super::precondition::{self, Checked, refuse_if_busy};
 use super::prefer::Preference;
@@ -33,9 +36,19 @@ const PRECONDITION_TRIES: u32 = 16;
 /// # Errors
 /// Every problem that the contract names.
 pub async fn respond(service: &Arc<Service>, request: &IdempotentRequest, preference: Preference) -> Result<KeyedResponse, Problem> {
+    respond_with(service, request, preference, service.responses.get(&request.digest, request.fingerprints[0])).await
+}
+
+/// `remembered`: the final response, if it is in memory.
+pub(super) async fn respond_with(
+    service: &Arc<Service>,
+    request: &IdempotentRequest,
+    preference: Preference,
+    remembered: Option<Content>,
+) -> Result<KeyedResponse, Problem> {
     let operation = request.action.operation();
     let policy = WaitPolicy::new(service, operation, preference);
-    let mut response = match service.responses.get(&request.digest, request.fingerprints[0]) {
+    let mut response = match remembered {
         Some(content) => {
             service.metrics.replays_from_memory.inc();
             KeyedResponse::replay(content)
@@ -59,7 +72,8 @@ pub async fn respond(service: &Arc<Service>, request: &IdempotentRequest, prefer
 /// For `jobs report`: a conflict is stored nowhere.
 fn count_conflict(service: &Service, problem: &Problem) {
     let code = problem.code();
-    if matches!(code, Code::KeyInProgress | Code::KeyReused | Code::OutcomeUnknown | Code::ReservationBusy | Code::VersionStale) {
+    let is_reused = matches!(code, Code::KeyReused | Code::ReferenceReused);
+    if is_reused || matches!(code, Code::KeyInProgress | Code::OutcomeUnknown | Code::ReservationBusy | Code::VersionStale) {
         service.settler.counts().add(&format!("{}/{}", counts::CONFLICTS, code.as_str()));
     }
 }
@@ -129,6 +143,11 @@ async fn respond_to_claim(
     claimed: Claimed,
 ) -> Result<Next, Problem> {
     let Claimed { result, read_at, outcome } = claimed;
+    if !matches!(result, ClaimResult::Leased(_))
+        && let Some(found) = order::reservation(service, request).await?
+    {
+        return order::show(service, request, &found).map(Next::Respond);
+    }
     match result {
         ClaimResult::Leased(leased) => respond_to_work(service, request, policy, &leased.record, outcome).await.map(Next::Respond),
         ClaimResult::Completed { response, expires_in_ms } => {
@@ -149,6 +168,7 @@ async fn respond_to_claim(
         }
         ClaimResult::InProgress(record) => Err(problems::key_in_progress(&record, policy)),
         ClaimResult::OutcomeUnknown(record) => Err(problems::outcome_unknown(&record)),
+        ClaimResult::Mismatch(record) if request.order().is_some() => Err(order::other_body(service, &record, &request.body)),
         ClaimResult::Mismatch(record) => Err(problems::key_reused(&record, &request.body)),
         ClaimResult::UnknownFingerprint(version) => {
             tracing::error!(version, "a newer version of the service stored this key; this version cannot compare the request");

@@ -7,6 +7,7 @@ mod claim;
 pub mod fingerprint;
 pub mod flow;
 pub mod key;
+pub(crate) mod order;
 mod outcome;
 pub mod precondition;
 pub mod prefer;

@@ -32,6 +32,8 @@ pub(super) async fn respond_to_work(
         return accepted(service, request, policy, record, FIRST_RETRY_S).await;
     }
     match timeout_at(policy.answer_at, outcome).await {
+        // The key of an order may hold the response to another body by now.
+        Ok(Ok(Outcome::LeaseLost)) if request.order().is_some() => Err(problems::outcome_pending(record)),
         Ok(Ok(outcome)) => first_response(service, record, outcome).await,
         Err(_elapsed) if policy.accepts_202() => accepted(service, request, policy, record, FIRST_RETRY_S).await,
         // The work goes on, or it panicked and its lease lapses.

@@ -72,3 +72,11 @@ impl IdempotentRequest {
         Self { account, action, digest, body, fingerprints }
     }
 }
+
+impl IdempotentRequest {
+    /// The `client_reference`, if this is a request to `POST /reservations/ensure`.
+    pub(super) fn order(&self) -> Option<&str> {
+        let Action::Create(details) = &self.action else { return None };
+        details.client_reference.as_deref().filter(|order| KeyDigest::of_order(&self.account, order) == self.digest)
+    }
+}

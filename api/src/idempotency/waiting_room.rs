@@ -6,6 +6,7 @@ use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use entity::key::{KeyDigest, Record, State};
+use entity::lifecycle::gives_way;
 use jobs::booking::NoEffect;
 use jobs::gate::{Kind, Lane, Priority, Ticket};
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore};
@@ -14,7 +15,7 @@ use tokio::time::{Instant, timeout_at};
 use super::claim::NewClaim;
 use super::request::{Action, IdempotentRequest};
 use super::wait_policy::WaitPolicy;
-use super::{precondition, problems};
+use super::{order, precondition, problems};
 use crate::problem::Problem;
 use crate::server::memory;
 use crate::state::Service;
@@ -96,7 +97,7 @@ pub(super) async fn enter(
     }
     // Replays and conflicts need no turn.
     let record = find(service, request).await?;
-    if !record.as_ref().map_or(new.is_some(), |record| would_be_taken(record, request)) {
+    if !would_work(service, request, record.as_ref(), new.is_some()).await? {
         return Ok(Entry::NoWork);
     }
     precondition::refuse_if_busy(service, request).await?;
@@ -124,9 +125,10 @@ pub(super) async fn enter(
     }
     drop(ticket);
     // A duplicate may have claimed the key meanwhile, also in another process. Then "nothing was booked" would be untrue.
-    match find(service, request).await? {
-        Some(record) if !would_be_taken(&record, request) => Ok(Entry::NoWork),
-        record => Err(no_turn(service, request, is_duplicate || record.is_some())),
+    let record = find(service, request).await?;
+    match would_work(service, request, record.as_ref(), true).await? {
+        true => Err(no_turn(service, request, is_duplicate || record.is_some())),
+        false => Ok(Entry::NoWork),
     }
 }
 
@@ -142,10 +144,16 @@ async fn find(service: &Service, request: &IdempotentRequest) -> Result<Option<R
     Ok(service.find(&request.digest).await?.filter(|record| !record.is_expired()))
 }
 
-/// Whether a claim would begin work on this key. It only decides who waits: the claim itself decides who works.
-fn would_be_taken(record: &Record, request: &IdempotentRequest) -> bool {
-    let is_free = matches!(record.state, State::Released { .. }) || record.lease_left_ms() == Some(0);
-    is_free && request.fingerprints.contains(&record.fingerprint)
+/// Whether a claim would begin work. It only decides who waits: the claim itself decides who works.
+async fn would_work(service: &Service, request: &IdempotentRequest, record: Option<&Record>, may_be_new: bool) -> Result<bool, Problem> {
+    let would_take = match record {
+        None => may_be_new,
+        Some(record) if request.fingerprints.contains(&record.fingerprint) => {
+            matches!(record.state, State::Released { .. }) || record.lease_left_ms() == Some(0)
+        }
+        Some(record) => may_be_new && request.order().is_some() && gives_way(record),
+    };
+    Ok(would_take && order::reservation(service, request).await?.is_none())
 }
 
 /// `is_in_use`: the key is stored, or another request has it. Only a key that is not in use certainly has no send and no hold.

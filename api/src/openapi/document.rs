@@ -17,9 +17,10 @@ pub type Operations = (ReservationsApi, KeysApi);
 pub fn service() -> OpenApiService<Operations, ()> {
     OpenApiService::new((ReservationsApi, KeysApi), "Reservation API", env!("CARGO_PKG_VERSION"))
         .description(
-            "Reservations that can be retried safely. Every `POST` and `PATCH` needs an `Idempotency-Key`. Create one key for each operation \
+            "Reservations that can be retried safely. To create or change one, send an `Idempotency-Key`. Create one key for each operation \
              that you intend, before its first attempt. Send the same request with the same key until you get a final response. The operation \
-             is carried out once, and every retry gets the same bytes.\n\nErrors are `application/problem+json` (RFC 9457). Their member \
+             is carried out once, and every retry gets the same bytes.\n\nIf you have order numbers, `POST /reservations/ensure` is simpler: \
+             it books each `client_reference` once, for good, and that takes the place of the key.\n\nErrors are `application/problem+json` (RFC 9457). Their member \
              `retry` says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: \
              correct the request. Its key is not used up.\n- `new_key`: this key belongs to another request.\n- `never`: the refusal is \
              final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a new one.\n\nEvery response has a `Request-Id`. \
@@ -41,6 +42,7 @@ pub fn document() -> Value {
         tags.sort_by_key(|tag| tag["name"] != "Reservations");
     }
     correct_schemas(&mut document["components"]["schemas"]);
+    add_order(&mut document);
     // An explicit empty list says that this operation needs no token on purpose.
     document["paths"]["/idempotency-policy"]["get"]["security"] = json!([]);
     super::responses::add_to(&mut document);
@@ -67,6 +69,27 @@ fn correct_schemas(schemas: &mut Value) {
     }
 }
 
+/// The body of `ensure` is that of a creation with one more required member. It is derived, so that a new member is described once.
+fn add_order(document: &mut Value) {
+    let schemas = &mut document["components"]["schemas"];
+    let mut order = schemas["CreateReservation"].clone();
+    order["title"] = json!("EnsureReservation");
+    order["description"] = json!("The reservation of an order. An optional member may be absent or null; both mean the same.");
+    order["required"] = order["required"].as_array().into_iter().flatten().cloned().chain([json!("client_reference")]).collect();
+    if let Some(reference) = order["properties"]["client_reference"].as_object_mut() {
+        reference.remove("nullable");
+        reference["description"] = json!(
+            "Identifies the order within your account, for good; 1 to 255 Unicode characters without control characters. It is compared \
+             exactly: `0017` and `17` are different orders."
+        );
+    }
+    schemas["EnsureReservation"] = order;
+    let content = document["paths"]["/reservations/ensure"]["post"]["requestBody"]["content"].as_object_mut();
+    for body in content.into_iter().flat_map(|content| content.values_mut()) {
+        body["schema"]["$ref"] = json!("#/components/schemas/EnsureReservation");
+    }
+}
+
 /// A later release may add members to a response. OpenAPI allows that by default, but some generated clients refuse them unless the schema says so.
 fn allow_new_members(schemas: &mut Value) {
     let objects = schemas.as_object_mut().into_iter().flat_map(|schemas| schemas.values_mut());
@@ -86,6 +109,9 @@ fn add_links(paths: &mut Value) {
     for (path, method, status) in [
         ("/reservations", "post", "201"),
         ("/reservations", "post", "202"),
+        ("/reservations/ensure", "post", "200"),
+        ("/reservations/ensure", "post", "201"),
+        ("/reservations/ensure", "post", "202"),
         ("/reservations/{id}", "patch", "200"),
         ("/reservations/{id}", "patch", "202"),
         ("/reservations/{id}", "get", "200"),

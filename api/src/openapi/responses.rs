@@ -30,7 +30,7 @@ const WITH_KEY: &[Row] = &[
 ];
 
 /// The other responses of each operation. A row replaces one above with the same status.
-const OPERATIONS: [(&str, &[Row]); 7] = [
+const OPERATIONS: &[(&str, &[Row])] = &[
     (
         "createReservation",
         &[
@@ -45,6 +45,31 @@ const OPERATIONS: [(&str, &[Row]); 7] = [
             (
                 503,
                 "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: nothing was booked. `outcome-pending`: retry.",
+            ),
+        ],
+    ),
+    (
+        ENSURE,
+        &[
+            (200, "The order has a reservation already, and nothing was booked now. It may have been changed or cancelled since."),
+            (201, "Booked by this request."),
+            (202, "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Send the order again."),
+            (
+                409,
+                "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. `outcome-unknown`: ask again with this reference, and do \
+                 not use another one.",
+            ),
+            (410, "`answer-erased`: the order was refused, and the refusal held personal data that was erased."),
+            (
+                422,
+                "`reference-reused`: the order has a reservation, or a request under way, with other values. `booking-rejected`: the \
+                 booking system refused; a corrected order may book.",
+            ),
+            (502, "`booking-system-misconfigured`: nothing was booked."),
+            (
+                503,
+                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this request booked nothing. `outcome-pending`: \
+                 retry.",
             ),
         ],
     ),
@@ -97,6 +122,7 @@ const OPERATIONS: [(&str, &[Row]); 7] = [
     ("getIdempotencyKey", &[(200, "The key."), (404, "`not-found`")]),
     ("getIdempotencyPolicy", &[(200, "The policy.")]),
 ];
+const ENSURE: &str = "ensureReservation";
 const UNCHANGED: Row = (304, "The representation still has an entity tag from `If-None-Match`.");
 
 /// The response to a read: the body with its entity tag, or 304 if the caller already has these bytes.
@@ -158,6 +184,7 @@ pub(super) fn add_problem(schemas: &mut Value) {
 /// Adds `own` and the problems that every operation of this kind has. `body` is the schema of a success.
 pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
     let with_key = operation["parameters"].as_array().into_iter().flatten().any(|parameter| parameter["name"] == "Idempotency-Key");
+    let is_order = operation["operationId"] == ENSURE;
     let with_tag = operation["tags"][0] == "Reservations";
     let rows = [
         (EVERY_OPERATION, true),
@@ -173,7 +200,7 @@ pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
             400.. => response["content"] = json!({MEDIA_TYPE: {"schema": {"$ref": "#/components/schemas/Problem"}}}),
             _ => response["content"] = json!({JSON: {"schema": body}}),
         }
-        for (name, kind, description, present) in headers(status, with_key, with_tag) {
+        for (name, kind, description, present) in headers(status, with_key, is_order, with_tag) {
             if present {
                 response["headers"][name] = json!({"description": description, "schema": {"type": kind}});
             }
@@ -183,9 +210,9 @@ pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
 }
 
 /// Name, JSON type and description of each header, and whether this response can have it.
-fn headers(status: u16, with_key: bool, with_tag: bool) -> [(&'static str, &'static str, &'static str, bool); 7] {
+fn headers(status: u16, with_key: bool, is_order: bool, with_tag: bool) -> [(&'static str, &'static str, &'static str, bool); 7] {
     [
-        ("Location", "string", "Address of the reservation.", matches!(status, 201 | 202)),
+        ("Location", "string", "Address of the reservation.", matches!(status, 201 | 202) || (is_order && status == 200)),
         (
             "ETag",
             "string",
@@ -196,13 +223,13 @@ fn headers(status: u16, with_key: bool, with_tag: bool) -> [(&'static str, &'sta
             "Idempotent-Replayed",
             "string",
             "`true` if this response was stored for an earlier request; absent from the first response.",
-            with_key && matches!(status, 200 | 201 | 422),
+            (with_key && matches!(status, 200 | 201 | 422)) || (is_order && matches!(status, 410 | 422)),
         ),
         (
             "Preference-Applied",
             "string",
             "`wait=N` or `respond-async`, if the server applied it (RFC 7240).",
-            with_key && matches!(status, 200..=202 | 409 | 422),
+            (with_key || is_order) && matches!(status, 200..=202 | 409 | 422),
         ),
         (
             "Retry-After",

@@ -36,6 +36,7 @@ pub enum Code {
     BookingSystemBusy,
     OutcomePending,
     StorageUnavailable,
+    ReferenceReused,
 }
 
 /// Advice for the caller.
@@ -111,6 +112,9 @@ impl Code {
             Self::BodyTooLarge => (413, Corrected, "Body too large", "ボディが大きすぎます"),
             Self::MediaTypeUnsupported => (415, Corrected, "Media type not supported", "このメディアタイプには対応していません"),
             Self::KeyReused => (422, NewKey, "Key already used for another request", "このキーは別のリクエストに使われています"),
+            Self::ReferenceReused => {
+                (422, Never, "Reference already used for another request", "この参照番号は別のリクエストに使われています")
+            }
             Self::BookingRejected => (422, Never, "Booking rejected", "予約は受け付けられませんでした"),
             Self::Internal => (500, SameKey, "Internal error", "内部エラーが発生しました"),
             Self::BookingSystemMisconfigured => (502, SameKey, "Booking system misconfigured", "予約システムへの接続設定に誤りがあります"),

@@ -6,8 +6,9 @@ pub mod language;
 pub mod page;
 mod schema;
 
+use entity::tables::reservation::Reservation;
 use jobs::booking::Reason;
-use jobs::engine::representation;
+use jobs::engine::representation::{self, ReservationBody};
 use poem::{
     Response,
     error::ResponseError,
@@ -74,6 +75,8 @@ struct Parts {
     /// Empty if the same body was sent for another reservation.
     #[serde(skip_serializing_if = "Option::is_none")]
     mismatch: Option<Vec<String>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reservation: Option<ReservationBody>,
     /// Only the operator API has it.
     #[serde(skip_serializing_if = "Option::is_none")]
     cause: Option<serde_json::Value>,
@@ -89,7 +92,15 @@ impl Problem {
             retry: code.retry().as_str(),
             ..representation::Problem::default()
         };
-        Self(Box::new(Parts { code, headers: HeaderMap::new(), document, errors: Vec::new(), mismatch: None, cause: None }))
+        Self(Box::new(Parts {
+            code,
+            headers: HeaderMap::new(),
+            document,
+            errors: Vec::new(),
+            mismatch: None,
+            reservation: None,
+            cause: None,
+        }))
     }
 
     /// `request-invalid` with its errors, of which there must be at least one.
@@ -116,6 +127,13 @@ impl Problem {
     #[must_use]
     pub fn mismatch(mut self, pointers: Vec<String>) -> Self {
         self.0.mismatch = Some(pointers);
+        self
+    }
+
+    /// Sets the reservation that the order of a `reference-reused` has.
+    #[must_use]
+    pub(crate) fn reservation(mut self, reservation: &Reservation) -> Self {
+        self.0.reservation = Some(reservation.into());
         self
     }
 
@@ -156,6 +174,10 @@ impl Problem {
     #[must_use]
     pub fn code(&self) -> Code {
         self.0.code
+    }
+
+    pub(crate) fn detail(&self) -> &str {
+        &self.0.document.detail
     }
 
     /// Replaces the detail, for a caller that knows more.

@@ -1,5 +1,6 @@
 //! How the API description shows a problem. [`Problem`](super::Problem) makes the responses.
 
+use jobs::engine::representation::ReservationBody;
 use poem_openapi::{Enum, Object};
 
 use crate::problem::{Code, FieldError, Retry};
@@ -26,8 +27,10 @@ pub struct ProblemBody {
     pub instance: Option<String>,
     /// Only with `request-invalid`: every error that was found.
     pub errors: Option<Vec<FieldError>>,
-    /// Only with `key-reused`: JSON Pointers to the members that differ from the first request with this key.
+    /// Only with `key-reused` and `reference-reused`: JSON Pointers to the members that differ from the first request.
     pub mismatch: Option<Vec<String>>,
+    /// Only with `reference-reused`, and only if the order has one: its reservation as it is now.
+    pub reservation: Option<ReservationBody>,
     /// Only with `booking-rejected`, and only if the booking system said why.
     pub reason: Option<RefusalReason>,
     /// Only with `booking-rejected`: the words of the booking system, for people. At most 200 characters, in its language.

@@ -1,4 +1,4 @@
-//! The operations on reservations: create, change, cancel, read and list.
+//! The operations on reservations: create, ensure, change, cancel, read and list.
 
 mod change;
 mod create;
@@ -16,7 +16,7 @@ use crate::idempotency::response::KeyedResponse;
 use crate::openapi::parameters::{EntityTags, Header, KeyParameter, Query};
 use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
-use fields::{Change, Creation};
+use fields::{Change, Creation, Order};
 use read::{ClientReference, Cursor, Limit};
 
 pub struct ReservationsApi;
@@ -55,6 +55,25 @@ impl ReservationsApi {
         body: StrictJson<Creation>,
     ) -> Result<KeyedResponse> {
         Ok(create::create(request, caller, key.0, prefer.0, body.0).await?)
+    }
+
+    /// Ensure that an order is booked
+    ///
+    /// Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It
+    /// needs no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final
+    /// response, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the
+    /// reservation as it is now: **check its `status`**, because it may have been cancelled.
+    #[oai(path = "/reservations/ensure", method = "post", operation_id = "ensureReservation")]
+    async fn ensure(
+        &self,
+        request: &Request,
+        caller: Caller,
+        /// `wait=N`: wait up to N seconds for the response. `respond-async`: respond with 202 immediately (RFC 7240).
+        #[oai(name = "Prefer")]
+        prefer: Header<Preference>,
+        body: StrictJson<Order>,
+    ) -> Result<KeyedResponse> {
+        Ok(create::ensure(request, caller, prefer.0, body.0).await?)
     }
 
     /// Change a reservation

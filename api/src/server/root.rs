@@ -127,12 +127,18 @@ impl<E> Root<E> {
 
     /// The path without the ids and keys in it, for the log.
     fn template(&self, path: &str) -> &str {
-        self.paths.iter().find(|known| known.matches(path)).map_or("unknown", |known| &known.template)
+        // As in the router, `/reservations/ensure` comes before `/reservations/{id}`.
+        let matching = self.paths.iter().filter(|known| known.matches(path));
+        matching
+            .min_by_key(|known| known.segments.iter().filter(|segment| segment.is_none()).count())
+            .map_or("unknown", |known| &known.template)
     }
 
     fn problem(&self, problem: Problem, method: &Method, path: &str, language: Language) -> Response {
         let allow = || {
-            let mut methods: Vec<String> = self.paths.iter().filter(|known| known.matches(path)).flat_map(|k| k.methods.clone()).collect();
+            let template = self.template(path);
+            let mut methods: Vec<String> =
+                self.paths.iter().filter(|known| known.template == template).flat_map(|k| k.methods.clone()).collect();
             methods.sort_unstable();
             HeaderValue::try_from(methods.join(", ")).ok()
         };

@@ -67,7 +67,7 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
     }
     // Strict generated clients refuse a member that a later release adds, unless the schema allows it.
     for (name, schema) in document["components"]["schemas"].as_object().unwrap().iter().filter(|(_, schema)| schema["type"] == "object") {
-        let is_request = ["CreateReservation", "NewContact", "ChangeReservation"].contains(&name.as_str());
+        let is_request = ["CreateReservation", "EnsureReservation", "NewContact", "ChangeReservation"].contains(&name.as_str());
         assert_eq!(schema["additionalProperties"], !is_request, "{name}");
     }
     assert_eq!(keyed, 2, "createReservation and changeReservation take a key");
@@ -277,10 +277,13 @@ async fn the_examples_are_real_responses(case: &Case) {
         service.post(&case.key(), &body).await
     };
     let post = || service.request("POST", "/reservations");
+    let ensure = || service.request("POST", "/reservations/ensure");
     let patch = || service.request("PATCH", &reservation).key("b").json(&json!({"quantity": 2}));
     for (name, reply) in [
         ("createReservation-201", first.clone()),
         ("getReservation-200", service.get(&reservation).await),
+        ("ensureReservation-200", ensure().json(&body).await),
+        ("reference-reused", ensure().json(&changed(&body, json!({"quantity": 2}))).await),
         ("key-missing", post().json(&body).await),
         ("key-malformed", post().raw_key("\"no closing quote").json(&body).await),
         ("request-invalid", post().key("c").body(r#"{"item_code":"ROOM-101","quantity":1.0}"#).await),
@@ -301,7 +304,7 @@ async fn the_examples_are_real_responses(case: &Case) {
     ] {
         let mut pair = [reply.json(), document["components"]["examples"][name]["value"].clone()];
         for (member, value) in pair.iter_mut().flat_map(|response| response.as_object_mut().unwrap()) {
-            if ["id", "booking_id", "created_at", "updated_at", "instance"].contains(&member.as_str()) {
+            if ["id", "booking_id", "created_at", "updated_at", "instance", "reservation"].contains(&member.as_str()) {
                 *value = json!("differs each time");
             }
         }

@@ -21,6 +21,7 @@ mod crash;
 mod crash_points;
 mod documents;
 mod draining;
+mod ensure;
 mod expired;
 mod extras;
 mod failover;

@@ -56,8 +56,29 @@ pub struct KeyDigest([u8; 32]);
 impl KeyDigest {
     #[must_use]
     pub fn of(account: &str, operation: Operation, key: &str) -> Self {
+        Self::of_parts([account, operation.method(), operation.route(), key])
+    }
+
+    /// The key of `POST /reservations/ensure`. It has a route of its own, so no `Idempotency-Key` has the same digest.
+    #[must_use]
+    pub fn of_order(account: &str, client_reference: &str) -> Self {
+        Self::of_parts([account, "POST", "/reservations/ensure", client_reference])
+    }
+
+    /// The `client_reference` of this request, if this is the key of that order. The digest itself tells, so no column marks such a key, and earlier
+    /// releases recover it like any creation.
+    #[must_use]
+    pub fn order(&self, account: &str, request: &[u8]) -> Option<String> {
+        #[derive(serde::Deserialize)]
+        struct Order {
+            client_reference: Option<String>,
+        }
+        serde_json::from_slice::<Order>(request).ok()?.client_reference.filter(|order| Self::of_order(account, order) == *self)
+    }
+
+    fn of_parts(parts: [&str; 4]) -> Self {
         let mut hash = Sha256::new();
-        for part in [account, operation.method(), operation.route(), key] {
+        for part in parts {
             hash.update((part.len() as u64).to_be_bytes());
             hash.update(part);
         }
@@ -101,6 +122,8 @@ mod tests {
             KeyDigest::of("ab", Operation::Cancel, "c"),
             KeyDigest::of("ab", Operation::Create, "C"),
             KeyDigest::of("xy", Operation::Create, "c"),
+            KeyDigest::of_order("ab", "c"),
+            KeyDigest::of_order("a", "bc"),
             // Without the lengths, these two would be the same text.
             KeyDigest::of("a", Operation::Create, "bPOST/reservationsc"),
             KeyDigest::of("aPOST/reservationsb", Operation::Create, "c"),

@@ -6,6 +6,7 @@ use sea_orm::{DbErr, Value};
 
 use super::fragments::{NEW_ATTEMPT, SAME_ATTEMPT};
 use super::new_key::{CommitDecision, NewKey, Precondition};
+use super::order::{gives_way, has_no_reservation};
 use super::shared_write::{Insert, SharedWrite};
 use super::{Keys, Lease, LeasedKey, Origin};
 use crate::database::StoreError;
@@ -37,9 +38,9 @@ pub enum ClaimResult {
     Mismatch(Record),
     /// A newer version of the service stored this key. This version cannot tell whether the request is the same.
     UnknownFingerprint(u16),
-    /// There is no such key, and the precondition does not hold.
+    /// There is no such key, and the precondition does not hold. For an order: it has a reservation, or its key changed during the claim.
     PreconditionFailed,
-    /// The key is gone ([`ClaimMode::Existing`]).
+    /// The key is gone, or would give way to this request ([`ClaimMode::Existing`]).
     NotFound,
 }
 
@@ -66,17 +67,18 @@ impl Keys {
         verdict: &CommitDecision,
     ) -> Result<ClaimResult, StoreError> {
         let insert = mode == ClaimMode::Insert;
+        let order = new.digest.order(&new.account, &new.request);
         for _ in 0..TRIES {
             if verdict.is_refused() {
                 return Err(StoreError::timed_out());
             }
-            let inserted = if insert { self.insert(new, verdict).await? } else { None };
+            let inserted = if insert { self.insert(new, order.clone(), verdict).await? } else { None };
             let found = if inserted.is_some() { inserted } else { self.find(&new.digest).await? };
             let Some(record) = found else {
                 if !insert {
                     return Ok(ClaimResult::NotFound);
                 }
-                if new.precondition.is_some() {
+                if new.precondition.is_some() || order.is_some() {
                     return Ok(ClaimResult::PreconditionFailed);
                 }
                 continue;
@@ -92,8 +94,13 @@ impl Keys {
             }
             match new.fingerprints.iter().find(|fingerprint| fingerprint.version == record.fingerprint.version) {
                 None => return Ok(ClaimResult::UnknownFingerprint(record.fingerprint.version)),
-                Some(fingerprint) if *fingerprint != record.fingerprint => return Ok(ClaimResult::Mismatch(record)),
-                Some(_) => {}
+                Some(fingerprint) if *fingerprint == record.fingerprint => {}
+                Some(_) if order.is_none() || !gives_way(&record) => return Ok(ClaimResult::Mismatch(record)),
+                Some(_) if !insert => return Ok(ClaimResult::NotFound),
+                Some(_) => {
+                    self.give_way(&record).await?;
+                    continue;
+                }
             }
             let (event, origin) = match record.state {
                 State::Completed { response, expires_at_ms, .. } => {
@@ -104,8 +111,11 @@ impl Keys {
                 State::InProgress { .. } => (Event::TakeOver, Origin::TakeOver),
                 State::Released { .. } => (Event::Claim, Origin::AfterRelease),
             };
-            if let Some(record) = self.take_seen(new, event, &record, verdict).await? {
+            if let Some(record) = self.take_seen(new, order.as_deref(), event, &record, verdict).await? {
                 return Ok(ClaimResult::Leased(new.leased(origin, record)));
+            }
+            if order.is_some() {
+                return Ok(ClaimResult::PreconditionFailed);
             }
         }
         Err(StoreError::Unavailable(DbErr::Custom("the key changed each time it was claimed".into())))
@@ -113,9 +123,9 @@ impl Keys {
 
     /// Inserts the key and returns its record, or a record that was there before. `None` proves nothing: there may be such a record, or the
     /// precondition does not hold.
-    async fn insert(&self, new: &Arc<NewKey>, verdict: &CommitDecision) -> Result<Option<Record>, StoreError> {
+    async fn insert(&self, new: &Arc<NewKey>, order: Option<String>, verdict: &CommitDecision) -> Result<Option<Record>, StoreError> {
         let Some(precondition) = &new.precondition else {
-            let insert = Insert { new: Arc::clone(new), verdict: verdict.clone() };
+            let insert = Insert { new: Arc::clone(new), order, verdict: verdict.clone() };
             return Ok(self.write_shared(SharedWrite::Claim(insert)).await?.record());
         };
         let mut values = vec![
@@ -143,10 +153,18 @@ impl Keys {
         self.take_key(sql, values, verdict).await
     }
 
-    /// Takes a released key, or one whose lease has lapsed. `None`: somebody else was faster.
-    async fn take_seen(&self, new: &NewKey, event: Event, seen: &Record, verdict: &CommitDecision) -> Result<Option<Record>, StoreError> {
+    /// Takes a released key, or one whose lease has lapsed. `None`: somebody else was faster, or the order has a reservation.
+    async fn take_seen(
+        &self,
+        new: &NewKey,
+        order: Option<&str>,
+        event: Event,
+        seen: &Record,
+        verdict: &CommitDecision,
+    ) -> Result<Option<Record>, StoreError> {
         let sql = if event == Event::TakeOver { &TAKE_LAPSED } else { &TAKE_RELEASED };
-        let values = vec![seen.reference.clone().into(), seen.attempt.into(), new.lease_token.clone().into(), new.lease_ms.into()];
+        let (token, order) = (new.lease_token.clone(), order.map(str::to_owned));
+        let values = vec![seen.reference.clone().into(), seen.attempt.into(), token.into(), new.lease_ms.into(), order.into()];
         self.take_key(sql, values, verdict).await
     }
 
@@ -187,13 +205,14 @@ fn insert_if(version: &str) -> String {
 statement!(INSERT_CHANGE = Event::Claim.as_str(), "{}", insert_if("version = $12"));
 statement!(INSERT_CANCELLATION = Event::Claim.as_str(), "{}", insert_if("($12 IS NULL OR version = $12)"));
 
-/// Takes the key as it was seen, if its state and deadline still allow it.
+/// Takes the key as it was seen, if its state and deadline still allow it. `$5` is its order, or null, which no reservation has.
 fn take_if(event: Event, deadline: &str) -> String {
     format!(
         "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, lease_until_ms = {{now}} + $4, expires_at_ms = NULL, \
-         next_look_at_ms = NULL WHERE {SAME_ATTEMPT} AND {} AND {deadline} RETURNING {}",
+         next_look_at_ms = NULL WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
         NEW_ATTEMPT,
         event.state_filter(),
+        has_no_reservation("idempotency_key.account", "$5"),
         *COLUMNS
     )
 }

@@ -14,6 +14,7 @@ mod finalize;
 mod fragments;
 mod lease;
 mod new_key;
+mod order;
 mod outcomes;
 mod read;
 mod resolve;
@@ -23,9 +24,10 @@ mod write_check;
 use std::sync::Arc;
 
 pub use claim::{ClaimMode, ClaimResult};
-pub use erase::{Erased, Person};
+pub use erase::{ERASED_NAME, Erased, Person};
 pub use finalize::Effect;
 pub use new_key::{CommitDecision, NewKey, Precondition};
+pub use order::gives_way;
 pub use read::{Backlog, KeyFilter};
 
 use sea_orm::{DbErr, QueryResult};

@@ -210,6 +210,19 @@ pub async fn find(db: &Database, account: &str, id: &str) -> Result<Option<Reser
     db.select("find reservation", &query).await?.first().map(Reservation::read).transpose()
 }
 
+/// Finds the reservation that stands for an order of `account`: of several, the oldest confirmed one, or else the oldest.
+///
+/// # Errors
+/// [`StoreError`]
+pub async fn of_order(db: &Database, account: &str, client_reference: &str) -> Result<Option<Reservation>, StoreError> {
+    let of_order = db.bytewise(Column::Account).eq(account).and(db.bytewise(Column::ClientReference).eq(client_reference));
+    // The index has only rows with a reference, and is used only if the statement says so as well.
+    let found = Entity::find().filter(of_order).filter(Expr::cust("client_reference <> ''"));
+    let found =
+        found.order_by_asc(Expr::cust("status = 'cancelled'")).order_by_asc(Column::CreatedAtMs).order_by_asc(db.bytewise(Column::Id));
+    db.select("find order", &whole(db, found.limit(1))).await?.first().map(Reservation::read).transpose()
+}
+
 /// Finds a reservation of any account.
 ///
 /// # Errors

@@ -9,6 +9,7 @@ mod failed_commits;
 mod guards;
 mod lifecycle;
 mod operators;
+mod orders;
 mod plans;
 mod sessions;
 mod support;

@@ -64,6 +64,23 @@ async fn a_list_reads_only_what_it_returns() {
     assert!(read < 50, "{read} entries of indexes");
 }
 
+/// A session keeps the plans that it made while the table was empty.
+#[tokio::test]
+async fn an_order_reads_no_other_reservation_of_its_account() {
+    const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname = 'reservation') + \
+         (SELECT seq_tup_read FROM pg_stat_user_tables WHERE relname = 'reservation'))::bigint";
+    let url = Fresh::postgres_database().await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    for number in 0..200 {
+        let order = format!("order-{number}");
+        crate::orders::book(&fresh, &order).await;
+        assert!(reservation::of_order(&fresh.db, "local", &order).await.unwrap().is_some());
+    }
+    drop(fresh);
+    let read = counted(&url, READ).await;
+    assert!(read < 1000, "{read} rows");
+}
+
 /// With ten million keys, one scan takes seconds.
 #[tokio::test]
 async fn no_request_reads_a_whole_table() {

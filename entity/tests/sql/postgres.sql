@@ -33,6 +33,10 @@ UPDATE idempotency_key
   AND attempt = $2
   AND state IN ('in_progress')
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account COLLATE "C" = idempotency_key.account
+  AND reservation.client_reference COLLATE "C" = $5
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
@@ -44,6 +48,10 @@ UPDATE idempotency_key
   AND attempt = $2
   AND state IN ('released')
   AND (expires_at_ms IS NULL OR expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account COLLATE "C" = idempotency_key.account
+  AND reservation.client_reference COLLATE "C" = $5
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::erase::DELETE_KEY
@@ -186,6 +194,12 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
+-- entity::lifecycle::order::GIVE_WAY
+DELETE FROM idempotency_key
+  WHERE reference COLLATE "C" = $1
+  AND attempt = $2
+  AND state IN ('completed', 'released');
+
 -- entity::lifecycle::outcomes::DELETE_TOLD
 DELETE FROM idempotency_key
   WHERE digest = $1;
@@ -295,7 +309,7 @@ WITH batch(leased_digest, leased_token, status, content_type, location, etag, bo
   SELECT leased_digest, leased_token FROM completed;
 
 -- entity::lifecycle::shared_write::insert::INSERT_CREATIONS
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE true ORDER BY new_digest
   ON CONFLICT DO NOTHING
@@ -304,9 +318,38 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 -- for one row
-WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE true ORDER BY new_digest
+  ON CONFLICT DO NOTHING
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  SELECT * FROM inserted UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE digest IN (SELECT new_digest FROM batch);
+
+-- entity::lifecycle::shared_write::insert::INSERT_ORDERS
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bytea[], $5::bytea[], $6::text[], $7::text[], $8::bigint[], $9::text[], $10::text[]) AS item), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
+  WHERE (SELECT 1 FROM reservation
+  WHERE reservation.account COLLATE "C" = batch.account
+  AND reservation.client_reference COLLATE "C" = new_order
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM idempotency_key
+  WHERE digest = new_digest) IS NULL ORDER BY new_digest
+  ON CONFLICT DO NOTHING
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  SELECT * FROM inserted UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE digest IN (SELECT new_digest FROM batch);
+-- for one row
+WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
+  WHERE (SELECT 1 FROM reservation
+  WHERE reservation.account COLLATE "C" = batch.account
+  AND reservation.client_reference COLLATE "C" = new_order
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM idempotency_key
+  WHERE digest = new_digest) IS NULL ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL

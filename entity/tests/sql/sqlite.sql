@@ -33,6 +33,10 @@ UPDATE idempotency_key
   AND attempt = $2
   AND state IN ('in_progress')
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account = idempotency_key.account
+  AND reservation.client_reference = $5
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
@@ -44,6 +48,10 @@ UPDATE idempotency_key
   AND attempt = $2
   AND state IN ('released')
   AND (expires_at_ms IS NULL OR expires_at_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  AND (SELECT 1 FROM reservation
+  WHERE reservation.account = idempotency_key.account
+  AND reservation.client_reference = $5
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::erase::DELETE_KEY
@@ -185,6 +193,12 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
+-- entity::lifecycle::order::GIVE_WAY
+DELETE FROM idempotency_key
+  WHERE reference = $1
+  AND attempt = $2
+  AND state IN ('completed', 'released');
+
 -- entity::lifecycle::outcomes::DELETE_TOLD
 DELETE FROM idempotency_key
   WHERE digest = $1;
@@ -282,10 +296,23 @@ WITH given(leased_digest, leased_token, status, content_type, location, etag, bo
   ON CONFLICT DO NOTHING;
 
 -- entity::lifecycle::shared_write::insert::INSERT_CREATIONS
-WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace) AS (VALUES {rows}), batch AS (SELECT * FROM given
+WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE new_digest IS NOT NULL) INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
   WHERE true
+  ON CONFLICT DO NOTHING
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::shared_write::insert::INSERT_ORDERS
+WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
+  WHERE new_digest IS NOT NULL) INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
+  SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
+  WHERE (SELECT 1 FROM reservation
+  WHERE reservation.account = batch.account
+  AND reservation.client_reference = new_order
+  AND reservation.client_reference <> '' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM idempotency_key
+  WHERE digest = new_digest) IS NULL
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 

@@ -38,7 +38,7 @@ pub enum ShownStatus {
 
 // The document shows the doc comments. The order of the members is part of the bytes, and so of every entity tag.
 /// A reservation.
-#[derive(Debug, Clone, Serialize, Object)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Object)]
 #[oai(rename = "Reservation")]
 pub struct ReservationBody {
     /// UUIDv7. The booking system knows the booking by the same id.
@@ -81,7 +81,7 @@ pub struct ReservationBody {
 }
 
 /// How to reach the person who reserves.
-#[derive(Debug, Clone, Serialize, Object)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Object)]
 #[oai(rename = "Contact")]
 pub struct ContactBody {
     /// E-mail address. Absent if the request had none.

@@ -98,6 +98,10 @@ pub(super) fn text(code: Code) -> Text {
             happened: "This key was used before, with different content or for another reservation. `mismatch` lists the members that differ; it is empty if only the reservation differs. Nothing was done.",
             to_do: "For a retry, send exactly the first request. For a new request, create a new key.",
         },
+        Code::ReferenceReused => Text {
+            happened: "This `client_reference` already has a reservation, or a request under way, with different content. `mismatch` lists the members that differ, and `reservation` shows the reservation if it is booked or cancelled. Nothing was done.",
+            to_do: "Do not send the order under another reference, because that would book twice. Change or cancel the reservation that exists. Only a really new order needs a new reference.",
+        },
         Code::BookingRejected => Text {
             happened: "The booking system refused the request, for example because the item is sold out, or the reservation can no longer be changed. `reason` and `reason_text` say why, if the booking system does. If it refuses a `POST` or `PATCH`, the refusal is stored with the key.",
             to_do: "Do not retry. If you decide to send another request, give it another key.",

@@ -31,6 +31,10 @@ fn command(code: Code) -> String {
         Code::BodyTooLarge => format!("head -c 100000 /dev/zero | {}", post(KEY, "--data-binary @-")),
         Code::MediaTypeUnsupported => post(KEY, "-d '{}'").replace("application/json", "text/plain"),
         Code::KeyReused => format!("for n in 1 2; do {}; done", post("\"one-key\"", &room.replace(":1,", ":'$n',"))),
+        Code::ReferenceReused => format!(
+            "for n in 1 2; do curl -i {SERVER}/reservations/ensure -H 'Content-Type: application/json' \\\n  {}; done",
+            room.replace(":1,", r#":'$n',"client_reference":"order-17","#)
+        ),
         Code::BookingRejected => post("\"sold-out\"", &data("SOLD-OUT")),
         Code::BookingSystemBusy => post("\"busy\"", &data("BUSY")),
         Code::TooManyRequests

@@ -14,7 +14,8 @@ const HEADERS: [&str; 7] = ["location", "etag", "idempotent-replayed", "preferen
 pub fn undeclared_fault(method: &str, target: &str, reply: &Reply) -> Option<String> {
     let document = DOCUMENT.get()?;
     let path = target.split('?').next().unwrap_or_default();
-    let (_, operations) = document["paths"].as_object()?.iter().find(|(template, _)| matches(template, path))?;
+    let paths = document["paths"].as_object()?;
+    let operations = paths.get(path).or_else(|| Some(paths.iter().find(|(template, _)| matches(template, path))?.1))?;
     let response = &operations.get(method.to_lowercase())?["responses"][reply.status.to_string()];
     if response.is_null() {
         return Some(format!("{} is not in the document", reply.status));

@@ -99,7 +99,7 @@ impl Seen {
 }
 
 /// The members of a problem document. Fresh and stored ones have them in this order.
-const MEMBERS: [&str; 9] = ["type", "title", "status", "detail", "instance", "code", "retry", "errors", "mismatch"];
+const MEMBERS: [&str; 10] = ["type", "title", "status", "detail", "instance", "code", "retry", "errors", "mismatch", "reservation"];
 
 /// The problem codes for each value of `retry`.
 pub const RETRY: &[(&str, &[&str])] = &[
@@ -136,7 +136,7 @@ pub const RETRY: &[(&str, &[&str])] = &[
     ),
     ("ask", &["outcome-unknown"]),
     ("new_key", &["key-reused"]),
-    ("never", &["booking-rejected"]),
+    ("never", &["reference-reused", "booking-rejected"]),
 ];
 
 /// Every error is a problem document, its code and `retry` match, and it reveals no internals.

@@ -9,11 +9,14 @@ use crate::database::sql::statement;
 use crate::database::{StoreError, Transaction};
 use crate::key::{COLUMNS, Event, Record};
 use crate::lifecycle::new_key::{CommitDecision, NewKey};
+use crate::lifecycle::order::has_no_reservation;
 use crate::lifecycle::outcomes::UNCLAIM;
 
 /// The claim of a creation. It has no precondition, so it shares its statement with others.
 pub struct Insert {
     pub new: Arc<NewKey>,
+    /// The `client_reference`, if this is the key of an order.
+    pub order: Option<String>,
     pub verdict: CommitDecision,
 }
 
@@ -40,7 +43,7 @@ impl Insert {
 
     /// The statement returns the keys that it inserted, and on PostgreSQL those that existed.
     pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
-        let values = |Self { new, .. }: &&Self| -> [Value; 9] {
+        let values = |Self { new, order, .. }: &&Self| -> [Value; 10] {
             [
                 new.digest.into(),
                 new.account.clone().into(),
@@ -51,13 +54,25 @@ impl Insert {
                 new.lease_token.clone().into(),
                 new.lease_ms.into(),
                 new.trace.clone().into(),
+                order.clone().into(),
             ]
         };
-        INSERT_CREATIONS.batch(backend, rows.iter().map(values).collect())
+        let sql = if rows.iter().any(|row| row.order.is_some()) { &INSERT_ORDERS } else { &INSERT_CREATIONS };
+        sql.batch(backend, rows.iter().map(values).collect())
     }
 }
 
-statement!(INSERT_CREATIONS as BatchSql<9>, {
+statement!(INSERT_CREATIONS as BatchSql<10>, insert_if("true"));
+// A batch with an order. Its other rows have null there, which matches no reservation.
+//
+// PostgreSQL reads the reservations as they were when the statement began, but meets the keys as they are now. A key that was unsettled then may be
+// completed and deleted by now, so it stops the insert as well.
+statement!(INSERT_ORDERS as BatchSql<10>, {
+    let had_no_key = "(SELECT 1 FROM idempotency_key WHERE digest = new_digest) IS NULL";
+    insert_if(&format!("{} AND {had_no_key}", has_no_reservation("batch.account", "new_order")))
+});
+
+fn insert_if(condition: &str) -> BatchSql<10> {
     let columns = [
         ("new_digest", Kind::Bytes),
         ("account", Kind::Text),
@@ -68,13 +83,14 @@ statement!(INSERT_CREATIONS as BatchSql<9>, {
         ("lease_token", Kind::Text),
         ("lease_ms", Kind::Number),
         ("new_trace", Kind::Text),
+        ("new_order", Kind::Text),
     ];
     let insert = |order: &str| {
         format!(
             "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, \
              lease_token, lease_until_ms, state, attempt, created_at_ms, trace) \
              SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, \
-             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, new_trace FROM batch WHERE true {order} \
+             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, new_trace FROM batch WHERE {condition} {order} \
              ON CONFLICT DO NOTHING RETURNING {}",
             *COLUMNS
         )
@@ -84,4 +100,4 @@ statement!(INSERT_CREATIONS as BatchSql<9>, {
     let existing = format!("SELECT {} FROM idempotency_key WHERE digest IN (SELECT new_digest FROM batch)", *COLUMNS);
     let postgres = format!(", inserted AS ({}) SELECT * FROM inserted UNION ALL {existing}", insert("ORDER BY new_digest"));
     BatchSql::new(Event::Claim.as_str(), columns, &postgres, &format!(" {}", insert("")))
-});
+}
