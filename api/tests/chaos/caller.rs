@@ -9,6 +9,7 @@ use super::common::dice::Dice;
 use super::common::reply::Reply;
 use super::common::wire::{Unframed, Wire};
 use super::ledger::{Intent, Last};
+use super::orders;
 use super::world::World;
 
 const ACCEPTS_WITHIN: Duration = Duration::from_secs(30);
@@ -45,6 +46,9 @@ async fn reserve(world: &World, dice: &mut Dice, name: &str) {
     let forgotten = if world.forgets() { 12 } else { 0 };
     let kinds = [(forgotten, "FORGOTTEN"), (65 - forgotten, "ITEM"), (5, "SOLD-OUT"), (30, "SCARCE")];
     let item = format!("{}-{name}", dice.weighted(&kinds));
+    if dice.percent(25) {
+        return orders::ensure(world, dice, &item).await;
+    }
     let create = Intent {
         method: "POST",
         target: "/reservations".into(),
@@ -94,10 +98,14 @@ async fn reserve(world: &World, dice: &mut Dice, name: &str) {
 }
 
 /// Retries until the response is final.
-async fn retry_until_final(world: &World, dice: &mut Dice, intent: &Intent) -> End {
+pub async fn retry_until_final(world: &World, dice: &mut Dice, intent: &Intent) -> End {
+    retry(world, dice, intent, true).await
+}
+
+/// `sent_nothing`: no earlier request can have booked, so the caller may give up while it is told the same.
+pub async fn retry(world: &World, dice: &mut Dice, intent: &Intent, mut sent_nothing: bool) -> End {
     world.ledger.record_intent(intent);
     let mut pause_ms = 100;
-    let mut sent_nothing = true;
     while world.has_time() {
         let copies = if dice.percent(12) { dice.between(2, 3) } else { 1 };
         let mut dice_of_copies: Vec<Dice> = (0..copies).map(|n| Dice::of(dice.between(0, u64::MAX - 1), &n.to_string())).collect();
@@ -136,6 +144,10 @@ fn next_step(world: &World, intent: &Intent, reply: Option<Reply>) -> Next {
     let after = reply.header("retry-after").and_then(|v| v.parse().ok()).map(Duration::from_secs);
     match (text(&reply, "retry").as_deref(), after) {
         (Some("same_key"), Some(after)) => Next::Retry(after),
+        // A late copy of the refused request holds the key of the order for a moment.
+        (Some("never"), None) if intent.body.contains("ITEM-instead-of-") && !reply.text().contains("\"reservation\":") => {
+            Next::Retry(Duration::ZERO)
+        }
         // Only an operator could settle this key, and the test has none.
         (Some("ask"), None) if world.needs_operator() => Next::End(End::Unknown),
         (Some("ask"), Some(after)) => Next::Retry(after),
@@ -204,7 +216,10 @@ fn item_of(intent: &Intent) -> String {
 pub async fn exchange(port: u16, intent: &Intent, more: &str) -> std::io::Result<Reply> {
     let mut head = format!("{} {} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nConnection: close\r\n{more}", intent.method, intent.target);
     if let Some(key) = &intent.key {
-        head += &format!("Idempotency-Key: \"{key}\"\r\nContent-Type: application/json\r\nContent-Length: {}\r\n", intent.body.len());
+        head += &format!("Idempotency-Key: \"{key}\"\r\n");
+    }
+    if !intent.body.is_empty() {
+        head += &format!("Content-Type: application/json\r\nContent-Length: {}\r\n", intent.body.len());
     }
     if let Some(if_match) = &intent.if_match {
         head += &format!("If-Match: {if_match}\r\n");

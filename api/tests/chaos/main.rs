@@ -29,6 +29,7 @@ mod ledger;
 mod odds;
 mod operator;
 mod oracle;
+mod orders;
 mod process;
 mod requests;
 mod sends;

@@ -2,6 +2,7 @@
 
 use entity::key::KeyState;
 
+use crate::mutations::Mutation;
 use crate::settings::Settings;
 use crate::state::{Kind, Stage, State};
 
@@ -29,6 +30,12 @@ pub enum Action {
     Tick,
     /// A client sends its request, for the first time or again, and a worker starts.
     Request,
+    /// Only with a mutation: a request finds no reservation for its order.
+    FindNoReservation,
+    /// A request with another body reads a key of the order that gives way.
+    ReadForOtherBody,
+    /// That request deletes the key. Its claim is a [`Action::Request`] like any other.
+    GiveWay,
     /// The release job takes over a lapsed key.
     TakeOver,
     /// The release job asks again about an unknown key.
@@ -95,6 +102,9 @@ pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     if state.workers.len() < settings.workers {
         new_workers(settings, state, actions);
     }
+    if settings.order {
+        steps_of_order(settings, state, actions);
+    }
     if settings.operator && state.key.is_some_and(|k| k.state == KeyState::OutcomeUnknown) {
         actions.push(Action::Resolve);
     }
@@ -118,6 +128,23 @@ fn tick_may_pass(settings: &Settings, state: &State) -> bool {
         })
 }
 
+/// The conditions of `entity/src/lifecycle/order.rs`.
+fn steps_of_order(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
+    if settings.mutation == Some(Mutation::ReservationCheckedBeforeClaim) && !state.has_reservation() && !state.found_no_reservation {
+        actions.push(Action::FindNoReservation);
+    }
+    let gives_way = state.key.is_some_and(|key| match key.state {
+        KeyState::Completed => key.response.is_some_and(|response| !response.booked),
+        KeyState::Released => key.next_check.is_none() || settings.mutation == Some(Mutation::GivesWayBeforeFinalCheck),
+        KeyState::InProgress | KeyState::OutcomeUnknown => false,
+    });
+    match state.other_body {
+        Some(_) => actions.push(Action::GiveWay),
+        None if gives_way => actions.push(Action::ReadForOtherBody),
+        None => {}
+    }
+}
+
 fn new_workers(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     let may_request = match &state.key {
         None => state.references.len() < settings.references,
@@ -127,7 +154,8 @@ fn new_workers(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
             KeyState::Completed | KeyState::OutcomeUnknown => false,
         },
     };
-    if may_request && state.budget.requests > 0 {
+    let is_outranked = settings.order && state.has_reservation() && !state.found_no_reservation;
+    if may_request && !is_outranked && state.budget.requests > 0 {
         actions.push(Action::Request);
     }
     let Some(key) = &state.key else { return };

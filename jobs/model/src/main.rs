@@ -50,6 +50,18 @@ impl Check {
                 state.budget.requests -= 1;
                 store.request(state)
             }
+            Action::FindNoReservation => {
+                state.found_no_reservation = true;
+                true
+            }
+            Action::ReadForOtherBody => {
+                state.other_body = Some(true);
+                true
+            }
+            Action::GiveWay => {
+                store.give_way(state);
+                true
+            }
             Action::TakeOver => store.take_for_job(state, Event::TakeOver, Origin::TakeOver),
             Action::Recheck => store.take_for_job(state, Event::Recheck, Origin::Recheck),
             Action::FinalCheck => store.take_final_check(state),

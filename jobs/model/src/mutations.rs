@@ -33,6 +33,12 @@ pub enum Mutation {
     DeduplicationNotRechecked,
     /// A refusal is stored without a lookup.
     RefusalStoredWithoutLookup,
+    /// A request checks that its order has no reservation before its claim, and not in it.
+    ReservationCheckedBeforeClaim,
+    /// The released key of an order gives way before its final check.
+    GivesWayBeforeFinalCheck,
+    /// The statement that deletes the key of an order for another body compares only the state.
+    GivesWayWithoutAttempt,
 }
 
 /// The rules of one run.

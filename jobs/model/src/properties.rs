@@ -30,9 +30,11 @@ const MAX_TICKS: u32 = 100;
 
 pub fn all() -> Vec<Property<Check>> {
     vec![
-        Property::always(ONE_BOOKING, |_, state: &State| {
+        Property::always(ONE_BOOKING, |check: &Check, state: &State| {
             let each = state.references.iter().all(|r| r.bookings <= 1);
-            each && state.references[usize::from(state.life).min(state.references.len())..].iter().map(|r| r.bookings).sum::<u8>() <= 1
+            // The promise for an order covers all lives of its key.
+            let first = if check.settings.order { 0 } else { usize::from(state.life) };
+            each && state.references[first.min(state.references.len())..].iter().map(|r| r.bookings).sum::<u8>() <= 1
         }),
         Property::always(ONE_RESPONSE, |_, state: &State| !state.contradicted),
         Property::always(NOT_STUCK, |check: &Check, state: &State| check.verdict(state).not_stuck),
@@ -118,6 +120,7 @@ impl Check {
         // Refusals count as faults, so a future needs a budget for them. `Future::choose` never picks any other fault.
         start.budget = Budget { requests: u8::MAX, crashes: 0, faults: u8::MAX };
         start.final_response = None;
+        start.other_body = None;
         start.sort();
         start
     }

@@ -101,6 +101,21 @@ fn the_promises_hold_if_the_booking_system_forgets_keys() {
 }
 
 #[test]
+fn an_order_has_one_booking_in_all_lives_of_its_key() {
+    for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
+        assert_promises_hold(Settings { order: true, operator: true, ..settings });
+    }
+}
+
+#[test]
+fn every_broken_rule_of_an_order_breaks_a_promise() {
+    let order = Settings { order: true, ..BOTH };
+    assert_mutation_breaks(Mutation::ReservationCheckedBeforeClaim, order, ONE_BOOKING);
+    assert_mutation_breaks(Mutation::GivesWayBeforeFinalCheck, order, ONE_BOOKING);
+    assert_mutation_breaks(Mutation::GivesWayWithoutAttempt, order, NO_ORPHAN);
+}
+
+#[test]
 fn every_broken_rule_breaks_a_promise() {
     assert_mutation_breaks(Mutation::FinalizeWithoutToken, LOOKUP, NO_ORPHAN);
     assert_mutation_breaks(Mutation::UnclaimAfterUnknownSend, BOTH, NO_ORPHAN);

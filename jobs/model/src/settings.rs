@@ -47,6 +47,8 @@ pub struct Settings {
     pub booking_key_retention: Option<i8>,
     /// An operator resolves unknown keys and always says what is true.
     pub operator: bool,
+    /// The key is that of an order (`POST /reservations/ensure`).
+    pub order: bool,
     /// Number of workers at once, of all kinds and in all processes.
     pub workers: usize,
     /// Number of references. Each belongs to one life of the key.
@@ -71,6 +73,7 @@ impl Settings {
             rebook: false,
             booking_key_retention: None,
             operator: false,
+            order: false,
             workers: 2,
             references: 2,
             budget: Budget { requests: 2, crashes: 1, faults: 1 },
@@ -104,6 +107,9 @@ impl Settings {
         }
         if let Some(ticks) = self.booking_key_retention {
             name.push_str(&format!(", forgets after {ticks}"));
+        }
+        if self.order {
+            name.push_str(", order");
         }
         if self.operator {
             name.push_str(", operator");

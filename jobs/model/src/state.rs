@@ -162,6 +162,10 @@ pub struct State {
     pub final_response: Option<FinalResponse>,
     /// Two different final responses were stored in one life of the key.
     pub contradicted: bool,
+    /// A request with another body has read a key of the order that gives way. True while the key still has that reference and attempt.
+    pub other_body: Option<bool>,
+    /// Only with a mutation: a request has found no reservation for the order, and has not claimed its key yet.
+    pub found_no_reservation: bool,
     /// What may still go wrong.
     pub budget: Budget,
 }
@@ -177,8 +181,14 @@ impl State {
             under_way: Vec::new(),
             final_response: None,
             contradicted: false,
+            other_body: None,
+            found_no_reservation: false,
             budget,
         }
+    }
+
+    pub fn has_reservation(&self) -> bool {
+        self.references.iter().any(|reference| reference.confirmed)
     }
 
     /// Makes states equal that differ only in the order of their lists.

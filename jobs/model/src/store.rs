@@ -325,7 +325,20 @@ impl Store<'_> {
         if self.settings.mutation == Some(Mutation::RetentionFromClaim) && key.state != KeyState::Completed {
             state.key = None;
             invalidate_tokens(state);
-        } else if self.transition(state, Event::Expire) {
+        } else {
+            self.expire(state);
+        }
+    }
+
+    /// Deletes the key of an order for another body, if it is still as that request read it (`order.rs`).
+    pub fn give_way(&self, state: &mut State) {
+        if state.other_body.take() == Some(true) || self.settings.mutation == Some(Mutation::GivesWayWithoutAttempt) {
+            self.expire(state);
+        }
+    }
+
+    fn expire(&self, state: &mut State) {
+        if self.transition(state, Event::Expire) {
             // The promises hold for as long as the key is stored. The next request begins a new life of the key.
             state.life = u8::try_from(state.references.len()).unwrap_or(u8::MAX);
             state.final_response = None;
@@ -342,6 +355,7 @@ fn later_of(a: Option<i8>, b: Option<i8>) -> Option<i8> {
 }
 
 fn invalidate_tokens(state: &mut State) {
+    state.other_body = state.other_body.map(|_| false);
     for worker in &mut state.workers {
         worker.has_token = false;
     }
