@@ -14,7 +14,7 @@ use crate::workload::Workload;
 #[derive(Debug, Parser)]
 #[command(override_usage = "make bench BENCH=\"[OPTIONS]\"")]
 pub struct Arguments {
-    #[arg(long, value_enum, value_delimiter = ',', default_values = ["fresh", "hot", "random", "conflict", "mixed"])]
+    #[arg(long, value_enum, value_delimiter = ',', default_values = ["fresh", "ensure", "hot", "random", "conflict", "mixed"])]
     pub workload: Vec<Workload>,
     /// Callers at once
     #[arg(long, value_name = "N", value_delimiter = ',', default_values = ["1", "16", "64", "256"], value_parser = connections)]
@@ -34,6 +34,9 @@ pub struct Arguments {
     /// Completed keys in each database; `random` replays all of them. Several numbers compare databases of these sizes
     #[arg(long, value_name = "N", value_delimiter = ',', default_values = ["100000"], value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
     pub keys: Vec<u64>,
+    /// Each of these keys also has a reservation with a `client_reference`
+    #[arg(long)]
+    pub reservations: bool,
     /// Measure each server once more with traces, which are sent to a collector
     #[arg(long)]
     pub traces: bool,
@@ -107,7 +110,7 @@ impl Arguments {
             return arguments;
         }
         let (seconds, warm_up) = (Duration::from_millis(200), Duration::from_millis(50));
-        Self { connections: vec![8], rounds: 1, seconds, warm_up, keys: vec![2500], ..arguments }
+        Self { connections: vec![8], rounds: 1, seconds, warm_up, keys: vec![2500], reservations: arguments.server.is_empty(), ..arguments }
     }
 
     /// Paths are relative to the repository, where `make` runs.

@@ -23,13 +23,15 @@ pub struct Connection {
     received: Vec<u8>,
     request: Request,
     held_request: Request,
+    order: Request,
 }
 
 impl Connection {
     pub async fn open(port: u16) -> Outcome<Self> {
         let stream = TcpStream::connect(("127.0.0.1", port)).await?;
         stream.set_nodelay(true)?;
-        Ok(Self { stream, received: Vec::with_capacity(4096), request: Request::new(ITEM, ""), held_request: Request::new(HELD_ITEM, "") })
+        let (request, held_request) = (Request::new(ITEM, ""), Request::new(HELD_ITEM, ""));
+        Ok(Self { stream, received: Vec::with_capacity(4096), request, held_request, order: Request::order() })
     }
 
     /// Claims a key for a booking that never ends.
@@ -49,6 +51,7 @@ impl Connection {
         let request = match expected {
             Expected::InProgress | Expected::Accepted => &mut self.held_request,
             Expected::Created | Expected::Replay | Expected::Success => &mut self.request,
+            Expected::Ensured => &mut self.order,
         };
         self.stream.write_all(request.under(key)).await?;
         self.received.clear();
@@ -60,7 +63,7 @@ impl Connection {
         let status = self.received.get(9..12).unwrap_or_default();
         let is_replay = || header(&self.received, "idempotent-replayed") == Some(b"true");
         let as_expected = match expected {
-            Expected::Created => status == b"201" && !is_replay(),
+            Expected::Created | Expected::Ensured => status == b"201" && !is_replay(),
             Expected::Replay => status == b"201" && is_replay(),
             Expected::InProgress => status == b"409",
             Expected::Accepted => status == b"202",
@@ -91,6 +94,14 @@ impl Request {
         let length = body.len();
         let after = format!("\"\r\nContent-Type: application/json\r\n{headers}Content-Length: {length}\r\n\r\n{body}");
         Self { bytes: [before, &key, &after].concat().into_bytes(), digits_at: before.len() + key.len() - 16 }
+    }
+
+    /// The key is the number of the order.
+    fn order() -> Self {
+        let body = format!(r#"{{"item_code":"{ITEM}","quantity":1,"reserved_by":"taro","client_reference":"{}"}}"#, key_text(0));
+        let head = "POST /reservations/ensure HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json";
+        let bytes = format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).into_bytes();
+        Self { digits_at: bytes.len() - r#""}"#.len() - 16, bytes }
     }
 
     fn under(&mut self, key: u64) -> &[u8] {

@@ -72,6 +72,20 @@ impl Database {
         Ok(connection.close().await?)
     }
 
+    /// Gives each copied key a reservation, with a reference that no new order has.
+    pub async fn prepare_reservations(&self) -> Outcome<()> {
+        let connection = connect(&self.url).await?;
+        let insert = "INSERT INTO reservation \
+             (id, account, status, item_code, quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference) \
+             SELECT reference, account, 'confirmed', 'ROOM-101', 1, 'taro', reference, created_at_ms, created_at_ms, substr(reference, 5) \
+             FROM idempotency_key WHERE reference NOT LIKE '%-%' ORDER BY reference";
+        connection.execute_unprepared(insert).await?;
+        if self.engine == Engine::Postgres {
+            connection.execute_unprepared("VACUUM ANALYZE reservation").await?;
+        }
+        Ok(connection.close().await?)
+    }
+
     /// A query for the digests and references of these keys.
     fn copies(&self, keys: Range<u64>) -> Outcome<String> {
         if self.engine == Engine::Postgres {

@@ -106,6 +106,9 @@ fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<Cell<'a>> {
         for &workload in &arguments.workload {
             for &connections in &arguments.connections {
                 for server in servers.all.iter().filter(|server| server.database.engine == engine) {
+                    if workload == Workload::Ensure && !server.knows_ensure {
+                        continue;
+                    }
                     add(Subject::Server { server, variant: Variant::Usual }, workload, connections);
                     if arguments.traces {
                         add(Subject::Server { server, variant: Variant::Traced }, workload, connections);

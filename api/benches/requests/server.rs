@@ -21,6 +21,8 @@ pub struct Server {
     pub keys: u64,
     /// Whether `ANSWER_CACHE=off` means anything to this build.
     pub knows_answer_cache: bool,
+    /// Whether this build has `POST /reservations/ensure`.
+    pub knows_ensure: bool,
 }
 
 /// All servers, and what they share.
@@ -39,13 +41,18 @@ impl Servers {
         let mut servers = Self { all: Vec::new(), booking, folder, settings: arguments.set.clone() };
         for build in arguments.builds() {
             let knows_answer_cache = accepts(&build.program, "--answer-cache=off")?;
+            let document = Command::new(&build.program).arg("openapi").output()?.stdout;
+            let knows_ensure = String::from_utf8_lossy(&document).contains("ensureReservation");
             for (&engine, &keys) in arguments.database.iter().flat_map(|engine| arguments.keys.iter().map(move |keys| (engine, keys))) {
                 let folder = servers.folder.path().join(servers.all.len().to_string());
                 let Some(database) = Database::create(engine, &folder).await else { continue };
                 let name = if arguments.keys.len() > 1 { format!("{}, {keys} keys", build.name) } else { build.name.clone() };
-                let server = Server { name, keys, program: build.program.clone(), database, knows_answer_cache };
+                let server = Server { name, keys, program: build.program.clone(), database, knows_answer_cache, knows_ensure };
                 let process = servers.start(&server, &[])?;
                 server.database.prepare_keys(process.port, keys).await?;
+                if arguments.reservations {
+                    server.database.prepare_reservations().await?;
+                }
                 servers.all.push(server);
             }
         }

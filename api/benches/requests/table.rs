@@ -6,6 +6,7 @@ use crate::arguments::Arguments;
 use crate::limit::Limit;
 use crate::load::Figures;
 use crate::rounds::{Cell, Subject};
+use crate::workload::Workload;
 
 pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
     let cores = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
@@ -31,6 +32,7 @@ pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
         "÷ plain statements",
         "÷ empty route",
         "÷ booking system",
+        "÷ fresh",
     ]);
     // Builds and sizes are compared with the first one.
     let first = cells.iter().find_map(|cell| match cell.subject {
@@ -57,6 +59,10 @@ fn row(cells: &[Cell<'_>], cell: &Cell<'_>) -> Option<Vec<String>> {
         let limit = limit.filter(|limit| limit.concerns(engine, cell.workload));
         ratio(cell, limit.and_then(|limit| cells.iter().find(|other| other.is_limit(limit, cell.connections))))
     };
+    let is_fresh = |other: &&Cell<'_>| {
+        other.conditions() == Some((engine, Workload::Fresh, cell.connections, variant))
+            && matches!(other.subject, Subject::Server { server: its, .. } if its.name == server.name)
+    };
     Some(vec![
         server.database.product().to_owned(),
         cell.workload.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned()),
@@ -72,6 +78,7 @@ fn row(cells: &[Cell<'_>], cell: &Cell<'_>) -> Option<Vec<String>> {
         limit(Some(Limit::PostgresPlain)),
         limit(Some(Limit::EmptyRoute)),
         limit(Some(Limit::BookingSystem)),
+        ratio(cell, cells.iter().find(is_fresh).filter(|_| cell.workload == Workload::Ensure)),
     ])
 }
 

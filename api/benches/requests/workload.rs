@@ -8,6 +8,8 @@ use clap::ValueEnum;
 pub enum Workload {
     /// Each request under a new key
     Fresh,
+    /// Each request a new order for `POST /reservations/ensure`
+    Ensure,
     /// Replays of one key
     Hot,
     /// Replays of all prepared keys, at random
@@ -35,6 +37,8 @@ pub fn new_key() -> u64 {
 pub enum Expected {
     /// 201, not a replay.
     Created,
+    /// The same, to `POST /reservations/ensure`.
+    Ensured,
     /// 201 with `Idempotent-Replayed: true`.
     Replay,
     /// 409.
@@ -59,6 +63,7 @@ impl Choice {
     pub fn next(&mut self) -> (u64, Expected) {
         match self.workload {
             Workload::Fresh => (new_key(), Expected::Created),
+            Workload::Ensure => (new_key(), Expected::Ensured),
             Workload::Hot => (0, Expected::Replay),
             Workload::Random => (self.below(self.prepared_keys), Expected::Replay),
             Workload::Conflict => (self.held_key, Expected::InProgress),
