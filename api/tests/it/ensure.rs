@@ -187,6 +187,13 @@ async fn a_refusal_is_replayed_and_gives_way_to_a_corrected_body(case: &Case) {
     assert_eq!(expect_reused(&ensure(&service, &body).await, &["/quantity"]), corrected.expect_created());
     let posts = upstream.posts(&body);
     assert!(posts.len() == 2 && posts[0].body["reference"] != posts[1].body["reference"], "{posts:?}");
+
+    // The refusal of a key stays.
+    let (key, body) = (case.key(), order(case));
+    upstream.on_post(&body, [vec![Status(409)], vec![Answer]]);
+    service.post(&key, &body).await.expect_problem(422, "booking-rejected");
+    let other = case.api(&upstream).start().await;
+    other.post(&key, &changed(&body, json!({"quantity": 2}))).await.expect_problem(422, "key-reused");
 }
 
 /// Loses the request of an order, and waits until its key is released. The final check is an hour away.

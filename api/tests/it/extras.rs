@@ -62,7 +62,7 @@ async fn a_recovery_sends_and_stores_them(case: &Case) {
     case.lapse_leases().await;
     service.restart().await;
     let recovered = service.post(&key, &body).until_final().await;
-    assert_eq!(extras_of(&recovered.expect_created()), extras());
+    assert_eq!((recovered.status, extras_of(&recovered.json())), (201, extras()));
     assert_eq!(sent(&upstream, "POST"), [extras(), extras()]);
     service.reservation(&accepted.id()).await.expect_same_reservation(&recovered);
 }
