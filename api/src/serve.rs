@@ -222,7 +222,8 @@ async fn start_jobs(settings: &Settings, settler: &Settler, worker: String, stop
 fn item_to_try(booking: &BookingArgs) -> String {
     let file = booking.octo_items.as_ref().filter(|_| booking.protocol() == Protocol::Octo);
     let items = file.and_then(|file| Items::read(file).ok());
-    let code = items.as_ref().and_then(|items| items.codes().next()).unwrap_or("ROOM-101");
+    let mapped = booking.rest.mapping().and_then(|mapping| mapping.item_codes().next());
+    let code = items.as_ref().and_then(|items| items.codes().next()).or(mapped).unwrap_or("ROOM-101");
     serde_json::Value::from(code).to_string().replace('\'', r"'\''")
 }
 

@@ -10,6 +10,7 @@ FROM debian:bookworm-slim
 RUN apt-get update && apt-get install -y --no-install-recommends ca-certificates && rm -rf /var/lib/apt/lists/* \
     && useradd --system --uid 10001 --no-create-home reservation && install -d -o reservation /data
 COPY --from=build /usr/local/bin/api /usr/local/bin/jobs /usr/local/bin/migration /usr/local/bin/reservation-ctl /usr/local/bin/
+COPY mappings /usr/share/doc/reservation-api/mappings
 # Everything but /data may be read-only.
 USER 10001
 WORKDIR /data

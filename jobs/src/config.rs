@@ -14,6 +14,7 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
 use crate::booking::http::HttpBookingSystem;
 use crate::booking::octo::{Items, OctoBookingSystem};
+use crate::booking::rest::{self, RestArgs, RestBookingSystem};
 use crate::booking::{BookingSystem, CheckError, HttpSettings, proxy};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
@@ -48,8 +49,10 @@ pub struct BookingArgs {
     /// Base address of the booking system; without it `api` starts its sandbox
     #[arg(long, env, value_name = "URL", hide_env_values = true, value_parser = base_address, global = true)]
     pub booking_url: Option<Url>,
+    #[command(flatten)]
+    pub rest: RestArgs,
     /// Protocol of the booking system [default: http]
-    #[arg(long, env, value_name = "PROTOCOL", global = true)]
+    #[arg(long, env, value_name = "PROTOCOL", value_parser = rest::settings::protocol(), global = true)]
     pub booking_protocol: Option<Protocol>,
     /// Bearer token for the booking system
     #[arg(long, env, value_name = "TOKEN", hide_env_values = true, value_parser = bearer_token, global = true)]
@@ -211,6 +214,18 @@ pub fn check(booking: &BookingArgs, keys: &KeyArgs) -> Result<(), String> {
     if booking.booking_protocol.is_none() && booking.octo_items.is_some() {
         return Err("OCTO_ITEMS is set, but BOOKING_PROTOCOL is not: set BOOKING_PROTOCOL=octo, or remove OCTO_ITEMS".into());
     }
+    if let Some(mapping) = booking.rest.mapping() {
+        return match mapping.deduplicates {
+            // The sandbox does not speak what the mapping describes.
+            _ if booking.booking_url.is_none() => {
+                Err("BOOKING_URL is not set: name the address of the system that BOOKING_MAPPING describes".into())
+            }
+            Some(time) if time <= booking.booking_timeout + mapping.absent_after => {
+                Err("`deduplicates` in BOOKING_MAPPING must be more than BOOKING_TIMEOUT + `absent_after`, or false".into())
+            }
+            _ => Ok(()),
+        };
+    }
     let settles = booking.booking_timeout + booking.absent_after;
     if booking.protocol() == Protocol::Http && booking.booking_idempotent && booking.booking_key_retention <= settles {
         return Err(format!(
@@ -228,6 +243,11 @@ pub fn check(booking: &BookingArgs, keys: &KeyArgs) -> Result<(), String> {
 /// # Errors
 /// One line for the user.
 pub fn booking_system(booking: &BookingArgs, url: Url, default_items: Option<&str>) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
+    if let Some(mapping) = booking.rest.mapping() {
+        // The token may also be a flag.
+        let secret = |name: &str| if name == "BOOKING_TOKEN" { booking.booking_token.clone() } else { std::env::var(name).ok() };
+        return Ok(Arc::new(RestBookingSystem::new(&http_settings(booking, url), Arc::clone(mapping), secret)?));
+    }
     match booking.protocol() {
         Protocol::Http => Ok(Arc::new(HttpBookingSystem::new(&http_settings(booking, url))?)),
         Protocol::Octo => Ok(Arc::new(octo(booking, url, default_items)?)),
@@ -266,7 +286,7 @@ pub async fn check_booking_system(booking: &dyn BookingSystem) -> Result<(), Str
             [] => "the settings do not fit the booking system".into(),
         }),
         Err(why @ CheckError::Unavailable(_)) => {
-            tracing::warn!(%why, "starting without a check of the settings; the first booking repeats it");
+            tracing::warn!(%why, "starting without a check of the settings");
             Ok(())
         }
     }
@@ -283,6 +303,9 @@ fn http_settings(booking: &BookingArgs, url: Url) -> HttpSettings {
 }
 
 fn capabilities(booking: &BookingArgs) -> Capabilities {
+    if let Some(mapping) = booking.rest.mapping() {
+        return Capabilities { idempotent: mapping.deduplicates.is_some(), lookup: true };
+    }
     match booking.protocol() {
         Protocol::Http => Capabilities { idempotent: booking.booking_idempotent, lookup: booking.booking_lookup },
         Protocol::Octo => Capabilities { idempotent: true, lookup: true },
@@ -297,13 +320,14 @@ pub fn gate(booking: &BookingArgs) -> Gate {
 
 #[must_use]
 pub fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings {
+    let mapping = booking.rest.mapping();
     SettleSettings {
         capabilities: capabilities(booking),
         timing: Timing {
             booking_timeout_ms: millis(booking.booking_timeout),
-            absent_after_ms: millis(booking.absent_after),
+            absent_after_ms: millis(mapping.map_or(booking.absent_after, |mapping| mapping.absent_after)),
             booking_key_retention_ms: match booking.protocol() {
-                Protocol::Http => millis(booking.booking_key_retention),
+                Protocol::Http => millis(mapping.and_then(|mapping| mapping.deduplicates).unwrap_or(booking.booking_key_retention)),
                 // A reference is never used twice.
                 Protocol::Octo => i64::MAX,
             },
@@ -385,7 +409,7 @@ pub fn duration_or_zero(text: &str) -> Result<Duration, String> {
 }
 
 /// Parses an http or https address without query and fragment.
-fn base_address(text: &str) -> Result<Url, String> {
+pub(crate) fn base_address(text: &str) -> Result<Url, String> {
     // The parser repairs these slips as a browser would.
     let has_host = text.split_once("://").is_some_and(|(_, rest)| !rest.starts_with('/'));
     if !has_host || text.contains(char::is_whitespace) {

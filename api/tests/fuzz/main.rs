@@ -16,4 +16,5 @@ mod answers;
 mod bodies;
 mod fingerprints;
 mod keys;
+mod mappings;
 mod runner;

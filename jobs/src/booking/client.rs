@@ -8,7 +8,7 @@ use reqwest::header::{self, HeaderMap};
 use reqwest::{Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
-use crate::booking::{NoEffect, SendResult, Unknown, content_coding, proxy, unreadable};
+use crate::booking::{NoEffect, SendResult, Unknown, content_coding, proxy, transcript, unreadable};
 use crate::gate;
 use crate::process::telemetry::{self, TRACE};
 
@@ -104,6 +104,15 @@ impl Client {
 
     /// Sends any request. A response of more than `limit_bytes` is unreadable.
     pub(super) async fn send(&self, request: RequestBuilder, limit_bytes: usize) -> Result<Reply, Failed> {
+        let described = transcript::describe(&request);
+        let reply = Self::send_and_read(request, limit_bytes).await;
+        if let Some(request) = described {
+            transcript::exchanged(&request, &reply);
+        }
+        reply
+    }
+
+    async fn send_and_read(request: RequestBuilder, limit_bytes: usize) -> Result<Reply, Failed> {
         unreadable::forget();
         gate::note_request();
         let response = request.send().await.map_err(|e| failure(&e))?;

@@ -19,6 +19,8 @@ pub struct Context<'a> {
     pub extras: &'a Extras,
     /// `None` until the booking is confirmed.
     pub booking_id: Option<&'a str>,
+    /// The reservation is younger than `BOOKING_TIMEOUT` + `ABSENT_AFTER`, so a search may not show its booking yet.
+    pub is_recent: bool,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -28,7 +30,7 @@ impl<'a> Context<'a> {
     #[must_use]
     pub fn new(reference: &'a str) -> Self {
         static NO_EXTRAS: Extras = Extras::NONE;
-        Self { reference, details: None, changed_to: None, extras: &NO_EXTRAS, booking_id: None, lease_lasts: &|| true }
+        Self { reference, details: None, changed_to: None, extras: &NO_EXTRAS, booking_id: None, is_recent: false, lease_lasts: &|| true }
     }
 
     /// `request` is what a key asks for: a new booking, or a change of the `reservation`. See also [`Context::or_extras`].
@@ -47,4 +49,12 @@ impl<'a> Context<'a> {
     pub fn or_extras(self, extras: &'a Extras) -> Self {
         if self.extras.is_empty() { Self { extras, ..self } } else { self }
     }
+}
+
+/// A request for a lookup that only tests the connection. It has a period, because some systems search by it.
+pub(crate) fn sample(item_code: &str) -> Option<Details> {
+    let (starts_at, ends_at) = ("2040-01-02T10:00:00Z", "2040-01-02T11:00:00Z");
+    let request =
+        serde_json::json!({"item_code": item_code, "quantity": 1, "reserved_by": "-", "starts_at": starts_at, "ends_at": ends_at});
+    serde_json::from_value(request).ok()
 }

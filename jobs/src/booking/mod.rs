@@ -3,6 +3,7 @@
 //! Every response and every failure falls into exactly one class (contract, section 5). The engine in `settle` decides by the class alone, so
 //! it does not know which system it talks to.
 
+pub(crate) mod check;
 pub(crate) mod client;
 mod content_coding;
 mod context;
@@ -10,7 +11,9 @@ pub mod http;
 pub mod octo;
 pub(crate) mod proxy;
 mod refusal;
+pub mod rest;
 pub mod shown;
+mod transcript;
 pub(crate) mod unreadable;
 
 use async_trait::async_trait;
@@ -18,6 +21,7 @@ use entity::tables::reservation::Details;
 
 pub use client::{HttpSettings, SetUpError};
 pub use context::Context;
+pub(crate) use context::sample;
 pub use refusal::{Reason, Refusal};
 
 /// One kind of booking system. An adapter keeps no state about bookings: every process must reach the same conclusions.

@@ -71,6 +71,18 @@ impl Shown {
             || differs(self.ends_at, before.ends_at, after.ends_at)
     }
 
+    /// The members that it shows with other values than these.
+    pub(super) fn differences(&self, details: &Details) -> Vec<&'static str> {
+        let members = [
+            ("quantity", self.quantity.map(|shown| shown == i64::from(details.quantity))),
+            // A system may choose the time if the request has none.
+            ("starts_at", details.starts_at.and(self.starts_at).map(|shown| ShownTime::is(shown, details.starts_at))),
+            ("ends_at", details.ends_at.and(self.ends_at).map(|shown| ShownTime::is(shown, details.ends_at))),
+            ("note", self.note.as_ref().map(|shown| is_same_text(shown.as_deref(), details.note.as_deref()))),
+        ];
+        members.into_iter().filter(|(_, is_same)| *is_same == Some(false)).map(|(name, _)| name).collect()
+    }
+
     /// Whether a change from `before` to `after` took effect. Only the members that it changes count, and only if the shown value matches
     /// exactly one of the two. The note counts if nothing else decides: booking systems shorten texts. A change that changes nothing counts as not
     /// applied.

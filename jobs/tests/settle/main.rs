@@ -13,6 +13,7 @@ mod octo;
 mod operator;
 mod order;
 mod release_job;
+mod rest;
 mod turns;
 mod webhooks;
 mod world;

@@ -29,7 +29,7 @@ pub(super) struct Attempt<'a> {
     pub(super) before: Option<Arc<Reservation>>,
     /// Those of the reservation that this key creates.
     pub(super) extras: Extras,
-    started: BootInstant,
+    pub(super) started: BootInstant,
     /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn of the `ticket`.
     answer_from: BootInstant,
     /// The place at the gate that the request took before its claim.

@@ -8,6 +8,7 @@ use migration::command::MigrationCommand;
 use program::StopSignal;
 use program::terminal::{print_error, show};
 
+use super::booking::{self, BookingCommand};
 use super::bookings::{self, BookingsCommand};
 use super::database::{self, DatabaseCommand};
 use super::keys::{self, KeysCommand};
@@ -29,6 +30,9 @@ pub enum Command {
     /// Compare the booking system's bookings with the reservations
     #[command(subcommand)]
     Bookings(BookingsCommand),
+    /// Try the settings on the booking system
+    #[command(subcommand)]
+    Booking(BookingCommand),
     /// Create, list and revoke bearer tokens
     #[command(subcommand)]
     Token(TokenCommand),
@@ -61,6 +65,8 @@ pub fn uses_setting(command: &[&str], setting: &str) -> bool {
     const RESPONSES: &[&str] = &["KEY_RETENTION", "PUBLIC_URL"];
     let used: &[&[&str]] = match command {
         ["database", ..] => &[&["DATABASE_URL"]],
+        ["booking", ..] if matches!(setting, "BOOKING_CONCURRENCY" | "BOOKING_RATE") => &[],
+        ["booking", ..] => &[CALLS, WAITS],
         ["octo", ..] => &[CALLS],
         ["webhook", "test"] => &[DATABASE, &["WEBHOOK_"]],
         ["person", ..] => &[DATABASE, &["PUBLIC_URL"]],
@@ -112,6 +118,9 @@ impl Command {
                 (stop.unless("the copy of the database", database::run(&database.database_url, command)).await?, None)
             }
             Self::Migration(command) => (command.run(&database.database_url, database.database_acquire_timeout, stop).await?, None),
+            Self::Booking(command) => {
+                (stop.unless("the booking system", booking::run(settings.booking, settings.keys, command)).await?, None)
+            }
             Self::Octo(OctoCommand::Check) => (stop.unless("the supplier", octo::check(settings.booking)).await?, None),
         };
         show(&text);

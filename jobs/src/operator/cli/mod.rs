@@ -1,5 +1,6 @@
 //! The operator's commands. They work while the service runs. [`Command`] lists them, and each group has a file.
 
+pub mod booking;
 pub mod bookings;
 mod command;
 pub mod database;

@@ -1,0 +1,323 @@
+//! `booking check`: tries the settings on the booking system, through any adapter. It fails if they claim more than the system does.
+
+use std::collections::BTreeSet;
+use std::fmt::Display;
+use std::time::Duration;
+
+use entity::extras::Extras;
+use entity::tables::reservation::Details;
+use entity::timestamp::Timestamp;
+use program::terminal::show;
+
+use super::{Booking, BookingSystem, Context, Created, LookupResult, NewBooking, NoEffect, SendResult, Unknown, transcript};
+use crate::engine::settle::SettleSettings;
+use crate::process::boot_clock::BootInstant;
+
+const HOUR_US: i64 = 3_600_000_000;
+
+/// Reads only, unless there is a request to `book`. `items` are requests to look up; without any, it looks up a bare reference. Prints its steps.
+///
+/// # Errors
+/// One line for each thing that is wrong, and for each booking that is left.
+pub(crate) async fn run(
+    system: &dyn BookingSystem,
+    settings: &SettleSettings,
+    items: &[Details],
+    book: Option<&(Details, Extras)>,
+) -> Result<(), Vec<String>> {
+    let mut check = Check { system, settings, made: Vec::new() };
+    let (mut wrong, doubts) = transcript::record(async {
+        let mut result = check.read(items).await;
+        if let (Ok(()), Some((details, extras))) = (&result, book) {
+            result = check.book(details, extras).await;
+        }
+        result.err().into_iter().chain(check.clean_up().await).collect::<Vec<_>>()
+    })
+    .await;
+    wrong.splice(0..0, doubts);
+    if wrong.is_empty() { Ok(()) } else { Err(wrong) }
+}
+
+struct Check<'a> {
+    system: &'a dyn BookingSystem,
+    settings: &'a SettleSettings,
+    /// What has to be cancelled at the end.
+    made: Vec<Trial>,
+}
+
+/// A reference that the check has tried to book.
+#[derive(Clone)]
+struct Trial {
+    reference: String,
+    details: Details,
+    extras: Extras,
+    /// The ids of its bookings. There should be one.
+    ids: BTreeSet<String>,
+    /// A lookup has shown it, so "not found" means that it is gone.
+    was_found: bool,
+}
+
+impl Trial {
+    fn new(details: &Details, extras: &Extras) -> Self {
+        Self { reference: new_key(), details: details.clone(), extras: extras.clone(), ids: BTreeSet::new(), was_found: false }
+    }
+
+    fn context(&self) -> Context<'_> {
+        let booking_id = self.ids.first().map(String::as_str);
+        Context {
+            details: Some(&self.details),
+            extras: &self.extras,
+            booking_id,
+            is_recent: !self.was_found,
+            ..Context::new(&self.reference)
+        }
+    }
+
+    fn note(&mut self, result: &SendResult<Booking>) {
+        if let SendResult::Done { result, .. } = result {
+            self.ids.insert(result.booking_id.clone());
+        }
+    }
+}
+
+fn new_key() -> String {
+    uuid::Uuid::now_v7().to_string()
+}
+
+fn step(what: impl Display) {
+    show(&what.to_string());
+}
+
+impl Check<'_> {
+    async fn read(&self, items: &[Details]) -> Result<(), String> {
+        step("Checking the address and the credentials");
+        self.system.check().await.map_err(|error| error.to_string())?;
+        if items.is_empty() {
+            return self.expect_absence(None).await;
+        }
+        for details in items {
+            self.expect_absence(Some(details)).await?;
+        }
+        Ok(())
+    }
+
+    async fn expect_absence(&self, details: Option<&Details>) -> Result<(), String> {
+        if !self.settings.capabilities.lookup {
+            return Ok(());
+        }
+        step(format_args!("Looking up an unused reference{}", details.map(|one| format!(" for {}", one.item_code)).unwrap_or_default()));
+        match self.system.look_up_with(&Context { details, ..Context::new(&new_key()) }).await {
+            LookupResult::NotFound => Ok(()),
+            LookupResult::Unknown(why) => Err(format!("a lookup does not tell that an unused reference is absent: {why}")),
+            _ => Err("a lookup finds a booking that was never made".into()),
+        }
+    }
+
+    async fn book(&mut self, details: &Details, extras: &Extras) -> Result<(), String> {
+        let mut trials = [Trial::new(details, extras), Trial::new(details, extras)];
+        let [first, second] = &mut trials;
+        let mut result = self.book_once(first).await;
+        if result.is_ok() && self.settings.capabilities.idempotent {
+            result = self.book_two_copies(second).await;
+            self.made.push(second.clone());
+        }
+        self.made.push(first.clone());
+        result
+    }
+
+    /// The life of one booking.
+    async fn book_once(&self, trial: &mut Trial) -> Result<(), String> {
+        step(format_args!("Booking under the reference {}", self.system.form_of(&trial.reference)));
+        let result = self.create(trial, false).await;
+        trial.note(&result);
+        if !matches!(result, SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided)) {
+            return Err(format!("the booking gave {}", said(&result)));
+        }
+        self.expect_booking(trial).await?;
+        // Only now is there certainly a booking that a search without its filter would return.
+        self.expect_absence(Some(&trial.details)).await?;
+        if self.settings.capabilities.idempotent {
+            step("Sending the same booking again");
+            let result = self.create(trial, true).await;
+            trial.note(&result);
+            self.expect_booking(trial).await?;
+            if !self.settings.capabilities.lookup && !matches!(result, SendResult::Done { .. }) {
+                return Err(format!("without a lookup, a repeated request must return its booking, but it gave {}", said(&result)));
+            }
+        }
+        for member in ["note", "quantity", "period"] {
+            self.change(trial, member).await?;
+        }
+        self.cancel_twice(trial).await
+    }
+
+    /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds nothing.
+    async fn book_two_copies(&self, trial: &mut Trial) -> Result<(), String> {
+        step(format_args!("Sending two copies at once under the reference {}", self.system.form_of(&trial.reference)));
+        let copy = async || {
+            let result = self.create(trial, true).await;
+            let is_believed = matches!(result, SendResult::Refused(_))
+                && (!self.settings.capabilities.lookup || self.system.look_up_with(&trial.context()).await == LookupResult::NotFound);
+            (result, is_believed)
+        };
+        let ((one, one_is_believed), (other, other_is_believed)) = tokio::join!(copy(), copy());
+        trial.note(&one);
+        trial.note(&other);
+        if one_is_believed && other_is_believed {
+            return Err(format!("both copies gave {}", said(&one)));
+        }
+        self.expect_booking(trial).await?;
+        if one_is_believed || other_is_believed {
+            return Err("one copy counts as refused although the other booked; that response must count as undecided".into());
+        }
+        Ok(())
+    }
+
+    async fn create(&self, trial: &Trial, used_before: bool) -> SendResult<Booking> {
+        let (reference, details) = (&*trial.reference, &trial.details);
+        let new = NewBooking { reference, reservation_id: reference, details, used_before, lease_lasts: &|| true };
+        match self.system.create_with(&new, &trial.context()).await {
+            SendResult::Done { status, result: Created::Booked(result) } => SendResult::Done { status, result },
+            SendResult::Done { result: Created::Held, .. } => self.system.confirm_with(&new, &trial.context()).await,
+            SendResult::Refused(refusal) => SendResult::Refused(refusal),
+            SendResult::Spent => SendResult::Spent,
+            SendResult::NoEffect(why) => SendResult::NoEffect(why),
+            SendResult::Unknown(why) => SendResult::Unknown(why),
+        }
+    }
+
+    /// Looks up until the result is the `wanted` one, or the time is over in which the system may lag.
+    async fn look_up_until(&self, trial: &Trial, wanted: impl Fn(&LookupResult) -> bool) -> LookupResult {
+        let (began, mut pause_ms) = (BootInstant::now(), 250);
+        loop {
+            let left_ms = self.settings.timing.absent_after_ms - began.elapsed_ms();
+            let found = self.system.look_up_with(&trial.context()).await;
+            if wanted(&found) || left_ms <= 0 || matches!(&found, LookupResult::Unknown(why) if *why != Unknown::Undecided) {
+                return found;
+            }
+            step(format_args!("Not yet; the system may lag for {} s more", (left_ms + 999) / 1000));
+            tokio::time::sleep(Duration::from_millis(left_ms.min(pause_ms).unsigned_abs())).await;
+            pause_ms *= 4;
+        }
+    }
+
+    /// Expects exactly one booking, which shows what was sent.
+    async fn expect_booking(&self, trial: &mut Trial) -> Result<(), String> {
+        if trial.ids.len() <= 1 && self.settings.capabilities.lookup {
+            step("Looking it up");
+            let differences = |booking: &Booking| booking.shown.differences(&trial.details);
+            let found = self.look_up_until(trial, |found| matches!(found, LookupResult::Found(one) if differences(one).is_empty())).await;
+            let booking = match found {
+                LookupResult::Found(booking) => booking,
+                LookupResult::NotFound => return Err("a lookup does not find the booking, so a lost response would book twice".into()),
+                LookupResult::Unknown(why) => return Err(format!("the lookup of the booking gave {why}")),
+                _ => return Err("a lookup shows the booking as not confirmed".into()),
+            };
+            let differences = differences(&booking).join(", ");
+            trial.was_found = true;
+            trial.ids.insert(booking.booking_id);
+            if !differences.is_empty() {
+                return Err(format!("the booking shows other values than were sent: {differences}"));
+            }
+        }
+        match trial.ids.len() {
+            0 => Err("no response names the booking".into()),
+            1 => Ok(()),
+            _ => Err(format!("one reference has the bookings {:?}: the system does not deduplicate, or shows another id", trial.ids)),
+        }
+    }
+
+    /// The system may refuse a change. If it accepts it, the booking must show it, also after a repetition.
+    async fn change(&self, trial: &mut Trial, member: &str) -> Result<(), String> {
+        let mut after = trial.details.clone();
+        let later = |time: Option<Timestamp>| Timestamp::from_micros(time?.micros() + 24 * HOUR_US).ok();
+        match member {
+            "note" => after.note = Some("Changed by a check of the connection".into()),
+            "quantity" => after.quantity = after.quantity.saturating_add(1),
+            _ => (after.starts_at, after.ends_at) = (later(after.starts_at), later(after.ends_at)),
+        }
+        if after == trial.details {
+            return Ok(());
+        }
+        step(format_args!("Changing the {member}, twice"));
+        let key = new_key();
+        match self.system.change_with(&trial.context(), &key, &after).await {
+            SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided) => {
+                let _ = self.system.change_with(&trial.context(), &key, &after).await;
+                trial.details = after;
+            }
+            refused @ SendResult::Refused(_) => {
+                step(format_args!("    callers get {}", said(&refused)));
+                return Ok(());
+            }
+            other => return Err(format!("the change of the {member} gave {}", said(&other))),
+        }
+        self.expect_booking(trial).await
+    }
+
+    async fn cancel_twice(&self, trial: &mut Trial) -> Result<(), String> {
+        step("Cancelling, twice");
+        let key = new_key();
+        let first = self.system.cancel_with(&trial.context(), &key).await;
+        if !matches!(first, SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided)) {
+            return Err(format!("the cancellation gave {}", said(&first)));
+        }
+        if self.settings.capabilities.lookup && !has_ended(&self.look_up_until(trial, has_ended).await) {
+            return Err("a lookup does not show that the booking is cancelled".into());
+        }
+        trial.ids.clear();
+        match self.system.cancel_with(&trial.context(), &key).await {
+            SendResult::Done { .. } => Ok(()),
+            // The engine then looks the booking up.
+            SendResult::Refused(_) if self.settings.capabilities.lookup => Ok(()),
+            second => Err(format!("the second cancellation gave {}", said(&second))),
+        }
+    }
+
+    /// Cancels what is left. Returns a line for each booking that may still stand.
+    async fn clean_up(&self) -> Vec<String> {
+        let mut left = Vec::new();
+        for trial in &self.made {
+            let reference = self.system.form_of(&trial.reference);
+            step(format_args!("Cleaning up {reference}"));
+            let mut is_cancelled = true;
+            let mut ids: Vec<_> = trial.ids.iter().map(|id| Some(id.as_str())).collect();
+            // No response has named it, but it may exist.
+            if ids.is_empty() && self.settings.capabilities.lookup && !has_ended(&self.system.look_up_with(&trial.context()).await) {
+                ids.push(None);
+            }
+            for booking_id in ids.iter().copied() {
+                let result = self.system.cancel_with(&Context { booking_id, ..trial.context() }, &new_key()).await;
+                is_cancelled &= matches!(result, SendResult::Done { .. });
+            }
+            if self.settings.capabilities.lookup && !ids.is_empty() {
+                let found = self.look_up_until(trial, has_ended).await;
+                // A lookup that has never found it proves nothing.
+                is_cancelled = has_ended(&found) && (is_cancelled || trial.was_found);
+            }
+            if !is_cancelled {
+                left.push(format!("a booking with the reference {reference} may be left; cancel it in the booking system"));
+            }
+        }
+        left
+    }
+}
+
+const fn has_ended(found: &LookupResult) -> bool {
+    matches!(found, LookupResult::NotFound | LookupResult::Refused(_) | LookupResult::HoldCancelled | LookupResult::Spent)
+}
+
+fn said<T>(result: &SendResult<T>) -> String {
+    match result {
+        SendResult::Done { status, .. } => format!("status {status}"),
+        SendResult::Refused(refusal) => match refusal.detail.as_ref().or(refusal.reason_text.as_ref()) {
+            Some(text) => format!("a refusal: {text}"),
+            None => "a refusal".into(),
+        },
+        SendResult::Spent => "an expired hold".into(),
+        SendResult::NoEffect(NoEffect::NoConnection) => "no connection, or no answer to the lookup before it".into(),
+        SendResult::NoEffect(NoEffect::Misconfigured { .. }) => "\"misconfigured\"".into(),
+        SendResult::NoEffect(NoEffect::Busy { .. }) => "\"busy\"".into(),
+        SendResult::Unknown(why) => format!("an unknown outcome ({why})"),
+    }
+}

@@ -1,0 +1,76 @@
+//! Looks a booking up. "Absent" lets the engine book again, so it needs a response that is complete and in which every row could be read.
+
+use serde_json::Value;
+
+use super::rows::{Owner, Row};
+use super::rules::{Meaning, Response};
+use super::template::Scope;
+use super::{Mistake, RestBookingSystem, Unanswered};
+use crate::booking::unreadable::because;
+use crate::booking::{BookingSystem as _, Context, Unknown, transcript};
+
+impl RestBookingSystem {
+    /// The booking of the reference: the one that stands, or else one that has ended. `None`: there is certainly none.
+    ///
+    /// Of several that stand, it returns only the one with the id `among_several`.
+    pub(super) async fn find(&self, context: &Context<'_>, among_several: Option<&str>) -> Result<Option<Row>, Unanswered> {
+        let scope = self.scope(context, context.details);
+        let (meaning, response) = self.call("look up", &self.mapping.find, &scope, &Context::new(context.reference)).await?;
+        let reference = self.form_of(context.reference);
+        let (rows, complete) = match meaning {
+            Meaning::Absent => return Ok(None),
+            Meaning::List { rows, complete } => {
+                let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
+                (rows.typed(&response.scope, "a list", list)?, complete.is_true(&response.scope)?)
+            }
+            other => return self.only_row(other, &response, &reference, &scope).map(Some),
+        };
+        let (mut ours, mut unreadable, mut has_others) = (Vec::new(), None::<Mistake>, false);
+        for row in rows {
+            match self.mapping.booking.owner(row, &reference, &scope) {
+                Ok(Owner::We(row)) => ours.push(*row),
+                Ok(Owner::Other) => has_others = true,
+                Ok(Owner::Nobody) => {}
+                Err(mistake) => unreadable = Some(mistake),
+            }
+        }
+        if has_others && self.mapping.find.sends.has("reference") {
+            transcript::doubt("the search for one reference returns bookings with others, so the system ignores the filter of [find]");
+        }
+        let (mut standing, mut ended): (Vec<_>, Vec<_>) = ours.into_iter().partition(Row::stands);
+        if standing.len() > 1 {
+            transcript::note("several bookings have this reference");
+            tracing::error!(
+                reference = context.reference,
+                "several bookings have this reference; cancel all but one in the booking system"
+            );
+            let named = standing.into_iter().find(|row| Some(&*row.booking.booking_id) == among_several);
+            return named.map(Some).ok_or_else(|| Unanswered::Unknown(because("several bookings have this reference")));
+        }
+        match (standing.pop(), unreadable) {
+            (Some(row), _) => Ok(Some(row)),
+            (None, Some(mistake)) => Err(mistake.into()),
+            (None, None) if complete => Ok(ended.pop()),
+            (None, None) => {
+                transcript::note("the list is not complete");
+                Err(Unanswered::Unknown(Unknown::Undecided))
+            }
+        }
+    }
+
+    /// Reads a response that has one booking, which must be ours.
+    pub(super) fn only_row(&self, meaning: &Meaning, response: &Response, reference: &str, scope: &Scope) -> Result<Row, Unanswered> {
+        let row = match (meaning, &response.body) {
+            (Meaning::Booking { row: Some(row) }, _) => row.value(&response.scope)?,
+            (Meaning::Booking { row: None }, Some(body)) => body.clone(),
+            _ => return Err(Unanswered::Unknown(because("the body is no JSON"))),
+        };
+        match self.mapping.booking.owner(row, reference, scope)? {
+            Owner::We(row) => Ok(*row),
+            Owner::Other | Owner::Nobody => {
+                transcript::note("`booking.reference` does not find our reference in this booking");
+                Err(Unanswered::Unknown(because("the booking does not have our reference")))
+            }
+        }
+    }
+}

@@ -1,0 +1,178 @@
+//! The file `BOOKING_MAPPING`. Reading it finds every mistake that can be found without the booking system.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::document::{self, Mistake, Node, Place, Table};
+use super::items::Item;
+use super::login::Login;
+use super::reference::ReferenceForm;
+use super::request::{self, Headers, Request};
+use super::rows::{RowReader, SHOWN};
+use super::rules::{self, Rule};
+use super::template::Uses;
+use crate::config::{duration, duration_or_zero};
+use crate::process::text_file;
+
+const TABLES: [&str; 13] = [
+    "format",
+    "deduplicates",
+    "absent_after",
+    "headers",
+    "rules",
+    "reference",
+    "login",
+    "items",
+    "create",
+    "find",
+    "booking",
+    "change",
+    "cancel",
+];
+/// The members of a request that a caller may leave out. Expressions then see none.
+pub(super) const OPTIONAL: [&str; 4] = ["starts_at", "ends_at", "note", "client_reference"];
+/// The other names that every call has.
+const BOOKING: [&str; 5] = ["reference", "reservation_id", "item", "item_code", "quantity"];
+/// `[find]` lacks these: after `person erase`, or after staff have corrected a name, it would miss the booking.
+const PERSONAL: [&str; 3] = ["reserved_by", "contact", "metadata"];
+
+/// How to book in one REST system.
+#[derive(Debug)]
+pub struct Mapping {
+    /// How long a repeated `create` makes no second booking. `None`: it does.
+    pub(crate) deduplicates: Option<Duration>,
+    /// Stands for `ABSENT_AFTER`.
+    pub(crate) absent_after: Duration,
+    pub(super) headers: Headers,
+    /// They follow the rules of each call.
+    pub(super) rules: Vec<Rule>,
+    pub(super) reference: Option<ReferenceForm>,
+    pub(super) login: Option<Login>,
+    pub(super) items: BTreeMap<String, Item>,
+    pub(super) create: Call,
+    pub(super) find: Call,
+    pub(super) booking: RowReader,
+    /// The call, and the members of a reservation that it can change.
+    pub(super) change: Option<(Call, Vec<String>)>,
+    pub(super) cancel: Call,
+    /// The environment variables that expressions use.
+    pub(super) secrets: Vec<(String, Place)>,
+}
+
+#[derive(Debug)]
+pub(super) struct Call {
+    pub(super) request: Request,
+    pub(super) rules: Vec<Rule>,
+    /// The names that the request uses.
+    pub(super) sends: Uses,
+}
+
+impl Mapping {
+    /// Reads the file.
+    ///
+    /// # Errors
+    /// One line for the user, which names the line of the mistake.
+    pub fn read(path: &Path) -> Result<Self, String> {
+        let bytes = std::fs::read(path).map_err(|error| error.to_string())?;
+        let text = text_file::decode(&bytes, encoding_rs::UTF_8).map_err(|error| format!("{error}; save the file as UTF-8"))?;
+        Self::parse(&text.replace("\r\n", "\n")).map_err(|mistake| mistake.to_string())
+    }
+
+    /// Reads the text of the file.
+    ///
+    /// # Errors
+    /// The first mistake.
+    pub fn parse(text: &str) -> Result<Self, Mistake> {
+        let mut file = document::parse(text)?.table(&TABLES)?;
+        let format = file.required("format", "write `format = 1`")?;
+        format.number(1, 1).map_err(|_| format.place.mistake("must be 1; this release knows no other"))?;
+        let deduplicates = deduplicates(&file.required("deduplicates", "false, or how long a repeated request makes no second booking")?)?;
+        let absent_after = file.required("absent_after", "how late a booking may show after a request has timed out, such as \"60s\"")?;
+        let absent_after = duration_or_zero(absent_after.text()?).map_err(|why| absent_after.place.mistake(format!("is wrong: {why}")))?;
+
+        let mut uses = Uses::default();
+        let login = file.optional("login").map(|node| Login::read(node, &mut uses)).transpose()?;
+        let credentials: &[&str] = if login.is_some() { &["secret", "login"] } else { &["secret"] };
+        let headers = Headers::read(&mut file, credentials, &mut uses)?;
+        let rules = file.list("rules").into_iter().map(|node| Rule::read(node, &[], &[], &mut uses)).collect::<Result<_, _>>()?;
+        let booking = RowReader::read(file.required("booking", "a table that says how to read a booking")?, &mut uses)?;
+
+        let members = [&request::MEMBERS[..], &["rules"]].concat();
+        let mut call = |table: &mut Table, meanings, names: &[&str]| Call::read(table, meanings, names, credentials, &mut uses);
+        let mut table = file.required("create", "a table with the request that books")?.table(&members)?;
+        let create = call(&mut table, rules::CREATE, &[&PERSONAL[..], &["key"]].concat())?;
+        if !create.sends.has("reference") {
+            return Err(table.place.mistake("does not send `reference`, so no lookup could find the booking"));
+        }
+        let find = call(&mut file.required("find", "a table with the request that looks up")?.table(&members)?, rules::FIND, &["window"])?;
+        let existing = [&PERSONAL[..], &["key", "booking_id", "row"]].concat();
+        let cancel =
+            call(&mut file.required("cancel", "a table with the request that cancels")?.table(&members)?, rules::CHANGE, &existing)?;
+        let mut change = None;
+        if let Some(node) = file.optional("change") {
+            let mut table = node.table(&[&members[..], &["members"]].concat())?;
+            let call = call(&mut table, rules::CHANGE, &existing)?;
+            let members = table.required("members", "what the request changes, such as [\"note\"]")?.list();
+            let members = members.iter().map(|node| changeable(node, &call, &find, &booking)).collect::<Result<_, _>>()?;
+            change = Some((call, members));
+        }
+
+        for (whole, known) in [("contact", ["email", "phone"]), ("window", ["start", "end"])] {
+            if let Some((name, place)) = uses.members(whole).find(|(name, _)| !known.contains(name)) {
+                return Err(place.mistake(format!("uses `{whole}.{name}`; there are {}", known.join(" and "))));
+            }
+        }
+        let table = file.required("items", "a table such as [items.ROOM-101] for each item_code")?.open_table()?;
+        if table.members.is_empty() {
+            return Err(table.place.mistake("is empty"));
+        }
+        let items = table.members.into_iter().map(|(code, node)| Ok((code, Item::read(node, &create.sends, &find.sends, &uses)?)));
+        let items = items.collect::<Result<_, Mistake>>()?;
+        let reference = file.optional("reference").map(ReferenceForm::read).transpose()?;
+        let secrets = uses.members("secret").map(|(name, place)| (name.to_owned(), place.clone())).collect();
+        Ok(Self { deduplicates, absent_after, headers, rules, reference, login, items, create, find, booking, change, cancel, secrets })
+    }
+
+    /// Every `item_code`.
+    pub fn item_codes(&self) -> impl Iterator<Item = &str> {
+        self.items.keys().map(String::as_str)
+    }
+}
+
+impl Call {
+    /// `own` are the names that only this call has. Rules have no `credentials`, because callers see the text of a refusal.
+    fn read(table: &mut Table, meanings: &[&'static str], own: &[&str], credentials: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+        let (names, mut sends) = ([&BOOKING[..], &OPTIONAL, own].concat(), Uses::default());
+        let request = Request::read(table, &[&names, credentials].concat(), &mut sends)?;
+        uses.add(&sends);
+        let rules = table.required("rules", "a list that says what each response means")?.list();
+        let rules = rules.into_iter().map(|node| Rule::read(node, meanings, &names, uses)).collect::<Result<_, _>>()?;
+        Ok(Self { request, rules, sends })
+    }
+}
+
+fn deduplicates(node: &Node) -> Result<Option<Duration>, Mistake> {
+    let wrong = || node.place.mistake("must be false, \"forever\", or a duration such as \"24h\"");
+    match node.scalar() {
+        Some(Value::Bool(false)) => Ok(None),
+        Some(Value::String(text)) if text == "forever" => Ok(Some(Duration::MAX)),
+        Some(Value::String(text)) => duration(text).map(Some).map_err(|_| wrong()),
+        _ => Err(wrong()),
+    }
+}
+
+fn changeable(node: &Node, change: &Call, find: &Call, booking: &RowReader) -> Result<String, Mistake> {
+    match node.text()? {
+        name if !change.sends.has(name) => Err(node.place.mistake(format!("has `{name}`, which the request does not send"))),
+        name if find.sends.has(name) => Err(node
+            .place
+            .mistake(format!("has `{name}`, by which [find] searches; it would miss a changed booking. For times, use `window`"))),
+        name if SHOWN.contains(&name) && !booking.shows(name) => {
+            Err(node.place.mistake(format!("has `{name}`, which [booking] does not read; no lookup could tell whether it changed")))
+        }
+        name => Ok(name.to_owned()),
+    }
+}

@@ -1,0 +1,324 @@
+//! Any REST system, as a mapping file describes it (`docs/connect.md`).
+//!
+//! The file says what to send and how to read a response. It decides nothing that can book twice: this adapter compares the references, and
+//! whatever the file does not explain is unknown.
+
+mod change;
+mod document;
+mod find;
+mod items;
+mod language;
+mod login;
+mod mapping;
+mod reference;
+mod request;
+mod rows;
+mod rules;
+pub(crate) mod settings;
+mod template;
+
+use std::error::Error;
+use std::sync::Arc;
+
+use async_trait::async_trait;
+use entity::extras::Extras;
+use entity::tables::reservation::Details;
+use entity::timestamp::Timestamp;
+use serde_json::{Map, Value, json};
+
+pub use document::Mistake;
+pub use mapping::Mapping;
+pub use settings::RestArgs;
+
+use crate::booking::client::{Client, Failed, HttpSettings};
+use crate::booking::shown::Shown;
+use crate::booking::{
+    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult,
+    Unknown, transcript, unreadable,
+};
+use login::Session;
+use mapping::Call;
+use rows::{Row, State};
+use rules::{Meaning, Response};
+use template::Scope;
+
+const DAY_US: i64 = 86_400_000_000;
+
+pub struct RestBookingSystem {
+    client: Client,
+    mapping: Arc<Mapping>,
+    /// Has `secret`.
+    secrets: Value,
+    /// The same, for expressions.
+    secret_scope: Scope,
+    session: Option<Session>,
+}
+
+/// Leaves out the secrets.
+impl std::fmt::Debug for RestBookingSystem {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("RestBookingSystem").finish_non_exhaustive()
+    }
+}
+
+/// A call did not give what it asked for.
+enum Unanswered {
+    Refused(Refusal),
+    NoEffect(NoEffect),
+    Unknown(Unknown),
+}
+
+/// An expression failed while it read a response.
+impl From<Mistake> for Unanswered {
+    fn from(mistake: Mistake) -> Self {
+        report(&mistake);
+        Self::Unknown(unreadable::because("an expression of BOOKING_MAPPING failed"))
+    }
+}
+
+impl<T> From<Unanswered> for SendResult<T> {
+    fn from(why: Unanswered) -> Self {
+        match why {
+            Unanswered::Refused(refusal) => Self::Refused(refusal),
+            Unanswered::NoEffect(why) => Self::NoEffect(why),
+            Unanswered::Unknown(why) => Self::Unknown(why),
+        }
+    }
+}
+
+fn report(mistake: &Mistake) {
+    if !transcript::doubt(mistake) {
+        tracing::error!(%mistake, "an expression of BOOKING_MAPPING failed");
+    }
+}
+
+/// An expression failed while it built a request. There is no status, because nothing was sent.
+fn unsent(mistake: &Mistake) -> NoEffect {
+    report(mistake);
+    NoEffect::Misconfigured { status: 0 }
+}
+
+/// The members of a request. Those that the caller has left out are none.
+fn request_names(details: &Details, extras: &Extras) -> Value {
+    let mut names = json!(details);
+    for name in mapping::OPTIONAL {
+        names[name] = names[name].take();
+    }
+    names["contact"] = json!({"email": extras.email(), "phone": extras.phone()});
+    names["metadata"] = json!(extras.metadata);
+    names
+}
+
+impl RestBookingSystem {
+    /// Prepares the client. It does not connect yet. `secret` reads an environment variable.
+    ///
+    /// # Errors
+    /// One line for the user: a secret is not set, or the client cannot be made.
+    pub fn new(settings: &HttpSettings, mapping: Arc<Mapping>, secret: impl Fn(&str) -> Option<String>) -> Result<Self, Box<dyn Error>> {
+        let mut secrets = Map::new();
+        for (name, place) in &mapping.secrets {
+            let missing = || format!("{name} is not set; line {} of BOOKING_MAPPING uses it", place.line);
+            let value = secret(name).filter(|value| !value.is_empty()).ok_or_else(missing)?;
+            if value.contains(char::is_control) {
+                return Err(format!("{name} contains a line end or another control character; remove it").into());
+            }
+            secrets.insert(name.clone(), value.into());
+        }
+        // The mapping says how to send a token.
+        let settings = HttpSettings { token: None, ..settings.clone() };
+        let client = Client::new(&settings)?;
+        let session = match mapping.login.as_ref().map(|login| login.url.clone()) {
+            Some(Some(url)) => Some(Session::new(Client::new(&HttpSettings { url, ..settings })?)),
+            Some(None) => Some(Session::new(client.clone())),
+            None => None,
+        };
+        let secrets = json!({"secret": secrets});
+        Ok(Self { client, mapping, secret_scope: Scope::of(&secrets), secrets, session })
+    }
+
+    /// The names that expressions have for a booking. Without `details`, an expression that needs them fails.
+    fn scope(&self, context: &Context<'_>, details: Option<&Details>) -> Scope {
+        let mut names = details.map_or_else(|| json!({}), |details| request_names(details, context.extras));
+        if let Some(item) = details.and_then(|details| self.mapping.items.get(&details.item_code)) {
+            names["item"] = item.values.clone();
+        }
+        let times = || context.details.into_iter().chain(context.changed_to).flat_map(|one| [one.starts_at, one.ends_at]).flatten();
+        if let (Some(first), Some(last)) = (times().min(), times().max()) {
+            let moved = |time: Timestamp, by_us| Timestamp::from_micros(time.micros() + by_us).unwrap_or(time);
+            names["window"] = json!({"start": moved(first, -DAY_US), "end": moved(last, DAY_US)});
+        }
+        names["reference"] = self.form_of(context.reference).into();
+        names["reservation_id"] = context.reference.into();
+        Scope::of(&names)
+    }
+
+    fn accepts(&self, details: &Details, extras: &Extras) -> Result<(), Unanswered> {
+        let unknown = || Refusal::before_sending(Reason::NotAvailable, format!("There is no item `{}`.", details.item_code));
+        let item = self.mapping.items.get(&details.item_code).ok_or_else(unknown);
+        item.and_then(|item| item.accepts(&request_names(details, extras))).map_err(Unanswered::Refused)
+    }
+
+    /// Makes a call, after a login if the mapping has one. If the system no longer accepts the token, it logs in once more.
+    async fn call<'a>(
+        &'a self,
+        name: &str,
+        call: &'a Call,
+        scope: &Scope,
+        context: &Context<'_>,
+    ) -> Result<(&'a Meaning, Response), Unanswered> {
+        transcript::hide(&self.secrets);
+        let secrets = &self.secret_scope;
+        let (Some(session), Some(login)) = (&self.session, &self.mapping.login) else {
+            return self.send(name, call, scope, secrets, context).await;
+        };
+        let mut may_repeat = true;
+        loop {
+            let token = session.token(login, secrets, context.reference).await.map_err(Unanswered::NoEffect)?;
+            let result = self.send(name, call, scope, &secrets.and(&token.scope), context).await;
+            if !matches!(result, Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: 1.. }))) {
+                return result;
+            }
+            session.forget(&token).await;
+            if !std::mem::take(&mut may_repeat) {
+                return result;
+            }
+        }
+    }
+
+    /// Sends one request, and finds the rule for its response. The meanings that all calls share become errors.
+    async fn send<'a>(
+        &'a self,
+        name: &str,
+        call: &'a Call,
+        scope: &Scope,
+        credentials: &Scope,
+        context: &Context<'_>,
+    ) -> Result<(&'a Meaning, Response), Unanswered> {
+        let request = call.request.build(&self.client, &self.mapping.headers, &scope.and(credentials), context.reference);
+        let request = request.map_err(|mistake| Unanswered::NoEffect(unsent(&mistake)))?;
+        // A login or a lookup may have taken long.
+        if !(context.lease_lasts)() {
+            return Err(Unanswered::NoEffect(NoEffect::NoConnection));
+        }
+        let reply = self.client.exchange(name, request).await.map_err(|failed| match failed {
+            Failed::NotSent => Unanswered::NoEffect(NoEffect::NoConnection),
+            Failed::Unknown(why) => Unanswered::Unknown(why),
+        })?;
+        let response = Response::of(&reply, scope);
+        let status = response.status;
+        for rule in call.rules.iter().chain(&self.mapping.rules) {
+            if !rule.matches(&response)? {
+                continue;
+            }
+            transcript::note(format_args!("rule in line {}: {}", rule.place.line, rule.word));
+            return Err(match &rule.meaning {
+                Meaning::Refused { reason, text } => Unanswered::Refused(response.refusal(*reason, text.as_ref())?),
+                Meaning::Busy => Unanswered::NoEffect(NoEffect::Busy { retry_after_s: response.retry_after_s }),
+                Meaning::Misconfigured => Unanswered::NoEffect(NoEffect::Misconfigured { status }),
+                Meaning::Undecided => Unanswered::Unknown(Unknown::Undecided),
+                Meaning::Unknown => Unanswered::Unknown(Unknown::Status(status)),
+                meaning => return Ok((meaning, response)),
+            });
+        }
+        transcript::note("no rule matches");
+        Err(Unanswered::Unknown(Unknown::Status(status)))
+    }
+
+    async fn book(&self, new: &NewBooking<'_>, extras: &Extras) -> Result<SendResult<Created>, Unanswered> {
+        self.accepts(new.details, extras)?;
+        let context = Context { details: Some(new.details), extras, lease_lasts: new.lease_lasts, ..Context::new(new.reference) };
+        let scope = self.scope(&context, context.details).and(&Scope::of(&json!({"key": new.reference})));
+        let (meaning, response) = self.call("book", &self.mapping.create, &scope, &context).await?;
+        let booking = match meaning {
+            Meaning::BookedAs(id) => Booking { booking_id: rows::booking_id(id, &response.scope)?, shown: Shown::default() },
+            _ => match self.only_row(meaning, &response, &self.form_of(new.reference), &scope)? {
+                Row { state: State::Booked, booking, .. } => booking,
+                Row { state: State::Pending, .. } => return Err(Unanswered::Unknown(Unknown::Undecided)),
+                Row { .. } => return Err(Unanswered::Refused(Refusal::with_status(response.status))),
+            },
+        };
+        Ok(SendResult::Done { status: response.status, result: Created::Booked(booking) })
+    }
+}
+
+#[async_trait]
+impl BookingSystem for RestBookingSystem {
+    /// Looks up a reference that nobody has used.
+    async fn check(&self) -> Result<(), CheckError> {
+        let reference = uuid::Uuid::now_v7().to_string();
+        let sample = self.mapping.item_codes().next().and_then(crate::booking::sample);
+        let mistake = |what: String| Err(CheckError::Mistakes(vec![what]));
+        match self.find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, None).await {
+            Ok(None) => Ok(()),
+            Ok(Some(_)) => mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into()),
+            Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. })) => mistake(format!(
+                "the booking system answers {status}: check BOOKING_URL and the secrets with `reservation-ctl booking check`"
+            )),
+            Err(why) => Err(CheckError::Unavailable(inconclusive(why).to_string())),
+        }
+    }
+
+    async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
+        self.create_with(new, &Context::new(new.reference)).await
+    }
+
+    async fn create_with(&self, new: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Created> {
+        self.book(new, context.extras).await.unwrap_or_else(Into::into)
+    }
+
+    async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
+        self.change_with(&Context { lease_lasts, ..Context::new(reference) }, key, details).await
+    }
+
+    async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
+        self.send_change(&Context { changed_to: Some(details), ..*context }, key, details).await.unwrap_or_else(Into::into)
+    }
+
+    async fn cancel(&self, reference: &str, key: &str) -> SendResult {
+        self.cancel_with(&Context::new(reference), key).await
+    }
+
+    async fn cancel_with(&self, context: &Context<'_>, key: &str) -> SendResult {
+        self.send_cancellation(context, key).await.unwrap_or_else(Into::into)
+    }
+
+    async fn look_up(&self, reference: &str) -> LookupResult {
+        self.look_up_with(&Context::new(reference)).await
+    }
+
+    async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
+        match self.find(context, None).await {
+            Ok(None) => LookupResult::NotFound,
+            Ok(Some(row)) => match row.state {
+                State::Booked => LookupResult::Found(row.booking),
+                State::Pending => LookupResult::Unknown(Unknown::Undecided),
+                State::Cancelled | State::Expired | State::Refused => LookupResult::Refused(Refusal::with_status(200)),
+            },
+            Err(why) => LookupResult::Unknown(inconclusive(why)),
+        }
+    }
+
+    fn form_of(&self, reference: &str) -> String {
+        match &self.mapping.reference {
+            // An operator may have adopted a booking under the reference that the system shows.
+            Some(form) if reference.contains('-') => form.of(reference),
+            _ => reference.to_owned(),
+        }
+    }
+
+    /// A login or a lookup may come before a request, and a change that was delayed may undo a later one.
+    fn holds_first(&self) -> bool {
+        true
+    }
+}
+
+/// Why a lookup tells nothing.
+fn inconclusive(why: Unanswered) -> Unknown {
+    match why {
+        Unanswered::Unknown(why) => why,
+        Unanswered::NoEffect(NoEffect::NoConnection) => Unknown::Disconnected,
+        Unanswered::NoEffect(NoEffect::Busy { .. }) => Unknown::Status(429),
+        Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. }) => Unknown::Status(status),
+        Unanswered::NoEffect(NoEffect::Misconfigured { .. }) | Unanswered::Refused(_) => Unknown::Unreadable,
+    }
+}

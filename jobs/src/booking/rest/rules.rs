@@ -1,0 +1,158 @@
+//! The rules that say what a response means. The first that matches decides. Without one, or after an error in one, nobody knows.
+
+use serde_json::{Map, Value, json};
+
+use super::document::{Mistake, Node, Place};
+use super::template::{Scope, Template, Uses};
+use crate::booking::client::Reply;
+use crate::booking::{Reason, Refusal};
+
+/// The names that rules have besides those of the booking.
+const RESPONSE: [&str; 4] = ["status", "headers", "body", "text"];
+const REASONS: [(&str, Reason); 4] =
+    [("sold_out", Reason::SoldOut), ("not_available", Reason::NotAvailable), ("too_many", Reason::TooMany), ("other", Reason::Other)];
+
+/// The meanings that the rules of each call can give. All calls have [`ANY_CALL`].
+pub(super) const CREATE: &[&str] = &["booked", "exists", "undecided", "refused"];
+pub(super) const FIND: &[&str] = &["found", "list", "absent"];
+pub(super) const CHANGE: &[&str] = &["done", "undecided", "refused"];
+const ANY_CALL: [&str; 3] = ["busy", "misconfigured", "unknown"];
+
+#[derive(Debug)]
+pub(super) enum Meaning {
+    /// The response has only the id of the new booking.
+    BookedAs(Template),
+    /// The response has one booking: `row`, or else its whole body.
+    Booking {
+        row: Option<Template>,
+    },
+    List {
+        rows: Template,
+        complete: Template,
+    },
+    Absent,
+    Done,
+    /// A lookup has to tell.
+    Undecided,
+    Refused {
+        reason: Option<Reason>,
+        text: Option<Template>,
+    },
+    Busy,
+    Misconfigured,
+    Unknown,
+}
+
+#[derive(Debug)]
+pub(super) struct Rule {
+    pub(super) place: Place,
+    pub(super) word: &'static str,
+    pub(super) meaning: Meaning,
+    statuses: Vec<u16>,
+    when: Option<Template>,
+}
+
+impl Rule {
+    /// Reads a rule of a call that has these `meanings`.
+    pub(super) fn read(node: Node, meanings: &[&'static str], names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+        let names = [&RESPONSE, names].concat();
+        let mut table = node.table(&["status", "when", "is", "id", "row", "rows", "complete", "reason", "text"])?;
+        let words: Vec<_> = meanings.iter().chain(&ANY_CALL).map(|word| (*word, *word)).collect();
+        let word = table.required("is", "what the response means")?.choice(&words)?;
+        let statuses = table.required("status", "such as [200, 201]")?.list();
+        let statuses = statuses.iter().map(|node| node.number(200, 599)).collect::<Result<Vec<_>, _>>()?;
+        let mut read = Uses::default();
+        let when = table.optional("when").map(|node| Template::read_computed(node, &names, &mut read)).transpose()?;
+        if let Some(when) = when.as_ref().filter(|_| !["headers", "body", "text"].iter().any(|name| read.has(name))) {
+            return Err(when.place.mistake("must read `body`, `text` or `headers`"));
+        }
+        uses.add(&read);
+        let mut computed = |node: Node| Template::read_computed(node, &names, uses);
+        if let Some(status) = statuses.iter().find(|status| when.is_none() && !proves(**status, word)) {
+            let what =
+                format!("says that {status} is `{word}`, which this status alone does not prove; add a `when` that reads the response");
+            return Err(table.place.mistake(what));
+        }
+        let meaning = match word {
+            "booked" if table.members.contains_key("id") => Meaning::BookedAs(computed(table.required("id", "")?)?),
+            "booked" | "found" => Meaning::Booking { row: table.optional("row").map(computed).transpose()? },
+            "list" => Meaning::List {
+                rows: computed(table.required("rows", "the list of bookings, such as \"= body.results\"")?)?,
+                complete: computed(table.required("complete", "whether there is no further page, such as \"= body.next is none\"")?)?,
+            },
+            "absent" => Meaning::Absent,
+            "done" => Meaning::Done,
+            "exists" | "undecided" => Meaning::Undecided,
+            "refused" => Meaning::Refused {
+                reason: table.optional("reason").map(|node| node.choice(&REASONS)).transpose()?,
+                text: table.optional("text").map(|node| Template::read(node, &names, uses)).transpose()?,
+            },
+            "busy" => Meaning::Busy,
+            "misconfigured" => Meaning::Misconfigured,
+            _ => Meaning::Unknown,
+        };
+        match table.members.values().next() {
+            Some(left) => Err(left.place.mistake(format!("does not belong to this rule for `{word}`"))),
+            None => Ok(Self { place: table.place, word, meaning, statuses, when }),
+        }
+    }
+
+    pub(super) fn matches(&self, response: &Response) -> Result<bool, Mistake> {
+        if !self.statuses.contains(&response.status) {
+            return Ok(false);
+        }
+        match &self.when {
+            Some(when) => when.is_true(&response.scope),
+            // A gateway's page says nothing about a booking.
+            None => Ok(!response.is_page || !matches!(self.word, "absent" | "booked" | "done" | "refused")),
+        }
+    }
+}
+
+/// Whether a status usually has this meaning. For example, a 409 may answer a copy of a request that is still booking, and a 500 may follow a
+/// booking.
+fn proves(status: u16, word: &str) -> bool {
+    match word {
+        "booked" | "done" | "found" | "list" => matches!(status, 200 | 201 | 204),
+        "absent" => matches!(status, 204 | 404 | 410),
+        "refused" => (400..500).contains(&status) && !matches!(status, 401 | 408 | 409 | 423 | 425 | 429),
+        "busy" => status == 429,
+        "misconfigured" => matches!(status, 301 | 307 | 308 | 400 | 401 | 403..=407 | 415),
+        _ => true,
+    }
+}
+
+/// A response as rules see it.
+pub(super) struct Response {
+    pub(super) status: u16,
+    pub(super) retry_after_s: u64,
+    /// `None` unless it is JSON, whatever its media type says.
+    pub(super) body: Option<Value>,
+    /// The body is neither empty nor JSON.
+    is_page: bool,
+    pub(super) scope: Scope,
+}
+
+impl Response {
+    /// `booking` has the names of the booking that the request was about.
+    pub(super) fn of(reply: &Reply, booking: &Scope) -> Self {
+        let header = |(name, value): (&reqwest::header::HeaderName, &reqwest::header::HeaderValue)| {
+            (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into())
+        };
+        let headers: Map<_, _> = reply.headers.iter().map(header).collect();
+        let mut names = json!({"status": reply.status, "headers": headers, "text": String::from_utf8_lossy(&reply.body)});
+        if let Ok(body) = serde_json::from_slice(&reply.body) {
+            names["body"] = body;
+        }
+        let scope = booking.and(&Scope::of(&names));
+        let body = names.get_mut("body").map(Value::take);
+        let is_page = body.is_none() && !reply.body.trim_ascii().is_empty();
+        Self { status: reply.status, retry_after_s: reply.retry_after_s, body, is_page, scope }
+    }
+
+    pub(super) fn refusal(&self, reason: Option<Reason>, text: Option<&Template>) -> Result<Refusal, Mistake> {
+        let text = text.map(|text| text.typed(&self.scope, "a text", |value| value.as_str().map(str::to_owned))).transpose()?;
+        let said = Refusal::said(self.status, None, text.as_deref());
+        Ok(Refusal { reason: reason.or(said.reason), ..said })
+    }
+}

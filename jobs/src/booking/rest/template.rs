@@ -1,0 +1,183 @@
+//! A value of the mapping: JSON in which a text that begins with `=` is an expression. The result of an expression is data. Nothing reads it as
+//! an expression, a path or JSON again, so a caller's text stays text.
+
+use std::collections::BTreeMap;
+
+use minijinja::value::{Serde, ValueKind, merge_maps};
+use serde_json::Value;
+
+use super::document::{Content, Mistake, Node, Place};
+use super::language::{self, Omit};
+use crate::booking::transcript;
+
+/// The most values in the result of an expression.
+const VALUE_LIMIT: usize = 200_000;
+
+/// The names that an expression can use, with their values.
+#[derive(Clone)]
+pub(super) struct Scope(minijinja::Value);
+
+impl Scope {
+    /// The members of the object are the names.
+    pub(super) fn of(object: &Value) -> Self {
+        Self(Serde(object).into())
+    }
+
+    pub(super) fn and(&self, other: &Self) -> Self {
+        Self(merge_maps([self.0.clone(), other.0.clone()]))
+    }
+}
+
+/// The names that expressions use, such as `item.room`, each with one of its places.
+#[derive(Debug, Default)]
+pub(super) struct Uses(pub(super) BTreeMap<String, Place>);
+
+impl Uses {
+    /// Whether an expression uses this name, a member of it, or the whole of which it is a member.
+    pub(super) fn has(&self, name: &str) -> bool {
+        let is_within = |part: &str, whole: &str| part.strip_prefix(whole).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+        self.0.keys().any(|used| is_within(used, name) || is_within(name, used))
+    }
+
+    /// The members of `whole` that expressions use.
+    pub(super) fn members<'a>(&'a self, whole: &'a str) -> impl Iterator<Item = (&'a str, &'a Place)> {
+        self.0.iter().filter_map(move |(used, place)| Some((used.strip_prefix(whole)?.strip_prefix('.')?.split('.').next()?, place)))
+    }
+
+    pub(super) fn add(&mut self, other: &Self) {
+        self.0.extend(other.0.clone());
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct Template {
+    pub(super) place: Place,
+    form: Form,
+}
+
+#[derive(Debug)]
+enum Form {
+    Literal(Value),
+    Expression { compiled: Box<minijinja::Expression<'static, 'static>>, is_secret: bool },
+    List(Vec<Template>),
+    Table(Vec<(String, Template)>),
+}
+
+impl Template {
+    /// Compiles a value whose expressions may use these `names`, and adds to `uses` what they do use.
+    pub(super) fn read(node: Node, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+        let form = match node.content {
+            Content::Scalar(value) => match value.as_str().and_then(|text| text.trim_start().strip_prefix('=')) {
+                Some(source) => return Self::expression(source, node.place, names, uses),
+                None => Form::Literal(value),
+            },
+            Content::List(list) => Form::List(list.into_iter().map(|node| Self::read(node, names, uses)).collect::<Result<_, _>>()?),
+            Content::Table(members) => {
+                let members = members.into_iter().map(|(name, node)| Ok((name, Self::read(node, names, uses)?)));
+                Form::Table(members.collect::<Result<_, Mistake>>()?)
+            }
+        };
+        Ok(Self { place: node.place, form })
+    }
+
+    /// As [`Template::read`], for a value that makes no sense as a plain text. A forgotten `=` would make every booking somebody else's.
+    pub(super) fn read_computed(node: Node, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+        let template = Self::read(node, names, uses)?;
+        match template.form {
+            Form::Literal(Value::String(_)) => Err(template.place.mistake("must be an expression, which begins with =")),
+            _ => Ok(template),
+        }
+    }
+
+    pub(super) fn expression(source: &str, place: Place, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+        let compiled = language::compile(source).map_err(|what| place.mistake(what))?;
+        let (mut used, mut is_secret) = (Vec::from_iter(compiled.undeclared_variables(true)), false);
+        used.sort();
+        for name in used {
+            let whole = name.split('.').next().unwrap_or_default();
+            if whole != "omit" && !names.contains(&whole) {
+                return Err(place.mistake(format!("uses `{whole}`; this place has {}", names.join(", "))));
+            }
+            is_secret |= matches!(whole, "secret" | "login");
+            uses.0.entry(name).or_insert_with(|| place.clone());
+        }
+        Ok(Self { place, form: Form::Expression { compiled: Box::new(compiled), is_secret } })
+    }
+
+    pub(super) fn literal(text: &str, place: Place) -> Self {
+        Self { place, form: Form::Literal(text.into()) }
+    }
+
+    /// `None`: the value is `omit`.
+    pub(super) fn optional(&self, scope: &Scope) -> Result<Option<Value>, Mistake> {
+        Ok(Some(match &self.form {
+            Form::Literal(value) => value.clone(),
+            Form::List(list) => list.iter().filter_map(|one| one.optional(scope).transpose()).collect::<Result<_, _>>()?,
+            Form::Table(members) => {
+                let member = |(name, one): &(String, Self)| one.optional(scope).map(|value| Some((name.clone(), value?))).transpose();
+                members.iter().filter_map(member).collect::<Result<_, _>>()?
+            }
+            Form::Expression { compiled, is_secret } => {
+                let value = compiled.eval(scope.0.clone()).map_err(|error| language::cause(&error));
+                let value = value.and_then(|value| json(&value, &mut { VALUE_LIMIT }).map_err(str::to_owned));
+                let Some(value) = value.map_err(|cause| self.place.mistake(format!("failed: {cause}")))? else { return Ok(None) };
+                if *is_secret {
+                    transcript::hide(&value);
+                }
+                value
+            }
+        }))
+    }
+
+    pub(super) fn value(&self, scope: &Scope) -> Result<Value, Mistake> {
+        self.optional(scope)?.ok_or_else(|| self.place.mistake("cannot be omitted"))
+    }
+
+    /// The value, if `convert` accepts it. `expected` says what it accepts.
+    pub(super) fn typed<T>(&self, scope: &Scope, expected: &str, convert: impl FnOnce(Value) -> Option<T>) -> Result<T, Mistake> {
+        convert(self.value(scope)?).ok_or_else(|| self.place.mistake(format!("did not give {expected}")))
+    }
+
+    pub(super) fn is_true(&self, scope: &Scope) -> Result<bool, Mistake> {
+        self.typed(scope, "true or false", |value| value.as_bool())
+    }
+}
+
+/// A text, an integer or a truth value as it stands in an address or a header.
+pub(super) fn as_text(value: Value) -> Option<String> {
+    match value {
+        Value::String(text) => Some(text),
+        Value::Number(number) if !number.is_f64() => Some(number.to_string()),
+        Value::Bool(value) => Some(value.to_string()),
+        _ => None,
+    }
+}
+
+/// The library's own conversion would write an undefined value as null.
+fn json(value: &minijinja::Value, left: &mut usize) -> Result<Option<Value>, &'static str> {
+    *left = left.checked_sub(1).ok_or("the result is too large")?;
+    if value.downcast_object_ref::<Omit>().is_some() {
+        return Ok(None);
+    }
+    let no_json = "the result is no JSON";
+    Ok(Some(match value.kind() {
+        ValueKind::Undefined => return Err("undefined value"),
+        ValueKind::None => Value::Null,
+        ValueKind::Bool | ValueKind::Number | ValueKind::String => {
+            serde_json::to_value(value).ok().filter(|value| !value.is_null()).ok_or(no_json)?
+        }
+        ValueKind::Seq | ValueKind::Iterable => {
+            value.try_iter().map_err(|_| no_json)?.filter_map(|one| json(&one, left).transpose()).collect::<Result<_, _>>()?
+        }
+        ValueKind::Map => {
+            let mut members = serde_json::Map::new();
+            for name in value.try_iter().map_err(|_| no_json)? {
+                if let Some(member) = json(&value.get_item(&name).map_err(|_| no_json)?, left)? {
+                    members.insert(name.as_str().ok_or(no_json)?.to_owned(), member);
+                }
+            }
+            Value::Object(members)
+        }
+        _ => return Err(no_json),
+    }))
+}

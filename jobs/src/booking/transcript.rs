@@ -1,0 +1,97 @@
+//! Prints the calls of `booking check`. Outside that command, these functions do nothing: a log must contain no body.
+
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::fmt::Display;
+
+use program::terminal::show;
+use reqwest::RequestBuilder;
+use serde_json::Value;
+
+use super::client::{Failed, Reply};
+
+/// A longer body is cut, in characters.
+const BODY_LIMIT: usize = 1500;
+
+#[derive(Default)]
+struct Transcript {
+    secrets: BTreeSet<String>,
+    doubts: BTreeSet<String>,
+}
+
+tokio::task_local! {
+    static TRANSCRIPT: RefCell<Transcript>;
+    static RESPONSE_IS_SECRET: ();
+}
+
+/// Prints the calls of `work`. Returns its result and the doubts of the adapter.
+pub(crate) async fn record<T>(work: impl Future<Output = T>) -> (T, BTreeSet<String>) {
+    TRANSCRIPT.scope(RefCell::default(), async { (work.await, TRANSCRIPT.with(RefCell::take).doubts) }).await
+}
+
+pub(super) async fn without_response_body<T>(work: impl Future<Output = T>) -> T {
+    RESPONSE_IS_SECRET.scope((), work).await
+}
+
+/// Never prints the texts in this value, however a request or a response encodes them.
+pub(super) fn hide(value: &Value) {
+    let _ = TRANSCRIPT.try_with(|transcript| match value {
+        Value::Array(list) => list.iter().for_each(hide),
+        Value::Object(members) => members.values().for_each(hide),
+        Value::String(text) if !text.is_empty() => {
+            let (json, form) = (value.to_string(), form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
+            transcript.borrow_mut().secrets.extend([text.clone(), json[1..json.len() - 1].to_owned(), form.replace('+', "%20")]);
+        }
+        _ => {}
+    });
+}
+
+/// Prints a line below the call.
+pub(super) fn note(line: impl Display) {
+    let _ = TRANSCRIPT.try_with(|transcript| show(&format!("    {}", transcript.borrow().shown(&line.to_string()))));
+}
+
+/// Notes something that makes the check fail. Returns false if no check runs.
+pub(super) fn doubt(line: impl Display) -> bool {
+    note(&line);
+    TRANSCRIPT.try_with(|transcript| transcript.borrow_mut().doubts.insert(line.to_string())).is_ok()
+}
+
+/// Describes a request before it is sent. Its headers are left out, because they carry the credentials.
+pub(super) fn describe(request: &RequestBuilder) -> Option<String> {
+    TRANSCRIPT.try_with(|_| ()).ok()?;
+    let request = request.try_clone()?.build().ok()?;
+    let body = request.body().and_then(reqwest::Body::as_bytes).unwrap_or_default();
+    Some(format!("> {} {} {}", request.method(), request.url(), String::from_utf8_lossy(body)))
+}
+
+/// Prints a request together with its response, so that calls at the same time do not mix.
+pub(super) fn exchanged(request: &str, reply: &Result<Reply, Failed>) {
+    note(request);
+    match reply {
+        Ok(reply) if RESPONSE_IS_SECRET.try_with(|()| ()).is_ok() => note(format_args!("< {}", reply.status)),
+        // The id may be in a header.
+        Ok(reply) if reply.body.is_empty() => {
+            let headers = reply.headers.iter().filter(|(name, _)| *name == "location" || name.as_str().starts_with("x-"));
+            note(format_args!("< {} {:?}", reply.status, headers.collect::<Vec<_>>()));
+        }
+        Ok(reply) => note(format_args!("< {} {}", reply.status, String::from_utf8_lossy(&reply.body))),
+        Err(Failed::NotSent) => note("< no connection"),
+        Err(Failed::Unknown(why)) => note(format_args!("< {why}")),
+    }
+}
+
+impl Transcript {
+    /// The text on one line, without secrets, and cut after that.
+    fn shown(&self, text: &str) -> String {
+        let mut secrets = Vec::from_iter(&self.secrets);
+        // One secret may be a part of another.
+        secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
+        let text = secrets.into_iter().fold(text.to_owned(), |text, secret| text.replace(secret, "***"));
+        let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        match line.char_indices().nth(BODY_LIMIT) {
+            Some((end, _)) => format!("{} ...", &line[..end]),
+            None => line,
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! `reservation-ctl booking`
+
+use std::error::Error;
+
+use clap::Subcommand;
+use entity::extras::Extras;
+use entity::tables::reservation::Details;
+use program::terminal::{print_error, show};
+use serde::Deserialize as _;
+use serde_json::{Map, Value, json};
+
+use crate::booking::{check, sample};
+use crate::config::{self, BookingArgs, KeyArgs};
+
+#[derive(Debug, Subcommand)]
+pub enum BookingCommand {
+    /// Try the settings on the booking system; it only reads, unless you add --book
+    Check {
+        /// Make real bookings of this item_code, change them and cancel them
+        #[arg(long, value_name = "ITEM")]
+        book: Option<String>,
+        /// More members of the request, such as '{"starts_at":"2031-07-01T10:00:00Z","contact":{"email":"me@example.com"}}'
+        #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
+        with: Option<Map<String, Value>>,
+    },
+}
+
+fn members(text: &str) -> Result<Map<String, Value>, String> {
+    serde_json::from_str(text).map_err(|error| format!("not a JSON object: {error}"))
+}
+
+/// Runs the command, which prints its steps, and returns its conclusion. It needs no database.
+///
+/// # Errors
+/// The last line of what is wrong. The lines before it are printed.
+pub async fn run(
+    booking: &BookingArgs,
+    keys: &KeyArgs,
+    BookingCommand::Check { book, with }: &BookingCommand,
+) -> Result<String, Box<dyn Error>> {
+    config::check(booking, keys)?;
+    let url = booking.booking_url.clone().ok_or("BOOKING_URL is not set: name the address of your booking system")?;
+    let origin = url.origin().ascii_serialization();
+    let (system, settings) = (config::booking_system(booking, url, None)?, config::settle_settings(booking, keys));
+    let request = book.as_deref().map(|item| request(item, with.clone().unwrap_or_default())).transpose()?;
+    let items: Vec<_> = booking.rest.mapping().iter().flat_map(|mapping| mapping.item_codes()).filter_map(sample).collect();
+    match book {
+        Some(item) => show(&format!("This check makes REAL bookings of {item} at {origin}, changes them and cancels them.")),
+        None if !settings.capabilities.lookup => return Err("with BOOKING_LOOKUP=false there is nothing to read; add --book ITEM".into()),
+        None => {}
+    }
+    if let Err(wrong) = check::run(&*system, &settings, &items, request.as_ref()).await {
+        wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
+        return Err("the check failed".into());
+    }
+    if book.is_none() {
+        return Ok(
+            "OK: the system answers lookups.\nNot verified: that a lookup finds a booking, and all that writes. Add --book ITEM.".into()
+        );
+    }
+    let repetitions = match settings.capabilities.idempotent {
+        true => "how long the system recognises a repeated request",
+        false => "repeated requests: the settings claim no deduplication, so none was sent",
+    };
+    let open =
+        [repetitions, "how late a booking may show under load", "a list with a second page", "refusals, such as sold out", "other items"];
+    Ok(format!("OK: the system did what the settings claim, and no booking is left.\nNot verified:\n- {}", open.join("\n- ")))
+}
+
+fn request(item_code: &str, with: Map<String, Value>) -> Result<(Details, Extras), String> {
+    let mut request = json!({"item_code": item_code, "quantity": 1, "reserved_by": "Connection Check"});
+    for (name, value) in &with {
+        request[name] = value.clone();
+    }
+    let wrong = |error| format!("--with: {error}");
+    let (details, extras) = (Details::deserialize(&request).map_err(wrong)?, Extras::deserialize(&request).map_err(wrong)?);
+    let kept = [json!(details), json!(extras)];
+    match with.iter().find(|(name, value)| !value.is_null() && kept.iter().all(|part| part[name].is_null())) {
+        Some((name, _)) => Err(format!("--with: a reservation has no member `{name}`")),
+        None => Ok((details, extras)),
+    }
+}
