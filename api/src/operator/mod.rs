@@ -204,9 +204,9 @@ impl OperatorApi {
         confirmed_status: Query<Option<String>>,
         list: Binary<Vec<u8>>,
     ) -> Result<Json<ListReadingBody>> {
-        operator(request, &LIST_FORMAT)?;
+        let (service, _) = operator(request, &LIST_FORMAT)?;
         let format = list_format(encoding.0, reference_column.0, booking_id_column.0, status_column.0, confirmed_status.0)?;
-        Ok(Json(read_list(list.0, format, false).await?.into()))
+        Ok(Json(read_list(&service.operator, list.0, format, false).await?.into()))
     }
 
     /// Show what the booking system's list says about the unknown keys
@@ -243,7 +243,7 @@ impl OperatorApi {
         let complete_at = complete_at.0.map(|at| Timestamp::parse(&at)).transpose();
         let complete_at = complete_at.map_err(|error| refused(format!("`complete_at` is {error}.")))?;
         let format = list_format(encoding.0, reference_column.0, booking_id_column.0, status_column.0, confirmed_status.0)?;
-        let export = read_list(list.0, format, complete_at.is_some()).await?;
+        let export = read_list(&service.operator, list.0, format, complete_at.is_some()).await?;
         let evidence = service.operator.evidence_of(&export, complete_at).await.map_err(problem)?;
         let (keys, filter) = (service.keys.clone(), filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0));
         let page = service.storage(async move { keys.list(&filter).await }).await?;
@@ -310,9 +310,11 @@ fn list_format(
 }
 
 /// A long list takes seconds, for which callers' requests must not wait.
-async fn read_list(bytes: Vec<u8>, format: ExportFormat, complete: bool) -> Result<Export, Problem> {
-    let read =
-        tokio::task::spawn_blocking(move || booking_list::examine(&bytes, &format, complete)).await.map_err(|_| Problem::internal())?;
+async fn read_list(operator: &Operator, bytes: Vec<u8>, format: ExportFormat, complete: bool) -> Result<Export, Problem> {
+    let forms = operator.forms().await.map_err(problem)?;
+    let read = tokio::task::spawn_blocking(move || booking_list::examine_with(&bytes, &format, complete, &forms))
+        .await
+        .map_err(|_| Problem::internal())?;
     read.map_err(|error| refused(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error)))
 }
 

@@ -1,7 +1,7 @@
 //! Knows the columns by their names, and reads a row by them.
 
-use super::cells::{begins_a_reference, is_real_id, is_rounded, plain, references, unquoted};
-use super::{Export, ExportError, ExportFormat, Flaw, Table};
+use super::cells::{begins_a_reference, is_real_id, is_rounded, plain, unquoted};
+use super::{Export, ExportError, ExportFormat, Flaw, Forms, Table};
 use crate::operator::bookings::{Listed, Standing};
 
 // All names and words are in `plain` letters. Of several names, the best comes first. OCTO has `resellerReference` and `id`.
@@ -160,15 +160,15 @@ impl Columns {
         }
     }
 
-    pub(super) fn read<'a>(&self, cells: &'a [String]) -> Result<Row<'a>, Flaw> {
+    pub(super) fn read<'a>(&self, cells: &'a [String], forms: &Forms) -> Result<Row<'a>, Flaw> {
         // A comma or a line break in a name has moved the other cells.
         if cells.len() != self.names.len() {
             return Err(Flaw::Fields { found: cells.len(), expected: self.names.len() });
         }
         let cell = |at: usize| unquoted(&cells[at]);
         let (named, booking_id) = (cell(self.reference), cell(self.booking_id[0]).to_owned());
-        let mut references = references(named);
-        match references.pop() {
+        let mut references = forms.references(named);
+        match references.pop().or_else(|| forms.fits(named).then(|| named.to_owned())) {
             None if begins_a_reference(named) => Err(Flaw::BrokenReference),
             None => Ok(Row::Other { reference: named.into(), booking_id }),
             Some(_) if !references.is_empty() => Err(Flaw::SeveralReferences),

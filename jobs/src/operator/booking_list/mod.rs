@@ -10,6 +10,7 @@
 mod cells;
 mod columns;
 mod error;
+mod forms;
 mod json;
 mod rows;
 #[cfg(test)]
@@ -22,9 +23,9 @@ use entity::timestamp::Timestamp;
 
 use super::bookings::{Listed, Standing, created_at_ms};
 use crate::process::text_file;
-use cells::references;
 use columns::{Columns, Row};
 pub use error::{ExportError, Flaw, ListError, Place};
+pub use forms::Forms;
 
 /// How a workbook, an old workbook and a compressed file begin.
 const NO_TEXT: [&[u8]; 3] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0", b"\x1f\x8b"];
@@ -102,6 +103,8 @@ pub struct Export {
     pub skipped: Vec<(Place, Flaw)>,
     /// References that stand in a skipped row, or only outside the column of references.
     pub unread: BTreeSet<String>,
+    /// Bookings that are not cancelled, and whose reference has the look of a [form](Forms) that we do not know, as after a restore.
+    pub forgotten: Vec<Listed>,
     /// The quantities, by reference. A booking with several rows has none.
     pub quantities: BTreeMap<String, i32>,
 }
@@ -127,16 +130,24 @@ struct Table {
 /// # Errors
 /// The list shows nothing about any key. A single row that cannot be read is no error: see [`Export::skipped`].
 pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Export, ExportError> {
+    examine_with(bytes, format, complete, &Forms::default())
+}
+
+/// As [`examine`], for a list that may have these `forms` in place of our references.
+///
+/// # Errors
+/// As [`examine`].
+pub fn examine_with(bytes: &[u8], format: &ExportFormat, complete: bool, forms: &Forms) -> Result<Export, ExportError> {
     let text = decode(bytes, format.list.encoding.unwrap_or(UTF_8))?;
-    let mut anywhere: BTreeSet<String> = text.lines().flat_map(references).collect();
+    let mut anywhere: BTreeSet<String> = text.lines().flat_map(|line| forms.references(line)).collect();
     let table = if text.trim_start().starts_with(['[', '{']) { json::read(&text, format, complete)? } else { rows::read(&text, format)? };
     let columns = Columns::find(&table, format)?;
     let mut export = columns.describe();
     let (mut not_cancelled, mut listed) = (BTreeSet::new(), BTreeSet::new());
     for (place, cells) in &table.rows {
         // JSON may escape a reference, so the text does not show all of them.
-        let in_row = cells.iter().flat_map(|cell| references(cell));
-        match columns.read(cells) {
+        let in_row = cells.iter().flat_map(|cell| forms.references(cell));
+        match columns.read(cells, forms) {
             Err(flaw) => {
                 export.skipped.push((*place, flaw));
                 export.unread.extend(in_row);
@@ -144,6 +155,9 @@ pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Ex
             }
             Ok(Row::Other { reference, booking_id }) if reference.is_empty() && booking_id.is_empty() => {}
             Ok(Row::Other { reference, booking_id }) => export.list.others.push((reference, booking_id)),
+            Ok(Row::Ours { booking, standing, .. }) if forms.fits(&booking.reference) => {
+                export.forgotten.extend((standing != Standing::Cancelled).then_some(booking));
+            }
             Ok(Row::Ours { booking, standing, quantity }) => {
                 let reference = &booking.reference;
                 match standing {
@@ -169,7 +183,7 @@ pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Ex
     for reference in not_cancelled.into_iter().filter(|reference| list.cancelled.remove(reference)) {
         list.unconfirmed.entry(reference).or_insert_with(|| PARTLY_CANCELLED.into());
     }
-    match (list.ours.is_empty() && export.skipped.is_empty(), list.others.len()) {
+    match (list.ours.is_empty() && export.skipped.is_empty() && export.forgotten.is_empty(), list.others.len()) {
         (true, 0) => Err(ListError::Empty.into()),
         (true, others) => Err(ListError::NothingOfOurs(others).into()),
         (false, _) => Ok(export),

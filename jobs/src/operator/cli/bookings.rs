@@ -34,7 +34,7 @@ pub async fn run(
     operator: &Operator,
     BookingsCommand::Compare { file, format, complete }: &BookingsCommand,
 ) -> Result<String, Box<dyn Error>> {
-    let Export { list, skipped, unread, quantities, .. } = read_list(file.as_deref(), format, *complete)?;
+    let Export { list, skipped, unread, quantities, forgotten, .. } = read_list(operator, file.as_deref(), format, *complete).await?;
     // "Nothing is missing" must not mean "nothing was read". A total below the list hides no booking.
     let may_hide_a_booking = |flaw: &Flaw| list.ours.is_empty() || !unread.is_empty() || !matches!(flaw, Flaw::Fields { .. });
     if let Some((place, flaw)) = skipped.iter().find(|(_, flaw)| may_hide_a_booking(flaw)) {
@@ -49,6 +49,10 @@ pub async fn run(
     };
     for (reference, booking_id) in &list.others {
         line("other sales channel", if reference.is_empty() { "-" } else { reference }, booking_id, "");
+    }
+    for Listed { reference, booking_id } in &forgotten {
+        differences += 1;
+        line("missing", reference, booking_id, "");
     }
     for listed in &list.ours {
         let standing = list.standing(&listed.reference);
@@ -88,6 +92,6 @@ pub async fn run(
         }
     }
     let others = if list.others.is_empty() { String::new() } else { format!(", {} of other sales channels", list.others.len()) };
-    let _ = writeln!(text, "{} compared, {differences} need attention{others}", list.ours.len());
+    let _ = writeln!(text, "{} compared, {differences} need attention{others}", list.ours.len() + forgotten.len());
     Ok(text)
 }

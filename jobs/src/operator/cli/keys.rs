@@ -54,7 +54,7 @@ pub enum KeysCommand {
     Settle(Settle),
     /// Make the reservation of a booking that a restored database has forgotten
     Adopt {
-        /// The reference of the booking
+        /// The reference of the booking, as the booking system shows it
         #[arg(value_parser = reference)]
         reference: String,
         /// Its id in the booking system
@@ -174,8 +174,25 @@ impl From<&Name> for KeyName {
     }
 }
 
+const NO_REFERENCE: &str = "a reference is a UUID of version 7, or has the form that BOOKING_MAPPING gives it";
+
 fn reference(text: &str) -> Result<String, String> {
-    bookings::reference(text).ok_or_else(|| "a reference is a UUID of version 7".into())
+    // A form has at least 64 bits.
+    let may_be_a_form = text.len() > 12 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    bookings::reference(text).or_else(|| may_be_a_form.then(|| text.to_owned())).ok_or_else(|| NO_REFERENCE.into())
+}
+
+/// The id of the reservation of a reference. A form that nobody knows cannot be turned back, so it gets a new id and is returned beside it.
+async fn reservation_id<'a>(operator: &Operator, reference: &'a str) -> Result<(String, Option<&'a str>), Box<dyn Error>> {
+    if reference.contains('-') {
+        return Ok((reference.to_owned(), None));
+    }
+    let forms = operator.forms().await?;
+    match forms.references(reference).pop() {
+        _ if !forms.fits(reference) => Err(NO_REFERENCE.into()),
+        Some(known) => Ok((known, None)),
+        None => Ok((uuid::Uuid::now_v7().to_string(), Some(reference))),
+    }
 }
 
 fn state(name: &str) -> Result<KeyState, String> {
@@ -243,9 +260,10 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
         }
         KeysCommand::Settle(settle) => many::settle(operator, settle).await,
         KeysCommand::Adopt { reference, booking_id, booking_reference, account, client_reference, booked, action } => {
+            let (reference, form) = reservation_id(operator, reference).await?;
             let listed = Listed { reference: reference.clone(), booking_id: booking_id.clone() };
             let said = (!action.dry_run).then(|| action.said("adopted"));
-            let (known_as, given) = (booking_reference.as_deref(), booked.as_ref().map(Into::into));
+            let (known_as, given) = (booking_reference.as_deref().or(form), booked.as_ref().map(Into::into));
             let details = operator.adopt(listed, known_as, account.clone(), client_reference.clone(), given, said.as_ref()).await?;
             let is = action.would("is a");
             Ok(format!("{reference} {is} confirmed reservation of {account}: {} {}\n", details.quantity, printable(&details.item_code)))

@@ -105,7 +105,7 @@ pub(super) async fn look_again(operator: &Operator, which: &OneOrAll, action: &A
 }
 
 pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<String, Box<dyn Error>> {
-    let export = read_list(Some(settle.bookings.as_path()), &settle.format, settle.complete)?;
+    let export = read_list(operator, Some(settle.bookings.as_path()), &settle.format, settle.complete).await?;
     let evidence = operator.evidence_of(&export, settle.listed_at).await?;
     let name = operator_name();
     let by = settle.reason.as_deref().filter(|_| settle.apply).map(|reason| (reason, &*name));

@@ -19,6 +19,7 @@ use entity::tables::operator_action::OperatorAction;
 
 pub use command::{Command, Settings, uses_setting};
 
+use super::Operator;
 use super::booking_list::{self, Export, ExportFormat};
 use crate::booking::is_booking_id;
 
@@ -52,7 +53,7 @@ fn booking_id(text: &str) -> Result<String, String> {
 }
 
 /// Reads a list of bookings; `-` or no file is standard input.
-fn read_list(file: Option<&Path>, format: &ExportFormat, complete: bool) -> Result<Export, String> {
+async fn read_list(operator: &Operator, file: Option<&Path>, format: &ExportFormat, complete: bool) -> Result<Export, String> {
     let (name, bytes) = match file.filter(|file| file.as_os_str() != "-") {
         Some(file) => (file.display().to_string(), std::fs::read(file)),
         None => {
@@ -61,7 +62,8 @@ fn read_list(file: Option<&Path>, format: &ExportFormat, complete: bool) -> Resu
         }
     };
     let bytes = bytes.map_err(|error| format!("{name}: {error}"))?;
-    booking_list::examine(&bytes, format, complete).map_err(|error| format!("{name}: {error}"))
+    let forms = operator.forms().await.map_err(|error| error.to_string())?;
+    booking_list::examine_with(&bytes, format, complete, &forms).map_err(|error| format!("{name}: {error}"))
 }
 
 /// The name for the audit, as `sudo` or the login set it.

@@ -1,0 +1,77 @@
+//! Our references as a booking system shows them that accepts no UUID. Such a form is a hash, so only the database can say whose it is.
+
+use std::collections::HashMap;
+
+use entity::key::KeyState;
+use entity::lifecycle::KeyFilter;
+use entity::tables::reservation;
+use unicode_normalization::UnicodeNormalization as _;
+
+use super::cells;
+use crate::operator::{Operator, OperatorError};
+
+/// Reservations that are read at once.
+const PAGE: u64 = 1000;
+
+/// The forms of all references that we know. The default is for a system that shows them as they are.
+#[derive(Debug, Default)]
+pub struct Forms {
+    /// `None`: there are no forms.
+    length: Option<usize>,
+    /// The ids of the reservations, by their forms in capitals.
+    ids: HashMap<String, String>,
+}
+
+impl Forms {
+    /// Whether the text looks like a form, known or not.
+    pub(crate) fn fits(&self, text: &str) -> bool {
+        self.length == Some(text.len()) && text.bytes().all(|byte| byte.is_ascii_alphanumeric())
+    }
+
+    /// As [`cells::references`], and the ids of the known forms in the field.
+    pub(crate) fn references(&self, field: &str) -> Vec<String> {
+        let mut found = cells::references(field);
+        let Some(length) = self.length else { return found };
+        let field = field.nfkc().collect::<String>().to_ascii_uppercase();
+        for word in field.split(|c: char| !c.is_ascii_alphanumeric()) {
+            for id in (length..=word.len()).filter_map(|end| self.ids.get(&word[end - length..end])) {
+                if !found.contains(id) {
+                    found.push(id.clone());
+                }
+            }
+        }
+        found
+    }
+}
+
+impl Operator {
+    /// Computes the forms. If the booking system has any, this reads every reservation.
+    ///
+    /// # Errors
+    /// The database cannot be read.
+    pub async fn forms(&self) -> Result<Forms, OperatorError> {
+        let any = uuid::Uuid::nil().to_string();
+        let Some(booking) = self.booking.as_ref().filter(|booking| booking.form_of(&any) != any) else { return Ok(Forms::default()) };
+        let mut ids = HashMap::new();
+        // Keys come first: one that is settled meanwhile has its reservation by then.
+        for state in [KeyState::InProgress, KeyState::OutcomeUnknown, KeyState::Released] {
+            let mut filter = KeyFilter { state: Some(state), ..KeyFilter::default() };
+            loop {
+                let page = self.next_page(&mut filter).await?;
+                if page.is_empty() {
+                    break;
+                }
+                ids.extend(page.into_iter().map(|key| (booking.form_of(&key.reservation_id).to_ascii_uppercase(), key.reservation_id)));
+            }
+        }
+        let mut after = String::new();
+        loop {
+            let page = reservation::page(self.keys.db(), &after, PAGE).await?;
+            let Some(last) = page.last() else { return Ok(Forms { length: Some(booking.form_of(&any).len()), ids }) };
+            after.clone_from(&last.id);
+            for one in page {
+                ids.insert(booking.form_of(one.booked_as.as_ref().unwrap_or(&one.id)).to_ascii_uppercase(), one.id);
+            }
+        }
+    }
+}
