@@ -40,6 +40,9 @@ pub struct Arguments {
     /// Measure each server once more with traces, which are sent to a collector
     #[arg(long)]
     pub traces: bool,
+    /// Measure new keys once more with BOOKING_PROTOCOL=rest, and compare that with our own protocol
+    #[arg(long)]
+    pub mapped: bool,
     /// Another build of `api` instead of the one in this folder; repeat it to compare several side by side
     #[arg(long, value_name = "NAME=PATH", value_parser = pair)]
     pub server: Vec<(String, String)>,

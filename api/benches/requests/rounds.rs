@@ -11,6 +11,8 @@ use crate::workload::Workload;
 use crate::{Outcome, unless_stopped};
 use crate::{growth, metrics, table};
 
+const MAPPING: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/benches/requests/mapping.toml");
+
 #[derive(Clone, Copy)]
 pub enum Subject<'a> {
     Server { server: &'a Server, variant: Variant },
@@ -24,6 +26,8 @@ pub enum Variant {
     Uncached,
     /// Sends its traces to a collector. The booking system takes its place.
     Traced,
+    /// Books through `mapping.toml`.
+    Mapped,
 }
 
 impl Variant {
@@ -32,6 +36,7 @@ impl Variant {
             Self::Usual => "",
             Self::Uncached => ", ANSWER_CACHE=off",
             Self::Traced => ", with traces",
+            Self::Mapped => ", with a mapping",
         }
     }
 }
@@ -78,6 +83,7 @@ async fn measure(arguments: &Arguments, servers: &Servers, limits: &Limits) -> O
                         Variant::Usual => &[],
                         Variant::Uncached => &[("ANSWER_CACHE", "off")],
                         Variant::Traced => &[("OTEL_EXPORTER_OTLP_ENDPOINT", &*collector)],
+                        Variant::Mapped => &[("BOOKING_PROTOCOL", "rest"), ("BOOKING_MAPPING", MAPPING), ("BOOKING_TOKEN", "secret")],
                     };
                     load.run(&servers.start(server, settings)?).await
                 }
@@ -110,6 +116,9 @@ fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<Cell<'a>> {
                         continue;
                     }
                     add(Subject::Server { server, variant: Variant::Usual }, workload, connections);
+                    if arguments.mapped && workload == Workload::Fresh {
+                        add(Subject::Server { server, variant: Variant::Mapped }, workload, connections);
+                    }
                     if arguments.traces {
                         add(Subject::Server { server, variant: Variant::Traced }, workload, connections);
                     }

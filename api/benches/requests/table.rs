@@ -5,7 +5,7 @@ use clap::ValueEnum as _;
 use crate::arguments::Arguments;
 use crate::limit::Limit;
 use crate::load::Figures;
-use crate::rounds::{Cell, Subject};
+use crate::rounds::{Cell, Subject, Variant};
 use crate::workload::Workload;
 
 pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
@@ -46,6 +46,12 @@ pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
         if let Some(mut row) = row(cells, cell) {
             row.extend(first.iter().map(|_| ratio(cell, cells.iter().find(|other| other.conditions() == cell.conditions()))));
             println!("| {} |", row.join(" | "));
+        }
+    }
+    // The same server with our own protocol is the cell before.
+    for (own, mapped) in cells.iter().zip(cells.iter().skip(1)) {
+        if matches!(mapped.subject, Subject::Server { variant: Variant::Mapped, .. }) {
+            println!("\nmapping ÷ own protocol, {}: {}", mapped.name(), ratio(mapped, Some(own)));
         }
     }
 }
