@@ -11,15 +11,16 @@ CARGO_DENY_VERSION := 0.19.0
 # The same storm every time; more of it by make chaos.
 SHORT_STORM := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= cargo test -q -p api --test chaos -- --test-threads=2
 
-SHORT_REQUESTS := cargo bench --profile dev -p api --bench requests -- --check
+SHORT_REQUESTS := cargo bench --profile dev -p api --bench requests -- --check --mapped
 SHORT_RUSH := cargo bench --profile dev -p api --bench requests -- --check --rush --side-by-side
 SHORT_INSTRUCTIONS := cargo bench --profile dev -p api --bench requests -- --check --instructions --database sqlite
 SHORT_BACKLOG := cargo bench --profile dev -p api --bench backlog -- --leases 200 --expired 5000 --rate 10 --quiet 1
 
 CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_DEB_VERSION := 3.8.0
+JSON_SERVER_VERSION := 0.17.4
 
-.PHONY: package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser lint lint-openapi openapi chaos bench backlog bench-short planted mutants deny tools sql test-docs
+.PHONY: package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix lint lint-openapi openapi chaos bench backlog bench-short planted mutants deny tools sql test-docs
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -34,6 +35,11 @@ test: build tools ## run the server's tests and a short storm, on SQLite and on 
 tools:
 	.ci/needs "ls /usr/sbin/pgbouncer || command -v pgbouncer" pgbouncer
 	.ci/needs "promtool --version" prometheus
+	.ci/needs "npm --version" nodejs npm
+	[ -e target/json-server/node_modules/.bin/json-server ] || npm install --silent --no-audit --no-fund --ignore-scripts --prefix target/json-server json-server@$(JSON_SERVER_VERSION)
+
+test-pretix: build ## install pretix (600 MB), start it on loopback, and test mappings/pretix.toml against it
+	.ci/with-postgres .ci/with-pretix cargo test --workspace --test it pretix:: -- --ignored --nocapture --test-threads=1
 
 test-docs: build tools ## run the commands in the pages, and test the alert rules
 	.ci/readme README.md

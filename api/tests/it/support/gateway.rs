@@ -48,13 +48,19 @@ pub const FAULTS: [Fault; 8] = [
 #[derive(Clone)]
 pub struct Gateway {
     pub port: u16,
+    /// Longer than `BOOKING_TIMEOUT`, which is 1 s in most tests.
+    late: Duration,
     to: u16,
     faults: Arc<Mutex<Vec<(String, Call, Fault)>>>,
 }
 
 impl Gateway {
     pub async fn to(to: u16) -> Self {
-        let gateway = Self { port: 0, to, faults: Arc::default() };
+        Self::with_timeout(to, Duration::from_secs(1)).await
+    }
+
+    pub async fn with_timeout(to: u16, booking_timeout: Duration) -> Self {
+        let gateway = Self { port: 0, late: booking_timeout + Duration::from_millis(300), to, faults: Arc::default() };
         // The service sees a broken connection if this fails.
         let port = mock::serve(&gateway, |gateway, wire| async move { drop(gateway.carry(wire).await) }).await;
         Self { port, ..gateway }
@@ -91,8 +97,7 @@ impl Gateway {
                 caller.write(&encode(&self.forward(&request).await?, None)).await
             }
             Some(Fault::Late) => {
-                // BOOKING_TIMEOUT is 1 s.
-                tokio::time::sleep(Duration::from_millis(1300)).await;
+                tokio::time::sleep(self.late).await;
                 self.forward(&request).await.map(drop)
             }
             Some(Fault::Compressed) => caller.write(&encode(&self.forward(&request).await?, Some("gzip"))).await,
@@ -101,8 +106,8 @@ impl Gateway {
 
     fn take_fault(&self, request: &Message) -> Option<Fault> {
         let target = request.start_line.strip_prefix("POST ")?.split(' ').next()?;
-        let call = match target.rsplit('/').next()? {
-            "bookings" => Call::Create,
+        let call = match target.trim_end_matches('/').rsplit('/').next()? {
+            "bookings" | "orders" => Call::Create,
             "confirm" => Call::Confirm,
             _ => return None,
         };

@@ -12,6 +12,7 @@ pub mod h2;
 pub mod ledger;
 pub mod link;
 pub mod pgbouncer;
+pub mod real_systems;
 pub mod receiver;
 pub mod service;
 pub mod upstream;

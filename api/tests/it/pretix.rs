@@ -1,0 +1,134 @@
+//! `mappings/pretix.toml` against the real pretix. `make test-pretix` installs it and runs these tests.
+
+use std::collections::BTreeMap;
+
+use super::adapters::{self, Subject};
+use super::support::Engine;
+use super::support::case::run;
+use super::support::gateway::Gateway;
+use super::support::prelude::*;
+use super::support::real_systems::{Edits, Pretix};
+use super::support::service::Setup;
+
+impl Subject for Pretix {
+    fn name(&self) -> String {
+        "pretix".into()
+    }
+
+    fn gateway(&self) -> &Gateway {
+        &self.gateway
+    }
+
+    fn service(&self, case: &Case) -> Setup {
+        self.program(case, "api", &[])
+    }
+
+    async fn bookings(&self, _: &Service) -> BTreeMap<String, (usize, usize)> {
+        let mut guests = BTreeMap::<_, (usize, usize)>::new();
+        for order in self.orders().await {
+            guests.entry(order["positions"][0]["attendee_name"].as_str().expect("a guest").to_owned()).or_default().0 += 1;
+        }
+        guests
+    }
+}
+
+fn request(quantity: u32) -> Value {
+    json!({"item_code": "ROOM-101", "quantity": quantity, "reserved_by": "hanako"})
+}
+
+#[test]
+#[ignore = "needs pretix"]
+fn it_passes_the_conformance_suite() {
+    let pretix = async || Pretix::with_product("0.00", 1000).await;
+    run(Engine::Sqlite, "faults", async |case| adapters::books_once_whatever_breaks(case, &pretix().await).await);
+    run(Engine::Sqlite, "crashes", async |case| adapters::books_once_after_a_crash(case, &pretix().await).await);
+    for storm in adapters::storms() {
+        run(Engine::Postgres, "storm", async |case| adapters::survives_a_storm(case, &pretix().await, storm).await);
+    }
+}
+
+#[test]
+#[ignore = "needs pretix"]
+fn tickets_are_booked_sold_out_changed_and_cancelled() {
+    run(Engine::Sqlite, "tickets", async |case| {
+        for price in ["0.00", "23.00"] {
+            let pretix = Pretix::with_product(price, 3).await;
+            let service =
+                pretix.program(case, "api", &[("max_quantity = 10", "max_quantity = 10\nrequires = \"contact.email\"")]).start().await;
+            service.settle(&case.key(), &request(1)).await.expect_problem(422, "booking-rejected");
+            let request = |quantity| changed(&request(quantity), json!({"contact": {"email": "hanako@example.com"}}));
+            let booked = service.settle(&case.key(), &request(2)).await.expect_reserved();
+            let code = booked.json()["booking_id"].clone();
+            let sold_out = service.settle(&case.key(), &request(2)).await;
+            assert_eq!(sold_out.expect_problem(422, "booking-rejected").json()["reason"], "sold_out");
+            let dated = changed(&request(1), json!({"starts_at": "2031-07-01T10:00:00Z"}));
+            service.settle(&case.key(), &dated).await.expect_problem(422, "booking-rejected");
+
+            let change = async |change| service.patch(&booked.id(), &case.key(), &booked.etag(), &change).until_final().await;
+            change(json!({"quantity": 3})).await.expect_problem(422, "booking-rejected");
+            assert_eq!(change(json!({"note": "aisle"})).await.status, 200);
+            let [order] = &pretix.orders().await[..] else { panic!("one order") };
+            assert_eq!((&order["code"], &order["status"], &order["comment"]), (&code, &json!("p"), &json!("aisle")));
+            assert_eq!((order["positions"].as_array().unwrap().len(), &order["email"]), (2, &json!("hanako@example.com")));
+            service.delete(&booked.id()).until_final().await.expect_no_content();
+            assert!(pretix.orders().await.is_empty());
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs pretix"]
+fn a_wrong_product_is_no_final_refusal() {
+    run(Engine::Sqlite, "wrong product", async |case| {
+        let pretix = Pretix::with_product("0.00", 3).await;
+        let service = pretix.program(case, "api", &[("item.product,", "item.product + 100000,")]).start().await;
+        service.post(&case.key(), &request(1)).await.expect_problem(502, "booking-system-misconfigured");
+    });
+}
+
+#[test]
+#[ignore = "needs pretix"]
+fn the_check_passes_the_mapping_and_catches_wrong_ones() {
+    run(Engine::Sqlite, "check", async |case| {
+        let pretix = Pretix::with_product("0.00", 100).await;
+        let check = |edits: Edits<'_>| pretix.program(case, "jobs", edits).arguments(["booking", "check", "--book", "ROOM-101"]);
+        let passed = check(&[]).run().await;
+        assert!(!passed.expect_success().stdout.contains(&pretix.token) && pretix.orders().await.is_empty());
+        let quantity = [("[\"note\"]", "[\"note\", \"quantity\"]\njson.positions = \"= [{'item': item.product}] * quantity\"")];
+        for (setup, expected) in [
+            (check(&[]).set("BOOKING_TOKEN", "wrong"), "answers 401"),
+            (check(&[("query.code", "query.cod")]), "ignores the filter"),
+            (check(&[("body.results", "body.result")]), "`find.rules.rows` failed"),
+            (check(&[("\"/orders/\"", "\"/events/other/orders/\"")]), "does not find the booking"),
+            (check(&[("409, is = \"undecided\"", "409, is = \"refused\"")]), "says that 409 is `refused`"),
+            (check(&quantity), "a change that the booking does not show"),
+        ] {
+            let exit = setup.run().await;
+            assert!(exit.status != Some(0) && exit.stderr.contains(expected), "{expected}: {exit:?}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs pretix"]
+fn a_rush_of_300_callers_gets_the_100_seats() {
+    run(Engine::Postgres, "rush", async |case| {
+        let pretix = Pretix::with_product("0.00", 100).await;
+        let service = pretix.service(case).start().await;
+        let caller = async |number: u32| {
+            let (key, body) = (case.key(), changed(&request(1), json!({"reserved_by": format!("guest {number}")})));
+            loop {
+                let reply = service.post(&key, &body).await;
+                if reply.is_final() {
+                    return reply;
+                }
+                sleep_ms(1000 * reply.retry_after()).await;
+            }
+        };
+        let replies = together((0..300).map(caller)).await;
+        let sold_out = replies.iter().filter(|reply| reply.json()["reason"] == "sold_out").count();
+        let booked = replies.iter().filter(|reply| reply.status == 201).count();
+        assert_eq!((booked, sold_out, pretix.orders().await.len(), pretix.bookings(&service).await.len()), (100, 200, 100, 100));
+        assert_eq!(case.database.number("SELECT count(*) AS n FROM idempotency_key WHERE state <> 'completed'").await, 0);
+    });
+}
