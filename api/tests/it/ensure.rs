@@ -18,6 +18,7 @@ tests!(both [
     no_process_replays_a_refusal_that_another_has_replaced,
 ] sqlite [
     the_reference_is_required,
+    an_operator_finds_the_key_by_the_order,
     a_known_order_is_answered_beyond_the_rate_limit,
     a_booked_order_needs_no_turn_and_a_corrected_one_waits_for_it,
 ] postgres [
@@ -348,4 +349,20 @@ async fn a_worker_that_lost_its_lease_does_not_show_the_booking_of_another_body(
     upstream.open_gate("refuse");
     paused.resume();
     first.await.unwrap().expect_problem(503, "outcome-pending");
+}
+
+async fn an_operator_finds_the_key_by_the_order(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let body = changed(&case.body(), json!({"client_reference": "order-17"}));
+    upstream.on_post(&body, [vec![Status(409)]]);
+    ensure(&service, &body).await.expect_problem(422, "booking-rejected");
+    let show =
+        |more: &'static str| case.jobs(&upstream).arguments(["keys", "show", "order-17"].into_iter().chain(more.split_whitespace())).run();
+    for more in ["", "--account local"] {
+        let shown = show(more).await;
+        assert!(shown.expect_success().stdout.contains(upstream.posts(&body)[0].body["reference"].as_str().unwrap()), "{shown:?}");
+    }
+    // An unrelated key has the same name.
+    service.post("order-17", &case.body()).await.expect_created();
+    show("--account local").await.expect_refusal();
 }

@@ -19,7 +19,7 @@ use crate::engine::representation;
 pub enum KeyName {
     /// A reference, a reservation's id, a `client_reference`, a booking's id, the `Request-Id` of a response, or a key that some account sent.
     Any(String),
-    /// The key that this account sent.
+    /// The key that this account sent, or the reference of its order.
     Key { account: String, operation: Operation, key: String },
 }
 
@@ -102,11 +102,12 @@ impl Operator {
         let db = self.keys.db();
         let name = match name {
             KeyName::Key { account, operation, key } => {
-                let digest = KeyDigest::of(account, *operation, key);
-                if let Some(key) = self.keys.find(&digest).await? {
-                    return Ok(KeyTrace::Key(Box::new(key)));
+                let of_order = (*operation == Operation::Create).then(|| KeyDigest::of_order(account, key));
+                let digests: Vec<_> = [KeyDigest::of(account, *operation, key)].into_iter().chain(of_order).collect();
+                if let Some(found) = self.only_key(&digests, OperatorError::SeveralReservations).await? {
+                    return Ok(found);
                 }
-                let reference = attempt_journal::find(db, None, &[digest]).await?.ok_or(OperatorError::NotFound)?;
+                let reference = attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?;
                 return self.find_reference(&reference).await?.ok_or(OperatorError::NotFound);
             }
             // People copy a key with its quotes, and an id in upper case.
@@ -121,14 +122,8 @@ impl Operator {
         accounts.insert("local".into());
         let digest = |account: &String| [Operation::Create, Operation::Change].map(|operation| KeyDigest::of(account, operation, name));
         let digests: Vec<_> = accounts.iter().flat_map(digest).collect();
-        let mut found = Vec::new();
-        for digest in &digests {
-            found.extend(self.keys.find(digest).await?);
-        }
-        match (found.pop(), found.is_empty()) {
-            (Some(key), true) => return Ok(KeyTrace::Key(Box::new(key))),
-            (Some(_), false) => return Err(OperatorError::Ambiguous),
-            (None, _) => {}
+        if let Some(found) = self.only_key(&digests, OperatorError::Ambiguous).await? {
+            return Ok(found);
         }
         if let Some(reference) = attempt_journal::find(db, Some(name), &digests).await?
             && let Some(found) = self.find_reference(&reference).await?
@@ -147,11 +142,27 @@ impl Operator {
             None if let Some(reservation) = reservation::find_by_booking(db, name).await? => reservation.id,
             // This comes last, because a later request for the same order may have booked.
             None => {
+                let of_orders: Vec<_> = accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect();
+                if let Some(refused) = self.only_key(&of_orders, OperatorError::Ambiguous).await? {
+                    return Ok(refused);
+                }
                 let digests: Vec<_> = accounts.iter().map(|account| order_digest(account, name)).collect();
                 attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?
             }
         };
         self.find_reference(&id).await?.ok_or(OperatorError::NotFound)
+    }
+
+    /// The key that has one of these digests. An operator may settle it, so of several none is chosen.
+    async fn only_key(&self, digests: &[KeyDigest], if_several: OperatorError) -> Result<Option<KeyTrace>, OperatorError> {
+        let mut found = Vec::new();
+        for digest in digests {
+            found.extend(self.keys.find(digest).await?);
+        }
+        if found.len() > 1 {
+            return Err(if_several);
+        }
+        Ok(found.pop().map(|key| KeyTrace::Key(Box::new(key))))
     }
 
     /// The references of keys that may still book for this `client_reference`. Until they have, no reservation has it.
