@@ -100,19 +100,12 @@ impl Operator {
     /// [`OperatorError`]
     pub async fn find(&self, name: &KeyName) -> Result<KeyTrace, OperatorError> {
         let db = self.keys.db();
-        let name = match name {
-            KeyName::Key { account, operation, key } => {
-                let of_order = (*operation == Operation::Create).then(|| KeyDigest::of_order(account, key));
-                let digests: Vec<_> = [KeyDigest::of(account, *operation, key)].into_iter().chain(of_order).collect();
-                if let Some(found) = self.only_key(&digests, OperatorError::SeveralReservations).await? {
-                    return Ok(found);
-                }
-                let reference = attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?;
-                return self.find_reference(&reference).await?.ok_or(OperatorError::NotFound);
-            }
-            // People copy a key with its quotes, and an id in upper case.
-            KeyName::Any(name) => name.trim().trim_matches('"'),
+        let typed = match name {
+            KeyName::Key { account, operation, key } => return self.find_in_account(account, *operation, key).await,
+            KeyName::Any(name) => name,
         };
+        // People copy a key with its quotes, and an id in upper case.
+        let mut name = typed.trim().trim_matches('"');
         let id = Uuid::parse_str(name).map_or_else(|_| name.to_owned(), |id| id.to_string());
         if let Some(found) = self.find_reference(&id).await? {
             return Ok(found);
@@ -120,12 +113,23 @@ impl Operator {
         // Only digests are stored, so the key is tried with every account that could have sent it.
         let mut accounts: BTreeSet<String> = api_token::all(db).await?.into_iter().map(|token| token.account).collect();
         accounts.insert("local".into());
+        let orders_of = |name: &str| accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect::<Vec<_>>();
+        // Spaces and quotes may belong to the reference of an order.
+        if name != typed && !self.stored(&orders_of(typed)).await?.is_empty() {
+            name = typed;
+        }
         let digest = |account: &String| [Operation::Create, Operation::Change].map(|operation| KeyDigest::of(account, operation, name));
         let digests: Vec<_> = accounts.iter().flat_map(digest).collect();
-        if let Some(found) = self.only_key(&digests, OperatorError::Ambiguous).await? {
-            return Ok(found);
+        let (mut keys, mut orders) = (self.stored(&digests).await?, self.stored(&orders_of(name)).await?);
+        // An operator may settle what is found, so of several none is chosen.
+        if keys.len() + orders.len() > 1 {
+            return Err(OperatorError::Ambiguous);
         }
-        if let Some(reference) = attempt_journal::find(db, Some(name), &digests).await?
+        if let Some(key) = keys.pop() {
+            return Ok(key);
+        }
+        if orders.is_empty()
+            && let Some(reference) = attempt_journal::find(db, Some(name), &digests).await?
             && let Some(found) = self.find_reference(&reference).await?
         {
             return Ok(found);
@@ -140,12 +144,9 @@ impl Operator {
             Some(_) if !ordered.is_empty() => return Err(OperatorError::SeveralReservations),
             Some(id) => id,
             None if let Some(reservation) = reservation::find_by_booking(db, name).await? => reservation.id,
+            None if let Some(refused) = orders.pop() => return Ok(refused),
             // This comes last, because a later request for the same order may have booked.
             None => {
-                let of_orders: Vec<_> = accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect();
-                if let Some(refused) = self.only_key(&of_orders, OperatorError::Ambiguous).await? {
-                    return Ok(refused);
-                }
                 let digests: Vec<_> = accounts.iter().map(|account| order_digest(account, name)).collect();
                 attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?
             }
@@ -153,16 +154,27 @@ impl Operator {
         self.find_reference(&id).await?.ok_or(OperatorError::NotFound)
     }
 
-    /// The key that has one of these digests. An operator may settle it, so of several none is chosen.
-    async fn only_key(&self, digests: &[KeyDigest], if_several: OperatorError) -> Result<Option<KeyTrace>, OperatorError> {
+    async fn find_in_account(&self, account: &str, operation: Operation, name: &str) -> Result<KeyTrace, OperatorError> {
+        let (db, digest, may_be_order) = (self.keys.db(), KeyDigest::of(account, operation, name), operation == Operation::Create);
+        let digests: Vec<_> = [digest].into_iter().chain(may_be_order.then(|| KeyDigest::of_order(account, name))).collect();
+        let mut keys = self.stored(&digests).await?;
+        if let Some(key) = keys.pop() {
+            return if keys.is_empty() { Ok(key) } else { Err(OperatorError::SeveralReservations) };
+        }
+        let reference = match attempt_journal::find(db, None, &digests).await? {
+            Some(reference) => reference,
+            None => reservation::of_order(db, account, name).await?.filter(|_| may_be_order).ok_or(OperatorError::NotFound)?.id,
+        };
+        self.find_reference(&reference).await?.ok_or(OperatorError::NotFound)
+    }
+
+    /// The keys that have these digests.
+    async fn stored(&self, digests: &[KeyDigest]) -> Result<Vec<KeyTrace>, StoreError> {
         let mut found = Vec::new();
         for digest in digests {
-            found.extend(self.keys.find(digest).await?);
+            found.extend(self.keys.find(digest).await?.map(|key| KeyTrace::Key(Box::new(key))));
         }
-        if found.len() > 1 {
-            return Err(if_several);
-        }
-        Ok(found.pop().map(|key| KeyTrace::Key(Box::new(key))))
+        Ok(found)
     }
 
     /// The references of keys that may still book for this `client_reference`. Until they have, no reservation has it.
