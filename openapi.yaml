@@ -1972,24 +1972,6 @@ paths:
               description: "Number of seconds to wait before sending the same request again."
               schema:
                 type: "integer"
-        "410":
-          content:
-            "application/problem+json":
-              examples:
-                answer-erased:
-                  "$ref": "#/components/examples/answer-erased"
-              schema:
-                "$ref": "#/components/schemas/Problem"
-          description: "`answer-erased`: the order was refused, and the refusal held personal data that was erased."
-          headers:
-            Idempotent-Replayed:
-              description: "`true` if this response was stored for an earlier request; absent from the first response."
-              schema:
-                type: "string"
-            Link:
-              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
-              schema:
-                type: "string"
         "413":
           content:
             "application/problem+json":

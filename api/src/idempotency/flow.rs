@@ -150,6 +150,7 @@ async fn respond_to_claim(
     }
     match result {
         ClaimResult::Leased(leased) => respond_to_work(service, request, policy, &leased.record, outcome).await.map(Next::Respond),
+        ClaimResult::Completed { response, .. } if response.status == 410 && request.order().is_some() => Err(order::erased_refusal()),
         ClaimResult::Completed { response, expires_in_ms } => {
             let content = Content::new(&response, &service.public_base);
             service.remember(request.digest, request.fingerprints[0], content.clone(), read_at, expires_in_ms);

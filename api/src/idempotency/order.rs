@@ -68,10 +68,12 @@ fn mismatch(found: &Reservation, body: &[u8]) -> Vec<String> {
     // Each change, cancellation and erasure adds one to the version.
     let alterations = found.version - 1 - i64::from(found.status == Status::Cancelled);
     let is_erased = alterations > 0 && found.details.reserved_by == ERASED_NAME;
-    let is_changed = alterations > i64::from(is_erased);
+    // A caller who sends that name itself proves no erasure.
+    let sent = read(body);
+    let is_changed = alterations > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
     let may_be_altered = |member: &str| (is_changed && CHANGEABLE.contains(&member)) || (is_erased && !IMPERSONAL.contains(&member));
     let stored = Creation { details: found.details.clone(), extras: found.extras.clone() };
-    let mut members = body::mismatch(&read(&stored.canonical()), &read(body));
+    let mut members = body::mismatch(&read(&stored.canonical()), &sent);
     members.retain(|member| !may_be_altered(member));
     members
 }
@@ -86,6 +88,11 @@ pub(super) fn other_body(service: &Service, record: &Record, body: &[u8]) -> Pro
     Problem::new(Code::ReferenceReused, "A request with other values is under way for this order, and may book. Nothing was done.")
         .instance(representation::location(&service.public_base, &record.reservation_id))
         .mismatch(body::mismatch(&read(&record.request), &read(body)))
+}
+
+/// A booked order has its reservation, so an erased response was a refusal.
+pub(super) fn erased_refusal() -> Problem {
+    Problem::new(Code::BookingRejected, "The booking system refused this order. Its response held personal data, and was erased.")
 }
 
 /// The caller sent no key, so a problem must not speak of one.

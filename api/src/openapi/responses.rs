@@ -59,7 +59,6 @@ const OPERATIONS: &[(&str, &[Row])] = &[
                 "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. `outcome-unknown`: ask again with this reference, and do \
                  not use another one.",
             ),
-            (410, "`answer-erased`: the order was refused, and the refusal held personal data that was erased."),
             (
                 422,
                 "`reference-reused`: the order has a reservation, or a request under way, with other values. `booking-rejected`: the \
@@ -223,7 +222,7 @@ fn headers(status: u16, with_key: bool, is_order: bool, with_tag: bool) -> [(&'s
             "Idempotent-Replayed",
             "string",
             "`true` if this response was stored for an earlier request; absent from the first response.",
-            (with_key && matches!(status, 200 | 201 | 422)) || (is_order && matches!(status, 410 | 422)),
+            (with_key && matches!(status, 200 | 201 | 422)) || (is_order && status == 422),
         ),
         (
             "Preference-Applied",

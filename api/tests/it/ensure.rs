@@ -18,6 +18,7 @@ tests!(both [
     no_process_replays_a_refusal_that_another_has_replaced,
 ] sqlite [
     the_reference_is_required,
+    an_erased_refusal_stays_a_refusal,
     an_operator_finds_the_key_by_the_order,
     a_known_order_is_answered_beyond_the_rate_limit,
     a_booked_order_needs_no_turn_and_a_corrected_one_waits_for_it,
@@ -152,6 +153,7 @@ async fn only_members_that_cannot_have_been_altered_are_compared(case: &Case) {
         ("change", &["/contact", "/item_code", "/reserved_by"]),
         ("change cancel", &["/contact", "/item_code", "/reserved_by"]),
         ("erase", &["/item_code", "/quantity", "/starts_at"]),
+        ("erase again", &["/item_code", "/quantity", "/starts_at"]),
         ("change erase", &["/item_code"]),
     ] {
         let own = json!({
@@ -162,7 +164,7 @@ async fn only_members_that_cannot_have_been_altered_are_compared(case: &Case) {
         let id = ensure(&service, &body).await.id();
         for step in steps.split(' ') {
             let change = json!({"quantity": 2, "note": null, "starts_at": null});
-            let erase = ["person", "erase", "--reserved-by", steps, "--reason", "asked"];
+            let erase = ["person", "erase", "--reservation", &id, "--reason", "asked"];
             match step {
                 "cancel" => _ = service.delete(&id).await.expect_no_content(),
                 "change" => assert_eq!(service.patch(&id, &case.key(), "*", &change).await.status, 200),
@@ -174,7 +176,7 @@ async fn only_members_that_cannot_have_been_altered_are_compared(case: &Case) {
         assert_eq!(expect_reused(&ensure(&service, &changed(&body, other.clone())).await, compared), now.json(), "{steps}");
         ensure(&service, &body).await.expect_same_reservation(&now);
     }
-    assert_eq!(upstream.requests("POST").len(), 5);
+    assert_eq!(upstream.requests("POST").len(), 6);
 }
 
 async fn a_refusal_is_replayed_and_gives_way_to_a_corrected_body(case: &Case) {
@@ -364,5 +366,17 @@ async fn an_operator_finds_the_key_by_the_order(case: &Case) {
     }
     // An unrelated key has the same name.
     service.post("order-17", &case.body()).await.expect_created();
-    show("--account local").await.expect_refusal();
+    for more in ["", "--account local"] {
+        show(more).await.expect_refusal();
+    }
+}
+
+async fn an_erased_refusal_stays_a_refusal(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let body = changed(&order(case), json!({"reserved_by": "taro"}));
+    upstream.on_post(&body, [vec![Status(409)], vec![Answer]]);
+    ensure(&service, &body).await.expect_problem(422, "booking-rejected");
+    case.jobs(&upstream).arguments(["person", "erase", "--reserved-by", "taro", "--reason", "asked"]).run().await.expect_success();
+    ensure(&service, &body).await.expect_problem(422, "booking-rejected");
+    ensure(&service, &changed(&body, json!({"quantity": 2}))).await.expect_created();
 }

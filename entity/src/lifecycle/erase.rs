@@ -42,10 +42,11 @@ statement!(KEYS as Sql, {
         &format!("{select} reservation_id = $1 OR instr(request, $2) > 0 OR instr(change_to, $2) > 0"),
     )
 });
-// The new version makes a change fail that was claimed with the old name.
+// The new version makes a change fail that was claimed with the old name. A repeated erasure makes none: `ensure` would take it for a change.
 statement!(
     ERASE_RESERVATION = "erase reservation",
-    "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1 WHERE id{{by_bytes}} = $1"
+    "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1 WHERE id{{by_bytes}} = $1 \
+     AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL)"
 );
 statement!(
     ERASE_KEY = "erase key",
