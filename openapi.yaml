@@ -345,6 +345,24 @@ components:
         status: 422
         title: "Reference already used for another request"
         type: "/problems/reference-reused"
+    refreshReservation-200:
+      value:
+        differences:
+          - "quantity"
+        reservation:
+          booking_id: "BK-645e98cce7be"
+          client_reference: "order-17"
+          created_at: "2026-12-02T05:31:34.371Z"
+          ends_at: "2030-01-02T02:00:00Z"
+          id: "01a2353c-9c63-727a-835f-6f36fd3e6a8c"
+          item_code: "ROOM-101"
+          note: "by the window"
+          quantity: 1
+          reserved_by: "Hanako Yamada"
+          starts_at: "2030-01-02T01:00:00Z"
+          status: "confirmed"
+          updated_at: "2026-12-02T05:31:34.371Z"
+        result: "differs"
     request-invalid:
       value:
         code: "request-invalid"
@@ -863,6 +881,39 @@ components:
         - "outcome-pending"
         - "storage-unavailable"
         - "reference-reused"
+      type: "string"
+    Refresh:
+      additionalProperties: true
+      description: "The result of a refresh."
+      properties:
+        differences:
+          description: "With `differs`, the members that the booking system shows otherwise, such as `quantity` or `status`."
+          items:
+            type: "string"
+          type: "array"
+        reservation:
+          allOf:
+            -
+              "$ref": "#/components/schemas/Reservation"
+          description: "The reservation after the refresh."
+        result:
+          allOf:
+            -
+              "$ref": "#/components/schemas/RefreshResult"
+          description: "`same`: the booking stands as it is stored here. `cancelled`: the reservation is cancelled, by this request or before. `differs` and\n`not_found` have changed nothing; a person should look at them."
+      required:
+        - "result"
+        - "differences"
+        - "reservation"
+      title: "Refresh"
+      type: "object"
+    RefreshResult:
+      description: "What the booking system shows."
+      enum:
+        - "same"
+        - "cancelled"
+        - "differs"
+        - "not_found"
       type: "string"
     RefusalReason:
       description: "Why the booking system refused.\n\n- `sold_out`: nothing is left.\n- `not_available`: the item cannot be booked, or not at this time.\n- `too_many`: the quantity is larger than what is left or allowed.\n- `other`: anything else."
@@ -2891,6 +2942,202 @@ paths:
         -
           bearerToken: []
       summary: "Change a reservation"
+      tags:
+        - "Reservations"
+  /reservations/{id}/refresh:
+    post:
+      description: "Asks the booking system about the booking. If it shows the booking as cancelled or expired, the reservation is\ncancelled here. Everything else is only reported. This never changes the booking, so it needs no key."
+      operationId: "refreshReservation"
+      parameters:
+        -
+          description: "Id of the reservation."
+          in: "path"
+          name: "id"
+          required: true
+          schema:
+            type: "string"
+      responses:
+        "200":
+          content:
+            application/json:
+              examples:
+                refreshReservation-200:
+                  "$ref": "#/components/examples/refreshReservation-200"
+              schema:
+                "$ref": "#/components/schemas/Refresh"
+          description: "What the booking system shows, and the reservation."
+        "400":
+          content:
+            "application/problem+json":
+              examples:
+                request-invalid:
+                  "$ref": "#/components/examples/request-invalid"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`request-invalid`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "401":
+          content:
+            "application/problem+json":
+              examples:
+                unauthenticated:
+                  "$ref": "#/components/examples/unauthenticated"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`unauthenticated`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            WWW-Authenticate:
+              description: "`Bearer`."
+              schema:
+                type: "string"
+        "403":
+          content:
+            "application/problem+json":
+              examples:
+                forbidden:
+                  "$ref": "#/components/examples/forbidden"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`forbidden`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "404":
+          content:
+            "application/problem+json":
+              examples:
+                not-found:
+                  "$ref": "#/components/examples/not-found"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`not-found`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "409":
+          content:
+            "application/problem+json":
+              examples:
+                reservation-busy:
+                  "$ref": "#/components/examples/reservation-busy"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`reservation-busy`: the reservation is still being created, or a change to it is not finished."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "422":
+          content:
+            "application/problem+json":
+              examples:
+                booking-rejected:
+                  "$ref": "#/components/examples/booking-rejected"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-rejected`: the reservation is rejected or released, so it has no booking."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "429":
+          content:
+            "application/problem+json":
+              examples:
+                too-many-requests:
+                  "$ref": "#/components/examples/too-many-requests"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`too-many-requests`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "500":
+          content:
+            "application/problem+json":
+              examples:
+                internal:
+                  "$ref": "#/components/examples/internal"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`internal`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "502":
+          content:
+            "application/problem+json":
+              examples:
+                booking-system-misconfigured:
+                  "$ref": "#/components/examples/booking-system-misconfigured"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-system-misconfigured`: the booking system does not accept the lookup, or answers none."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "503":
+          content:
+            "application/problem+json":
+              examples:
+                booking-system-busy:
+                  "$ref": "#/components/examples/booking-system-busy"
+                booking-system-unavailable:
+                  "$ref": "#/components/examples/booking-system-unavailable"
+                storage-unavailable:
+                  "$ref": "#/components/examples/storage-unavailable"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: retry."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+      security:
+        -
+          bearerToken: []
+      summary: "Refresh a reservation"
       tags:
         - "Reservations"
 servers:

@@ -108,7 +108,7 @@ fn too_late(id: &str, public_base: &str) -> Problem {
 }
 
 /// Rejected or finally released: there is no booking, and none can appear under this reference.
-pub(super) fn is_settled(record: &Record) -> bool {
+pub(crate) fn is_settled(record: &Record) -> bool {
     match record.state {
         State::Completed { .. } => true,
         State::Released { next_check_at_ms, .. } => next_check_at_ms.is_none(),

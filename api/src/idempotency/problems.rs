@@ -119,7 +119,7 @@ pub(super) fn unclaimed(no_effect: NoEffect, operation: Operation) -> Problem {
 }
 
 /// The reservation itself or another change of it is unsettled.
-pub(super) fn reservation_busy(for_ms: Option<i64>) -> Problem {
+pub(crate) fn reservation_busy(for_ms: Option<i64>) -> Problem {
     let wait_s = for_ms.and_then(|ms| u64::try_from(ms).ok()).map_or_else(|| rand::random_range(1..=3), |ms| ms.div_ceil(1000).max(1));
     Problem::new(Code::ReservationBusy, "This reservation, or another change of it, is not settled yet. Nothing was done.")
         .retry_after_s(wait_s)

@@ -116,6 +116,17 @@ const OPERATIONS: &[(&str, &[Row])] = &[
             ),
         ],
     ),
+    (
+        "refreshReservation",
+        &[
+            (200, "What the booking system shows, and the reservation."),
+            (404, "`not-found`"),
+            (409, "`reservation-busy`: the reservation is still being created, or a change to it is not finished."),
+            (422, "`booking-rejected`: the reservation is rejected or released, so it has no booking."),
+            (502, "`booking-system-misconfigured`: the booking system does not accept the lookup, or answers none."),
+            (503, "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: retry."),
+        ],
+    ),
     ("getReservation", &[(200, "The reservation."), UNCHANGED, (404, "`not-found`")]),
     ("listReservations", &[(200, "One page of reservations, newest first."), UNCHANGED]),
     ("getIdempotencyKey", &[(200, "The key."), (404, "`not-found`")]),
@@ -184,7 +195,7 @@ pub(super) fn add_problem(schemas: &mut Value) {
 pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
     let with_key = operation["parameters"].as_array().into_iter().flatten().any(|parameter| parameter["name"] == "Idempotency-Key");
     let is_order = operation["operationId"] == ENSURE;
-    let with_tag = operation["tags"][0] == "Reservations";
+    let with_tag = operation["tags"][0] == "Reservations" && operation["operationId"] != "refreshReservation";
     let rows = [
         (EVERY_OPERATION, true),
         (WITH_TOKEN, operation["security"] != json!([])),

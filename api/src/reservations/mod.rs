@@ -1,9 +1,10 @@
-//! The operations on reservations: create, ensure, change, cancel, read and list.
+//! The operations on reservations: create, ensure, change, cancel, refresh, read and list.
 
 mod change;
 mod create;
 pub mod fields;
 mod read;
+mod refresh;
 
 use poem::{Request, Result};
 use poem_openapi::param::Path;
@@ -18,6 +19,7 @@ use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
 use fields::{Change, Creation, Order};
 use read::{ClientReference, Cursor, Limit};
+use refresh::RefreshBody;
 
 pub struct ReservationsApi;
 
@@ -120,6 +122,21 @@ impl ReservationsApi {
         if_match: Header<EntityTags>,
     ) -> Result<KeyedResponse> {
         Ok(change::cancel(request, caller, &id.0, if_match.0).await?)
+    }
+
+    /// Refresh a reservation
+    ///
+    /// Asks the booking system about the booking. If it shows the booking as cancelled or expired, the reservation is
+    /// cancelled here. Everything else is only reported. This never changes the booking, so it needs no key.
+    #[oai(path = "/reservations/:id/refresh", method = "post", operation_id = "refreshReservation")]
+    async fn refresh(
+        &self,
+        request: &Request,
+        caller: Caller,
+        /// Id of the reservation.
+        id: Path<String>,
+    ) -> Result<RefreshBody> {
+        Ok(refresh::refresh(request, &caller, &id.0).await?)
     }
 
     /// Read a reservation

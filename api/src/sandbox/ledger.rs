@@ -72,9 +72,9 @@ impl Ledger {
         self.0.transact(|bookings| (bookings.by_key.get(key).map(|&index| bookings.entries[index].booking.clone()), None))
     }
 
-    /// Returns `None` also for a cancelled booking.
-    pub(super) fn find(&self, reference: &str) -> io::Result<Option<Booking>> {
-        self.0.transact(|bookings| (bookings.live(reference).cloned(), None))
+    /// Finds a booking, also a cancelled one.
+    pub(super) fn find(&self, reference: &str) -> io::Result<Option<Entry>> {
+        self.0.transact(|bookings| (bookings.by_reference.get(reference).map(|&index| bookings.entries[index].clone()), None))
     }
 
     /// Applies a change at most once per key. Returns `None` if there is no such booking, or if it is cancelled.

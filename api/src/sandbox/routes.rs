@@ -15,7 +15,7 @@ use tokio::time::{sleep, timeout};
 use crate::body::is_json;
 use crate::openapi::yaml;
 use crate::sandbox::booking::{Booking, NewBooking, Values};
-use crate::sandbox::ledger::{Booked, Ledger};
+use crate::sandbox::ledger::{Booked, Entry, Ledger};
 use crate::sandbox::misbehaviour::Behaviour;
 use crate::sandbox::page;
 use crate::server::middleware::{add_security_headers, check_is_local};
@@ -110,7 +110,11 @@ async fn book_slowly(ledger: SharedLedger, key: String, new: NewBooking, wait: D
 #[handler]
 async fn find(Path(reference): Path<String>, Data(ledger): Data<&SharedLedger>) -> Result<Response> {
     let found = on_ledger(ledger, move |ledger| ledger.find(&reference)).await.map_err(storage)?;
-    Ok(booking_or_404(found.as_ref()))
+    let Some(Entry { booking, cancelled: true }) = found else { return Ok(booking_or_404(found.map(|entry| entry.booking).as_ref())) };
+    // Not 200: release 0.3.0 ignores `status`, and would take the booking for one that stands.
+    let (booking_id, reference) = (booking.booking_id, booking.request.reference);
+    let shown = json!({"error": "no such booking", "booking_id": booking_id, "reference": reference, "status": "cancelled"});
+    Ok(response(StatusCode::NOT_FOUND, &shown))
 }
 
 #[handler]

@@ -284,6 +284,10 @@ async fn the_examples_are_real_responses(case: &Case) {
         ("getReservation-200", service.get(&reservation).await),
         ("ensureReservation-200", ensure().json(&body).await),
         ("reference-reused", ensure().json(&changed(&body, json!({"quantity": 2}))).await),
+        ("refreshReservation-200", {
+            upstream.on_lookup([vec![Showing(json!({"quantity": 2}))], vec![Answer]]);
+            service.request("POST", &format!("{reservation}/refresh")).await
+        }),
         ("key-missing", post().json(&body).await),
         ("key-malformed", post().raw_key("\"no closing quote").json(&body).await),
         ("request-invalid", post().key("c").body(r#"{"item_code":"ROOM-101","quantity":1.0}"#).await),

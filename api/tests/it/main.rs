@@ -51,6 +51,7 @@ mod prefer;
 mod pretix;
 mod proxies;
 mod reads;
+mod refresh;
 mod refusals;
 mod refused_changes;
 mod released_databases;

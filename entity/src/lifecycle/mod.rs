@@ -17,6 +17,7 @@ mod new_key;
 mod order;
 mod outcomes;
 mod read;
+mod refresh;
 mod resolve;
 mod shared_write;
 mod write_check;

@@ -17,7 +17,7 @@ pub struct Model {
     pub reference: String,
     pub account: String,
     pub attempt: i64,
-    /// `booked`, `not booked`, `look again`, `adopted` or `erased`.
+    /// `booked`, `not booked`, `look again`, `adopted`, `erased` or `refresh`.
     pub said: String,
     pub reason: String,
     /// The operator's name, as the operating system knows it, or `token` and its fingerprint.

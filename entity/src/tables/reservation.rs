@@ -172,6 +172,12 @@ impl Reservation {
         ]
     }
 
+    /// The reference under which the booking system knows its booking.
+    #[must_use]
+    pub fn reference(&self) -> &str {
+        self.booked_as.as_deref().unwrap_or(&self.id)
+    }
+
     fn read(row: &QueryResult) -> Result<Self, StoreError> {
         let Row { reservation: model, booked_as, now_ms } = Row::from_query_result(row, "")?;
         let unreadable = |column: &str| StoreError::Unreadable(format!("reservation.{column}"));
@@ -261,6 +267,16 @@ pub async fn page(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservat
     let id = || db.bytewise(Column::Id);
     let query = whole(db, Entity::find().filter(id().gt(after)).order_by_asc(id()).limit(limit));
     db.select("read reservations", &query).await?.iter().map(Reservation::read).collect()
+}
+
+/// As [`page`], but only confirmed reservations that have not ended. One without an end lasts for a day from its start, and one without times forever.
+pub async fn current(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservation>, StoreError> {
+    const DAY_US: i64 = 86_400_000_000;
+    let id = || db.bytewise(Column::Id);
+    let end_us = || Expr::col(Column::EndsAtUs).if_null(Expr::col(Column::StartsAtUs).add(DAY_US));
+    let lasts = end_us().is_null().or(end_us().gt(db.now().mul(1000_i64)));
+    let found = Entity::find().filter(id().gt(after)).filter(Column::Status.eq(Status::Confirmed)).filter(lasts);
+    db.select("read current reservations", &whole(db, found.order_by_asc(id()).limit(limit))).await?.iter().map(Reservation::read).collect()
 }
 
 /// What to list, newest first. An absent filter matches every reservation of the account.

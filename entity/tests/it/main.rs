@@ -11,6 +11,7 @@ mod lifecycle;
 mod operators;
 mod orders;
 mod plans;
+mod refresh;
 mod sessions;
 mod support;
 mod triggers;

@@ -262,6 +262,20 @@ WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM batch);
 
+-- entity::lifecycle::refresh::CANCEL
+UPDATE reservation
+  SET status = 'cancelled', version = version + 1, updated_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  WHERE id = $1
+  AND version = $2
+  AND status = 'confirmed'
+  AND (busy_until_ms IS NULL OR busy_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER));
+
+-- entity::lifecycle::refresh::UNSETTLED_CHANGE
+SELECT 1 FROM idempotency_key
+  WHERE reservation_id = $1
+  AND operation <> 'createReservation'
+  AND state IN ('in_progress', 'outcome_unknown');
+
 -- entity::lifecycle::resolve::LOOK_AGAIN
 UPDATE idempotency_key
   SET next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)

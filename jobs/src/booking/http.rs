@@ -11,8 +11,8 @@ use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::unreadable::because;
 use crate::booking::{
-    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
-    is_booking_id,
+    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Standing,
+    Unknown, is_booking_id,
 };
 
 #[derive(Debug, Clone)]
@@ -52,6 +52,10 @@ impl HttpBookingSystem {
     fn request(&self, method: Method, segments: &[&str], key: &str) -> RequestBuilder {
         self.0.request(method, segments, key).header("Idempotency-Key", format!("\"{key}\""))
     }
+
+    async fn get(&self, reference: &str) -> Result<Reply, Unknown> {
+        Ok(self.0.exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference)).await?)
+    }
 }
 
 #[async_trait]
@@ -66,6 +70,7 @@ impl BookingSystem for HttpBookingSystem {
         match self.0.exchange("book", request).await {
             Err(failed) => failed.into(),
             Ok(Reply { status: status @ (200 | 201), body, .. }) => match booking(&body, new.reference, false) {
+                Ok(_) if has_ended(&body) => SendResult::Refused(Refusal::with_status(status)),
                 Ok(booking) => SendResult::Done { status, result: Created::Booked(booking) },
                 Err(why) => SendResult::Unknown(why),
             },
@@ -84,6 +89,7 @@ impl BookingSystem for HttpBookingSystem {
         match self.0.exchange("change", request).await {
             Err(failed) => failed.into(),
             Ok(reply @ Reply { status: 200 | 204, .. }) => match done(&reply, reference) {
+                SendResult::Done { status, .. } if has_ended(&reply.body) => SendResult::Refused(Refusal::with_status(status)),
                 SendResult::Done { .. } if Shown::read(&reply.body).contradicts(before, details) => SendResult::Unknown(Unknown::NotShown),
                 result => result,
             },
@@ -107,19 +113,48 @@ impl BookingSystem for HttpBookingSystem {
     }
 
     async fn look_up(&self, reference: &str) -> LookupResult {
-        match self.0.exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference)).await {
-            Ok(Reply { status: 200, body, .. }) => booking(&body, reference, true).map_or_else(LookupResult::Unknown, LookupResult::Found),
-            Ok(Reply { status: 404, json: true, .. }) => LookupResult::NotFound,
-            Ok(reply) => LookupResult::Unknown(Unknown::Status(reply.status)),
-            Err(failed) => LookupResult::Unknown(failed.into()),
+        self.get(reference).await.map_or_else(LookupResult::Unknown, |reply| found(&reply, reference))
+    }
+
+    async fn standing(&self, context: &Context<'_>) -> Standing {
+        match self.get(context.reference).await {
+            Ok(Reply { status: 200 | 404, body, .. }) if has_ended(&body) => match booking(&body, context.reference, true) {
+                Ok(booking) => Standing::Ended { booking_id: booking.booking_id },
+                Err(why) => Standing::Unknown(why),
+            },
+            Ok(reply) => found(&reply, context.reference).into(),
+            Err(why) => Standing::Unknown(why),
         }
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
-        let reply = self.0.exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference)).await.ok()?;
+        let reply = self.get(reference).await.ok()?;
         booking(&reply.body, reference, true).ok().filter(|_| reply.status == 200)?;
         serde_json::from_slice(&reply.body).ok()
     }
+}
+
+/// Classifies the response to a lookup.
+fn found(reply: &Reply, reference: &str) -> LookupResult {
+    match reply {
+        Reply { status: 200, body, .. } => match booking(body, reference, true) {
+            Ok(_) if has_ended(body) => LookupResult::Refused(Refusal::with_status(200)),
+            Ok(booking) => LookupResult::Found(booking),
+            Err(why) => LookupResult::Unknown(why),
+        },
+        Reply { status: 404, json: true, .. } => LookupResult::NotFound,
+        Reply { status, .. } => LookupResult::Unknown(Unknown::Status(*status)),
+    }
+}
+
+/// Whether the optional `status` of a booking says that it no longer stands. Other words say nothing: a system may have had such a member all along.
+fn has_ended(body: &[u8]) -> bool {
+    #[derive(Deserialize)]
+    struct State {
+        status: String,
+    }
+    let is_end = |status: &str| ["cancelled", "canceled", "expired"].iter().any(|end| status.eq_ignore_ascii_case(end));
+    serde_json::from_slice(body).is_ok_and(|State { status }| is_end(&status))
 }
 
 /// A change or cancellation with a successful status. 200 comes with the booking: a gateway may answer 200 with a page of its own.

@@ -80,6 +80,12 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
         reference.to_owned()
     }
 
+    /// Looks up the booking of a confirmed reservation, for a refresh. The default never says [`Standing::Ended`], because [`LookupResult`] does not
+    /// tell a cancellation from other ends.
+    async fn standing(&self, context: &Context<'_>) -> Standing {
+        self.look_up_with(context).await.into()
+    }
+
     /// Reads all that the booking of `reference` says about its reservation, for an operator. `None` if it does not say enough.
     async fn describe(&self, _reference: &str) -> Option<Details> {
         None
@@ -192,6 +198,36 @@ pub enum LookupResult {
     /// As [`SendResult::Spent`].
     Spent,
     Unknown(Unknown),
+}
+
+/// What has become of a booking that was confirmed.
+#[derive(Debug, Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Standing {
+    Booked(Booking),
+    /// The booking system shows the booking with this id as cancelled or expired. Its absence is never enough: a wrong address looks the same.
+    Ended {
+        booking_id: String,
+    },
+    /// It shows another state, such as a hold or a rejection.
+    Other,
+    NotFound,
+    Unknown(Unknown),
+}
+
+impl From<LookupResult> for Standing {
+    fn from(result: LookupResult) -> Self {
+        match result {
+            LookupResult::Found(booking) => Self::Booked(booking),
+            LookupResult::NotFound => Self::NotFound,
+            LookupResult::Held
+            | LookupResult::HoldCancelled
+            | LookupResult::Refused(_)
+            | LookupResult::Spent
+            | LookupResult::Unknown(Unknown::Undecided) => Self::Other,
+            LookupResult::Unknown(why) => Self::Unknown(why),
+        }
+    }
 }
 
 /// Why a call was inconclusive.

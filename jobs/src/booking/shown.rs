@@ -72,7 +72,7 @@ impl Shown {
     }
 
     /// The members that it shows with other values than these.
-    pub(super) fn differences(&self, details: &Details) -> Vec<&'static str> {
+    pub(crate) fn differences(&self, details: &Details) -> Vec<&'static str> {
         let members = [
             ("quantity", self.quantity.map(|shown| shown == i64::from(details.quantity))),
             // A system may choose the time if the request has none.

@@ -1,4 +1,4 @@
-//! An adapter behind the gate, for calls without a lease: those of operators and of final checks.
+//! An adapter behind the gate, for calls without a lease: those of operators, of final checks and of refreshes.
 //!
 //! A worker must not use it. It takes its turn first and checks its lease afterwards (`engine/settle/calls.rs`).
 
@@ -10,7 +10,7 @@ use entity::tables::reservation::Details;
 
 use super::{CallResult, Gate, Lane, Priority};
 use crate::booking::{
-    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, SendResult, Unknown,
+    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, SendResult, Standing, Unknown,
 };
 
 #[derive(Debug)]
@@ -92,6 +92,10 @@ impl BookingSystem for Gated {
 
     fn form_of(&self, reference: &str) -> String {
         self.booking.form_of(reference)
+    }
+
+    async fn standing(&self, context: &Context<'_>) -> Standing {
+        self.call(self.booking.standing(context)).await.unwrap_or(Standing::Unknown(Unknown::TimedOut))
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {

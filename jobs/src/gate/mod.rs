@@ -43,6 +43,8 @@ pub enum Priority {
     Settling,
     /// The first call for a request.
     New,
+    /// Nothing depends on it, such as a refresh. It gets only turns that no other call can use.
+    Background,
 }
 
 /// Calls of one lane wait in the order of their arrival. Lanes share the turns evenly.
@@ -151,6 +153,7 @@ impl Gate {
         }
         if state.is_closed {
             state.schedule.queue.dismiss(Priority::New);
+            state.schedule.queue.dismiss(Priority::Background);
             if state.schedule.pace.is_paused(now) {
                 state.schedule.queue.dismiss(Priority::Settling);
             }

@@ -48,7 +48,7 @@ struct Account {
 struct LaneState<W> {
     share: Share,
     /// By [`Priority`], in the order of arrival.
-    waiting: [BTreeMap<u64, W>; 2],
+    waiting: [BTreeMap<u64, W>; 3],
     /// Its last call failed.
     is_failing: bool,
 }
@@ -138,7 +138,9 @@ impl<W> Queue<W> {
             true => [Priority::Settling, Priority::New],
             false => [Priority::New, Priority::Settling],
         };
-        let (lane, priority) = order.into_iter().find_map(first_of)?;
+        // The turns beyond the limit are for callers who would otherwise wait behind calls that hang.
+        let last = (!is_full).then_some(Priority::Background);
+        let (lane, priority) = order.into_iter().chain(last).find_map(first_of)?;
 
         let (state, account) = (self.lanes.get_mut(&lane)?, self.accounts.get_mut(&lane.account)?);
         let (_, waiter) = state.waiting[priority as usize].pop_first()?;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use entity::tables::reservation::Details;
 
-use crate::booking::{LookupResult, NoEffect, SendResult, Unknown};
+use crate::booking::{LookupResult, NoEffect, SendResult, Standing, Unknown};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signal {
@@ -48,6 +48,14 @@ impl<T> CallResult for SendResult<T> {
 }
 
 impl CallResult for LookupResult {
+    const KIND: Kind = Kind::Lookup;
+
+    fn signal(&self, took: Duration) -> Signal {
+        if let Self::Unknown(why) = self { inconclusive(why) } else { Signal::Answered(took) }
+    }
+}
+
+impl CallResult for Standing {
     const KIND: Kind = Kind::Lookup;
 
     fn signal(&self, took: Duration) -> Signal {

@@ -219,6 +219,22 @@ fn settling_goes_first_but_cannot_starve_new_requests() {
 }
 
 #[test]
+fn background_calls_get_only_the_turns_that_nobody_else_wants() {
+    let waiting = [vec![("b", "b", Priority::Background); 2], vec![("a", "n", Priority::New); 2], vec![("a", "s", Priority::Settling); 4]];
+    assert_eq!(order(&waiting.concat()), "sssnsnbb");
+
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    for _ in 0..schedule.limit().unwrap() {
+        schedule.queue.push(lane("hangs"), Priority::New, "hangs");
+        schedule.next(ms(0)).unwrap();
+    }
+    schedule.queue.push(lane("refresh"), Priority::Background, "refresh");
+    assert!(schedule.next(ms(0)).is_none(), "none beyond the limit");
+    schedule.queue.push(lane("other"), Priority::New, "other");
+    assert_eq!(schedule.next(ms(0)).unwrap().0, "other");
+}
+
+#[test]
 fn accounts_share_the_turns_and_so_do_the_items_of_an_account() {
     let waiting = [vec![("rush", "x", Priority::New); 3], vec![("rush", "y", Priority::New); 2], vec![("other", "o", Priority::New); 2]];
     assert_eq!(order(&waiting.concat()), "xoyoxyx");
@@ -358,10 +374,11 @@ async fn a_dropped_ticket_passes_its_turn_on() {
 #[tokio::test]
 async fn a_closed_gate_keeps_only_calls_that_settle() {
     let gate = Gate::new(&settings("1", "off"));
-    let [first, mut new, mut settling] =
-        [Priority::New, Priority::New, Priority::Settling].map(|priority| gate.line_up(lane("a"), priority));
+    let [first, mut new, mut settling, mut background] =
+        [Priority::New, Priority::New, Priority::Settling, Priority::Background].map(|priority| gate.line_up(lane("a"), priority));
     gate.close();
-    assert!(!new.wait().await && !new.wait().await);
+    assert_eq!(gate.lock().schedule.queue.waiting(), 1);
+    assert!(!new.wait().await && !new.wait().await && !background.wait().await);
     drop(first);
     assert!(settling.wait().await);
 }

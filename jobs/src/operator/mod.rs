@@ -7,6 +7,7 @@ pub mod cli;
 mod find;
 pub mod many;
 pub mod person;
+pub mod refresh;
 mod resolve;
 
 use std::sync::Arc;

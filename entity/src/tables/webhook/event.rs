@@ -1,11 +1,13 @@
-//! The table `webhook_event`: what a webhook is told. A trigger writes the events, in the commit that settles a key.
+//! The table `webhook_event`: what a webhook is told. A trigger writes the events, in the commit that settles a key. Only a refresh has
+//! no key, and writes its events itself.
 
 use sea_orm::entity::prelude::*;
-use sea_orm::sea_query::{CommonTableExpression, ExprTrait as _, Query, WithClause};
+use sea_orm::sea_query::{CommonTableExpression, ExprTrait as _, InsertStatement, Query, WithClause};
 use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select};
 
 use super::Webhook;
 use crate::database::{Database, StoreError};
+use crate::tables::reservation::Reservation;
 
 /// Times are milliseconds since the Unix epoch, by the database's clock. [`Event`] explains the columns.
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
@@ -110,6 +112,26 @@ pub(super) fn is_chosen() -> Expr {
 /// Chooses events and locks them in the order of their ids. Otherwise two statements that change several could wait for each other.
 pub(super) fn lock_in_order(which: Expr) -> WithClause {
     choose(Entity::find().filter(which).order_by_asc(Column::Id).lock_exclusive())
+}
+
+/// The statement that tells the webhooks of its account that the booking system has cancelled a reservation.
+pub(crate) fn cancelled_there(db: &Database, reservation: &Reservation) -> Result<InsertStatement, DbErr> {
+    let (columns, values): (Vec<_>, Vec<_>) = [
+        (Column::WebhookId, super::Column::Id.into_expr()),
+        (Column::EventType, "reservation.cancelled".into()),
+        (Column::Operation, "refreshReservation".into()),
+        (Column::ReservationId, reservation.id.as_str().into()),
+        (Column::KeyId, reservation.id.as_str().into()),
+        (Column::ClientReference, reservation.details.client_reference.clone().into()),
+        (Column::CreatedAtMs, db.now()),
+        (Column::NextAttemptAtMs, db.now()),
+    ]
+    .into_iter()
+    .unzip();
+    let webhooks = Query::select().exprs(values).from(super::Entity).and_where(super::Column::Account.eq(&reservation.account)).take();
+    let mut insert = Query::insert();
+    insert.into_table(Entity).columns(columns).select_from(webhooks).map_err(|error| DbErr::Custom(error.to_string()))?;
+    Ok(insert)
 }
 
 /// Returns an event that only tests the webhook. It is not stored.

@@ -25,7 +25,7 @@ use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
     Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult,
-    Unknown, is_booking_id, is_same_id, unreadable,
+    Standing, Unknown, is_booking_id, is_same_id, unreadable,
 };
 use crate::process::boot_clock::{BootInstant, millis};
 use catalogue::{Wanted, contact};
@@ -240,6 +240,15 @@ impl BookingSystem for OctoBookingSystem {
             Ok(Some(booking)) => state(&booking),
             Ok(None) => LookupResult::NotFound,
             Err(why) => why.into(),
+        }
+    }
+
+    async fn standing(&self, context: &Context<'_>) -> Standing {
+        match self.find(context.reference).await {
+            Ok(Some(booking)) if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED") => Standing::Ended { booking_id: booking.id },
+            Ok(Some(booking)) => state(&booking).into(),
+            Ok(None) => Standing::NotFound,
+            Err(why) => LookupResult::from(why).into(),
         }
     }
 

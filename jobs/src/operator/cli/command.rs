@@ -14,6 +14,7 @@ use super::database::{self, DatabaseCommand};
 use super::keys::{self, KeysCommand};
 use super::octo::{self, OctoCommand};
 use super::person::{self, PersonCommand};
+use super::refresh::{self, Refresh};
 use super::report::{self, Report};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
@@ -27,9 +28,9 @@ pub enum Command {
     /// List, show, release and resolve keys
     #[command(subcommand)]
     Keys(KeysCommand),
-    /// Compare the booking system's bookings with the reservations
+    /// Compare the booking system's bookings with the reservations, and follow its cancellations
     #[command(subcommand)]
-    Bookings(BookingsCommand),
+    Bookings(Bookings),
     /// Try the settings on the booking system
     #[command(subcommand)]
     Booking(BookingCommand),
@@ -53,6 +54,15 @@ pub enum Command {
     /// Check OCTO_ITEMS against the supplier at BOOKING_URL
     #[command(subcommand)]
     Octo(OctoCommand),
+}
+
+#[derive(Debug, Subcommand)]
+#[non_exhaustive]
+pub enum Bookings {
+    #[command(flatten)]
+    Compare(BookingsCommand),
+    /// Ask about every reservation that has not ended, and cancel those that the booking system has cancelled
+    Refresh(Refresh),
 }
 
 /// Whether the help of a command, such as `["keys", "list"]`, shows a setting. Every command accepts all settings.
@@ -96,7 +106,12 @@ impl Command {
         let database = settings.database;
         let (text, note) = match self {
             Self::Keys(command) => settings.as_operator(stop, async |operator| keys::run(operator, command).await).await?,
-            Self::Bookings(command) => settings.as_operator(stop, async |operator| bookings::run(operator, command).await).await?,
+            Self::Bookings(Bookings::Compare(command)) => {
+                settings.as_operator(stop, async |operator| bookings::run(operator, command).await).await?
+            }
+            Self::Bookings(Bookings::Refresh(command)) => {
+                settings.as_operator(stop, async |operator| refresh::run(operator, command).await).await?
+            }
             Self::Person(command) => settings.as_operator(stop, async |operator| Ok(person::run(operator, command).await?)).await?,
             Self::Report(command) => settings.as_operator(stop, async |operator| Ok(report::run(operator, command).await?)).await?,
             Self::Token(command) => {

@@ -8,6 +8,7 @@ pub mod keys;
 mod many;
 pub mod octo;
 pub mod person;
+mod refresh;
 pub mod report;
 pub mod tokens;
 pub mod webhooks;

@@ -1,0 +1,123 @@
+//! `POST /reservations/{id}/refresh`
+
+use std::sync::Arc;
+
+use entity::tables::reservation::{Reservation, Status};
+use jobs::booking::Unknown;
+use jobs::engine::representation::{self, JSON, Representation, ReservationBody};
+use jobs::gate::Priority;
+use jobs::operator::refresh::{Refreshed, Refresher};
+use poem::{IntoResponse, Request, Response};
+use poem_openapi::payload::Json;
+use poem_openapi::registry::{MetaResponses, Registry};
+use poem_openapi::{ApiResponse, Enum, Object};
+use serde::Serialize;
+
+use crate::auth::Caller;
+use crate::found::Found;
+use crate::idempotency::precondition::is_settled;
+use crate::idempotency::problems::reservation_busy;
+use crate::problem::{Code, Problem};
+use crate::query::QueryParameters;
+use crate::state::Service;
+use crate::storage::storage_problem;
+
+/// What the booking system shows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
+#[oai(rename = "RefreshResult", rename_all = "snake_case")]
+#[serde(rename_all = "snake_case")]
+pub enum RefreshResult {
+    Same,
+    Cancelled,
+    Differs,
+    NotFound,
+}
+
+/// The result of a refresh.
+#[derive(Debug, Serialize, Object)]
+#[oai(rename = "Refresh")]
+pub struct RefreshBody {
+    /// `same`: the booking stands as it is stored here. `cancelled`: the reservation is cancelled, by this request or before. `differs` and
+    /// `not_found` have changed nothing; a person should look at them.
+    result: RefreshResult,
+    /// With `differs`, the members that the booking system shows otherwise, such as `quantity` or `status`.
+    differences: Vec<String>,
+    /// The reservation after the refresh.
+    reservation: ReservationBody,
+}
+
+/// Not [`Json`], which would write the reservation otherwise than every other response does.
+impl IntoResponse for RefreshBody {
+    fn into_response(self) -> Response {
+        Response::builder().content_type(JSON).body(Representation::of(&self).body)
+    }
+}
+
+impl ApiResponse for RefreshBody {
+    fn meta() -> MetaResponses {
+        Json::<Self>::meta()
+    }
+
+    fn register(registry: &mut Registry) {
+        <Json<Self> as ApiResponse>::register(registry);
+    }
+}
+
+pub(super) async fn refresh(request: &Request, caller: &Caller, id: &str) -> Result<RefreshBody, Problem> {
+    QueryParameters::read(request, &[])?;
+    let service = Service::of(request)?;
+    let find = async || match Found::find(&service, caller.account(), id).await? {
+        Found::Permanent(reservation) => Ok(reservation),
+        Found::KeyOnly(record) if is_settled(&record) => {
+            let problem =
+                Problem::new(Code::BookingRejected, "The reservation is rejected or released, so it has no booking to ask about.");
+            Err(problem.instance(representation::location(&service.public_base, id)))
+        }
+        Found::KeyOnly(_) => Err(reservation_busy(None)),
+    };
+    let seen = find().await?;
+    let found = if seen.status == Status::Cancelled { Refreshed::Cancelled } else { ask(&service, &seen).await? };
+    let now = find().await?;
+    let (result, differences) = match found {
+        _ if now.status == Status::Cancelled => (RefreshResult::Cancelled, Vec::new()),
+        Refreshed::Unanswered(why) => return Err(unanswered(&why)),
+        // The booking system was asked about another version.
+        _ if now.version != seen.version => return Err(reservation_busy(None)),
+        Refreshed::Same => (RefreshResult::Same, Vec::new()),
+        Refreshed::Differs(members) => (RefreshResult::Differs, members.into_iter().map(String::from).collect()),
+        Refreshed::NotFound => (RefreshResult::NotFound, Vec::new()),
+        _ => return Err(reservation_busy(now.busy_for_ms)),
+    };
+    Ok(RefreshBody { result, differences, reservation: ReservationBody::from(&*now) })
+}
+
+async fn ask(service: &Service, seen: &Arc<Reservation>) -> Result<Refreshed, Problem> {
+    let settings = service.settler.settings();
+    if !settings.capabilities.lookup {
+        return Err(misconfigured("The booking system answers no lookups, so it cannot be asked. Nothing was changed."));
+    }
+    let refresher = Refresher::new(service.keys.clone(), service.settler.gated_booking(Priority::Background));
+    let seen = Arc::clone(seen);
+    // A statement must not be cancelled half-way, even if the caller hangs up.
+    let refresh = service.settler.tasks().spawn(async move { refresher.refresh(&seen, &format!("account {}", seen.account)).await });
+    match tokio::time::timeout(service.answer_within, refresh).await {
+        Ok(Ok(refreshed)) => refreshed.map_err(|error| storage_problem(&error)),
+        Ok(Err(_panicked)) => Err(Problem::internal()),
+        Err(_elapsed) => Ok(Refreshed::Unanswered(Unknown::TimedOut)),
+    }
+}
+
+fn unanswered(why: &Unknown) -> Problem {
+    match why {
+        Unknown::Status(401 | 403 | 404 | 405 | 407) => misconfigured("The booking system does not accept this service's calls."),
+        Unknown::Status(429) => {
+            Problem::new(Code::BookingSystemBusy, "The booking system is too busy.").retry_after_s(rand::random_range(5..=15))
+        }
+        _ => Problem::new(Code::BookingSystemUnavailable, "The booking system gave no clear answer in time. Send the same request again.")
+            .retry_after_s(rand::random_range(5..=15)),
+    }
+}
+
+fn misconfigured(detail: &str) -> Problem {
+    Problem::new(Code::BookingSystemMisconfigured, detail).retry_after_s(rand::random_range(5..=15))
+}

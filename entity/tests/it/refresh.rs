@@ -1,0 +1,82 @@
+//! A cancellation that the booking system made is stored only if nobody else is changing the reservation.
+
+use std::sync::Arc;
+
+use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Precondition};
+use entity::tables::operator_action::OperatorAction;
+use entity::tables::reservation::{self, Reservation, Status};
+use entity::tables::webhook::{self, EventFilter};
+use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
+
+use crate::support::{Fresh, LONG_MS, change_of, confirmed, lease, response, to_version, until_one_waits};
+
+crate::on_both_databases![
+    a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under_way,
+    a_cancellation_and_a_refresh_exclude_each_other
+];
+
+fn action() -> OperatorAction {
+    OperatorAction { said: "refresh".into(), reason: "r".into(), operator: "o".into() }
+}
+
+async fn read(fresh: &Fresh, id: &str) -> Reservation {
+    reservation::find_any(&fresh.db, id).await.unwrap().unwrap()
+}
+
+async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under_way(fresh: Fresh) {
+    let keys = &fresh.keys;
+    let follow = async |seen: &Reservation| keys.follow_cancellation(seen, &action()).await.unwrap();
+    let first = confirmed(&fresh).await;
+    let change = lease(keys, &change_of(&first, "change", to_version(1))).await;
+    assert!(!follow(&first).await, "the change is in progress");
+    keys.mark_unknown(&change.lease, None, Some(0)).await.unwrap();
+    assert!(!follow(&first).await, "its outcome is unknown");
+    let change = keys.take_for_recheck("again", LONG_MS, 1).await.unwrap().remove(0);
+    let effect = Effect::Change { after: Reservation { version: 2, ..first.clone() }, busy_for_ms: Some(LONG_MS) };
+    keys.finalize(&change.lease, &response("x"), &effect, LONG_MS).await.unwrap();
+    let second = read(&fresh, &first.id).await;
+    assert!(!follow(&second).await, "a copy of the change may still arrive");
+    fresh.raw.execute_unprepared("UPDATE reservation SET busy_until_ms = 1").await.unwrap();
+    let ours = webhook::create(&fresh.db, "local", "", "", false).await.unwrap();
+    webhook::create(&fresh.db, "other", "", "", false).await.unwrap();
+    assert!(!follow(&first).await, "the booking system was asked before the change");
+    assert_eq!(read(&fresh, &first.id).await.status, Status::Confirmed);
+
+    assert!(follow(&second).await);
+    let cancelled = read(&fresh, &first.id).await;
+    assert_eq!((cancelled.status, cancelled.version), (Status::Cancelled, 3));
+    assert!(!follow(&cancelled).await, "it is cancelled once");
+    let events = webhook::events(&fresh.db, &EventFilter { limit: 10, ..EventFilter::default() }).await.unwrap();
+    assert_eq!(events.iter().map(|event| (event.webhook_id, &*event.event_type)).collect::<Vec<_>>(), [(ours, "reservation.cancelled")]);
+}
+
+async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: Fresh) {
+    let keys = &fresh.keys;
+    let seen = confirmed(&fresh).await;
+    let cancellation = || change_of(&seen, "cancel", Precondition::Cancel { version: None });
+    let first = lease(keys, &cancellation()).await;
+    keys.mark_unknown(&first.lease, None, Some(0)).await.unwrap();
+    assert!(!keys.follow_cancellation(&seen, &action()).await.unwrap(), "the outcome of the cancellation is unknown");
+    fresh.raw.execute_unprepared("DELETE FROM idempotency_key WHERE state = 'outcome_unknown'").await.unwrap();
+
+    assert!(keys.follow_cancellation(&seen, &action()).await.unwrap());
+    let late = keys.claim(&Arc::new(cancellation()), ClaimMode::Insert).await.unwrap();
+    assert!(matches!(late, ClaimResult::PreconditionFailed), "it read the reservation before the refresh: {late:?}");
+}
+
+#[tokio::test]
+async fn a_refresh_sees_the_claim_that_it_has_waited_for() {
+    let fresh = Fresh::postgres().await;
+    let seen = confirmed(&fresh).await;
+    let change = lease(&fresh.keys, &change_of(&seen, "change", to_version(1))).await;
+    // Its key is put aside, and comes back as a claim inserts it: under the lock of the reservation.
+    fresh.raw.execute_unprepared("CREATE TABLE aside AS SELECT * FROM idempotency_key WHERE state = 'in_progress'").await.unwrap();
+    fresh.keys.unclaim(&change.lease).await.unwrap();
+    let claim = fresh.raw.begin().await.unwrap();
+    claim.execute_unprepared("SELECT FROM reservation FOR UPDATE; INSERT INTO idempotency_key SELECT * FROM aside").await.unwrap();
+    let keys = fresh.keys.clone();
+    let refresh = tokio::spawn(async move { keys.follow_cancellation(&seen, &action()).await });
+    until_one_waits(&fresh).await;
+    claim.commit().await.unwrap();
+    assert!(!refresh.await.unwrap().unwrap());
+}

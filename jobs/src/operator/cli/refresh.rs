@@ -1,0 +1,105 @@
+//! `reservation-ctl bookings refresh`
+
+use std::error::Error;
+
+use entity::tables::reservation::{self, Reservation};
+use program::terminal::{show, show_progress};
+
+use super::operator_name;
+use crate::booking::Unknown;
+use crate::operator::refresh::{Refreshed, Refresher};
+use crate::operator::{Operator, OperatorError};
+
+const PAGE: u64 = 100;
+/// How often a lookup is sent that gets 429. The gate pauses in between.
+const TRIES: u32 = 3;
+/// After so many lookups in a row without a clear answer, the booking system is down. Each further one could take `BOOKING_TIMEOUT`.
+const GIVE_UP_AFTER: u64 = 10;
+
+#[derive(Debug, clap::Args)]
+pub struct Refresh {
+    /// Only say what would happen
+    #[arg(long)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Default)]
+struct Counts {
+    same: u64,
+    cancelled: u64,
+    differ: u64,
+    not_found: u64,
+    busy: u64,
+    unanswered: u64,
+    unanswered_in_a_row: u64,
+}
+
+/// Asks about one reservation at a time: the gate of this process does not see the calls of the servers.
+///
+/// Prints each finding at once, because a signal may end a long run. Returns the summary.
+///
+/// # Errors
+/// One line for the user, if some reservation could not be asked about. What was printed is stored.
+pub(super) async fn run(operator: &Operator, &Refresh { dry_run }: &Refresh) -> Result<String, Box<dyn Error>> {
+    let refresher = Refresher::new(operator.keys.clone(), operator.booking.clone().ok_or(OperatorError::NoBookingSystem)?);
+    if !operator.settings.capabilities.lookup {
+        return Err("the booking system answers no lookups (BOOKING_LOOKUP), so it cannot be asked".into());
+    }
+    let (asked, cancelled) = (operator_name(), if dry_run { "would be cancelled" } else { "cancelled" });
+    let ask = async |one: &Reservation| if dry_run { refresher.compare(one).await } else { refresher.refresh(one, &asked).await };
+    let (mut counts, mut after) = (Counts::default(), String::new());
+    while !counts.gives_up() {
+        let page = reservation::current(operator.keys.db(), &after, PAGE).await?;
+        let Some(last) = page.last() else { break };
+        after.clone_from(&last.id);
+        for one in &page {
+            let mut found = ask(one).await?;
+            for _ in 1..TRIES {
+                if found == Refreshed::Unanswered(Unknown::Status(429)) {
+                    found = ask(one).await?;
+                }
+            }
+            if let Some(finding) = counts.add(found, cancelled) {
+                show_progress("");
+                show(&format!("{}  {}  {finding}", one.id, one.booking_id));
+            }
+            if counts.gives_up() {
+                break;
+            }
+            show_progress(&counts.summary(cancelled));
+        }
+    }
+    show_progress("");
+    if counts.unanswered == 0 {
+        return Ok(counts.summary(cancelled));
+    }
+    show(&counts.summary(cancelled));
+    let rest = if counts.gives_up() { ", and the rest was not asked about" } else { "" };
+    Err(format!("the booking system gave no clear answer for {} reservations{rest}", counts.unanswered).into())
+}
+
+impl Counts {
+    /// Returns the words for a finding that a person should see.
+    fn add(&mut self, found: Refreshed, cancelled: &str) -> Option<String> {
+        self.unanswered_in_a_row = if matches!(found, Refreshed::Unanswered(_)) { self.unanswered_in_a_row + 1 } else { 0 };
+        let (count, words) = match found {
+            Refreshed::Same => (&mut self.same, None),
+            Refreshed::Cancelled => (&mut self.cancelled, Some(cancelled.into())),
+            Refreshed::Differs(members) => (&mut self.differ, Some(format!("differs: {}", members.join(", ")))),
+            Refreshed::NotFound => (&mut self.not_found, Some("not found".into())),
+            Refreshed::Busy => (&mut self.busy, Some("skipped: its caller is changing it".into())),
+            Refreshed::Unanswered(why) => (&mut self.unanswered, Some(format!("no clear answer: {why}"))),
+        };
+        *count += 1;
+        words
+    }
+
+    const fn gives_up(&self) -> bool {
+        self.unanswered_in_a_row >= GIVE_UP_AFTER
+    }
+
+    fn summary(&self, word: &str) -> String {
+        let Self { same, cancelled, differ, not_found, busy, unanswered, .. } = self;
+        format!("{same} same, {cancelled} {word}, {differ} differ, {not_found} not found, {busy} skipped, {unanswered} unanswered")
+    }
+}
