@@ -16,6 +16,10 @@ use tracing::Span;
 use crate::problem::{Code, Problem};
 use crate::storage;
 
+/// How to make a token, for messages. `cargo run` builds only `api`, so its user has no `reservation-ctl`.
+pub(crate) const CREATE_TOKEN: &str =
+    "`reservation-ctl token create --account NAME` (in the repository: `cargo run --bin api token create --account NAME`)";
+
 pub const LOCAL_ACCOUNT: &str = api_token::LOCAL_ACCOUNT;
 /// A token stays valid for this long after the beginning of its last check, however long the check took. So every process refuses a revoked
 /// token within 5 s.

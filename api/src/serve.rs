@@ -24,6 +24,7 @@ use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use crate::auth::CREATE_TOKEN;
 use crate::body::BodyLimits;
 use crate::config::{SchedulerMode, Settings};
 use crate::openapi::swagger_ui::UsesSandbox;
@@ -92,7 +93,7 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     }
     say(format_args!("Try         {}", try_it(api_address, open, &item_to_try(&settings.booking))));
     if !open && !has_token {
-        say("No token    Every request needs one, because PUBLIC_URL is open to others. Make one: api token create --account NAME");
+        say(format_args!("No token    Every request needs one, because PUBLIC_URL is open to others. Make one with {CREATE_TOKEN}"));
     }
 
     let patience = Patience::new(&settings.schedule);
@@ -189,7 +190,7 @@ fn is_for_this_machine(settings: &Settings) -> Result<bool, Failure> {
     let listen = settings.http.listen;
     if !listen.ip().is_loopback() {
         return Err(
-            format!("LISTEN ({listen}) must be a loopback address as long as there is no token; make one with `api token create`").into()
+            format!("LISTEN ({listen}) must be a loopback address as long as there is no token; make one with {CREATE_TOKEN}").into()
         );
     }
     Ok(true)

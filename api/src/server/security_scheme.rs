@@ -21,7 +21,7 @@ impl<'a> ApiExtractor<'a> for Caller {
             MetaSecurityScheme {
                 ty: "http",
                 description: Some(
-                    "A token made by `api token create`. A server without tokens asks for none, takes any, and listens on loopback only.",
+                    "A token made by `reservation-ctl token create`. A server without tokens asks for none, takes any, and listens on loopback only.",
                 ),
                 name: None,
                 key_in: None,

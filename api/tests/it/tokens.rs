@@ -25,7 +25,7 @@ async fn a_public_server_needs_a_token(case: &Case) {
     for target in ["/reservations", "/operator/summary", "/operator/keys"] {
         service.get(target).unchecked().await.expect_problem(401, "unauthenticated");
     }
-    assert!(service.output().contains("api token create --account"), "{}", service.output());
+    assert!(service.output().contains("reservation-ctl token create --account"), "{}", service.output());
     let created = case.api(&upstream).arguments(["token", "create", "--account", "acme"]).run().await;
     service.post(&key, &body).token(created.expect_success().stdout.trim()).await.expect_created();
     let local = case.api(&upstream).set("PUBLIC_URL", "http://127.0.0.1:8000/booking").start().await;
@@ -250,7 +250,7 @@ async fn an_open_server_refuses_requests_from_a_proxy(case: &Case) {
         let refused = service.post(&key, &body).header(name, value).await;
         refused.expect_problem(403, "forbidden");
         let detail = refused.json()["detail"].as_str().unwrap().to_lowercase();
-        assert!(detail.contains(&name.to_lowercase()) && detail.contains("api token create"), "{detail}");
+        assert!(detail.contains(&name.to_lowercase()) && detail.contains("reservation-ctl token create"), "{detail}");
         service.get("/reservations").header(name, value).await.expect_problem(403, "forbidden");
     }
     assert_eq!((upstream.request_count(), service.key_state(&key).await), (0, None), "a refused request claimed its key");

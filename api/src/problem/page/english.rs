@@ -45,7 +45,7 @@ pub(super) fn text(code: Code) -> Text {
         },
         Code::Forbidden => Text {
             happened: "The server runs without tokens, so it accepts only requests from its own machine, and this request may come from elsewhere. Or the address is for operators, and the token is not an operator's. Nothing was done.",
-            to_do: "Call the server directly as `localhost` or `127.0.0.1`. To call it from elsewhere, create a token with `api token create`, start the server again, and send the token. An operator's token needs `--role operator`.",
+            to_do: "Call the server directly as `localhost` or `127.0.0.1`. To call it from elsewhere, create a token with `reservation-ctl token create` (in the repository: `cargo run --bin api token create`), start the server again, and send the token. An operator's token needs `--role operator`.",
         },
         Code::NotFound => Text {
             happened: "This address does not exist, or it belongs to another account. A reservation also disappears if nothing was booked and its key became free again.",

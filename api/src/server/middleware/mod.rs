@@ -12,6 +12,7 @@ use poem::{Endpoint, IntoResponse, Request, Response, Result};
 use tokio_util::sync::CancellationToken;
 use tracing::{Instrument as _, Span};
 
+use crate::auth::CREATE_TOKEN;
 use crate::auth::OperatorCaller;
 use crate::body::{receive_file, receive_strictly};
 use crate::problem::{Code, FieldError, Problem};
@@ -39,7 +40,7 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
             Code::Forbidden,
             format!(
                 "The header `{header}` shows that a proxy passed this request on. A server without tokens accepts only requests from its own \
-                 machine. Nothing was done. Create a token with `api token create --account NAME`, start the server again, and send \
+                 machine. Nothing was done. Create a token with {CREATE_TOKEN}, start the server again, and send \
                  `Authorization: Bearer TOKEN`."
             ),
         )),

@@ -74,7 +74,7 @@ fn a_request_from_a_proxy_is_refused() {
     ] {
         let problem = check_is_local(&request(Method::GET, "/", &[("host", "localhost"), (name, "")])).unwrap_err();
         assert_eq!(problem.code(), Code::Forbidden, "{name}");
-        assert!(problem.to_string().contains("api token create"), "{problem}");
+        assert!(problem.to_string().contains("reservation-ctl token create"), "{problem}");
     }
     assert!(is_local("/", &[("host", "localhost"), ("x-forwarder", "a")]));
 }
