@@ -11,6 +11,7 @@ use tempfile::TempDir;
 tests!(postgres [
     a_password_that_is_rotated_in_its_file_needs_no_restart,
     the_certificate_is_checked_against_those_of_the_system,
+    without_tls_no_certificates_are_needed,
     the_migrations_of_another_application_are_not_ours,
     our_tables_in_a_later_schema_are_neither_used_nor_replaced,
     a_server_that_is_too_old_is_named,
@@ -69,6 +70,17 @@ async fn the_certificate_is_checked_against_those_of_the_system(case: &Case) {
         let unknown = status().run().await;
         assert!(unknown.expect_refusal().stderr.contains("certificate"), "{parameters}: {unknown:?}");
     }
+}
+
+/// The variable may be set for another server. Every other mode that checks less than `verify-full` is refused, as in libpq.
+async fn without_tls_no_certificates_are_needed(case: &Case) {
+    let status = |mode: &str| {
+        let setup = case.program("migration").set("DATABASE_URL", format!("{}?sslmode={mode}", case.database.url()));
+        setup.set("PGSSLROOTCERT", "system").arguments(["status"]).run()
+    };
+    status("disable").await.expect_success();
+    let weak = status("prefer").await;
+    assert!(weak.expect_refusal().stderr.contains("needs sslmode=verify-full"), "{weak:?}");
 }
 
 async fn the_migrations_of_another_application_are_not_ours(case: &Case) {

@@ -299,6 +299,18 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_remembered() {
     assert!(world.record(&leased).await.unwrap().maybe_sent_until_ms.is_some());
 }
 
+/// An earlier recheck would send the change again, and so postpone the moment from which a lookup decides.
+#[tokio::test]
+async fn an_accepted_change_that_the_booking_does_not_show_is_rechecked_once_no_copy_can_arrive() {
+    let world = World::new().await;
+    let before = world.confirmed_reservation().await;
+    let leased = world.claim_change(&before, 7).await;
+    run(&world, leased.clone(), JOB, [Turn::Change(SendResult::Unknown(Unknown::NotShown))]).await;
+    let record = world.record(&leased).await.unwrap();
+    let State::OutcomeUnknown { next_check_at_ms: Some(next_check_at_ms) } = record.state else { panic!("{record:?}") };
+    assert!(next_check_at_ms >= record.created_at_ms + SETTLES_AFTER_MS, "{record:?}");
+}
+
 /// No key waits forever for a value that will not come.
 #[tokio::test]
 async fn an_accepted_change_that_is_never_made_is_refused_once_no_copy_can_arrive() {
