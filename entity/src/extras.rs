@@ -38,6 +38,13 @@ impl Extras {
         *self == Self::NONE
     }
 
+    /// The texts in which a person's name may stand. `person erase` shows those that it leaves.
+    pub fn texts(&self) -> impl Iterator<Item = &str> {
+        // Names every field, so that the compiler asks about a new one.
+        let Self { contact: _, metadata } = self;
+        metadata.values().map(String::as_str).chain(self.email())
+    }
+
     #[must_use]
     pub fn email(&self) -> Option<&str> {
         self.contact.as_ref()?.email.as_deref()

@@ -47,8 +47,8 @@ impl Operator {
             if details.reserved_by == name {
                 return;
             }
-            let texts = [&details.reserved_by].into_iter().chain(&details.note).chain(extras.metadata.values());
-            for text in texts.map(String::as_str).chain(extras.email()) {
+            let texts = [&details.reserved_by].into_iter().chain(&details.note);
+            for text in texts.map(String::as_str).chain(extras.texts()) {
                 if mentions(&words(text), &name_words) {
                     found.insert((id.to_owned(), text.to_owned()));
                 }

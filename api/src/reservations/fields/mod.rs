@@ -50,6 +50,31 @@ mod tests {
     use super::*;
     use crate::body::StrictJson;
 
+    /// The compiler leads a new member as far as the response. These places are not Rust, or need not name it to compile.
+    #[test]
+    fn every_member_of_a_reservation_is_accepted_described_and_labelled() {
+        let schemas = &crate::openapi::document::document()["components"]["schemas"];
+        let sandbox: Value = serde_json::from_str(include_str!("../../sandbox/openapi.json")).unwrap();
+        let contract = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/contract.md")).unwrap();
+        let in_table = |name| {
+            contract.lines().filter_map(|row| row.strip_prefix('|')?.split('|').next()).any(|cell| cell.contains(&format!("`{name}`")))
+        };
+        let mut lacking = Vec::new();
+        let members = schemas["Reservation"]["properties"].as_object().unwrap().keys();
+        for name in members.filter(|name| !["id", "status", "booking_id", "created_at", "updated_at"].contains(&name.as_str())) {
+            let is_sent =
+                |schema: &str| name == "client_reference" || sandbox["components"]["schemas"][schema]["properties"][name].is_object();
+            let places = [
+                ("api/src/reservations/fields/document.rs", schemas["CreateReservation"]["properties"][name].is_object()),
+                ("api/src/console/texts.js", include_str!("../../console/texts.js").contains(&format!(" {name}: ["))),
+                ("api/src/sandbox/openapi.json", is_sent("NewBooking") && is_sent("Booking")),
+                ("docs/contract.md", in_table(name)),
+            ];
+            lacking.extend(places.iter().filter(|(_, has_it)| !has_it).map(|(file, _)| format!("{file} lacks `{name}`")));
+        }
+        assert_eq!(lacking, [""; 0]);
+    }
+
     #[test]
     fn the_schema_repeats_the_limits_of_the_validation() {
         let mut registry = Registry::new();
