@@ -19,6 +19,7 @@ tests!(both [
     a_mistake_in_the_settings_stops_the_start,
     the_check_passes_and_leaves_nothing,
     the_check_fails_if_the_file_claims_too_much,
+    the_check_cancels_its_booking_after_a_signal,
     the_check_works_for_every_protocol,
 ]);
 
@@ -253,6 +254,19 @@ async fn the_check_fails_if_the_file_claims_too_much(case: &Case) {
         assert!(exit.status == Some(1) && exit.stderr.contains(expected), "{edit:?}: {exit:?}");
         assert_eq!((server.rows().await.is_empty(), exit.stderr.contains("may be left")), (cleans_up, !cleans_up), "{edit:?}: {exit:?}");
     }
+}
+
+async fn the_check_cancels_its_booking_after_a_signal(case: &Case) {
+    let server = JsonServer::start(case).await;
+    // The system seems to be at work on the change, which it has ignored.
+    let edits = [("\"5s\"", "\"1h\""), ("{booking_id}\"\njson.people", "{booking_id}\"\njson.persons"), ("\"done\"", "\"undecided\"")];
+    let check =
+        server.program(case, "jobs", &edits).set("BOOKING_TIMEOUT", "10s").arguments(["booking", "check", "--book", "ROOM-101"]).spawn();
+    eventually("the check waits", async || check.output().contains("Ctrl-C gives up").then_some(())).await;
+    assert_eq!(server.rows().await.len(), 1);
+    check.terminate();
+    assert_eq!(check.wait_for_exit().await, Some(1));
+    assert!(server.rows().await.is_empty() && !check.log().contains("may be left"), "{}", check.log());
 }
 
 async fn the_check_works_for_every_protocol(case: &Case) {

@@ -7,15 +7,17 @@ use std::time::Duration;
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
+use program::StopSignal;
 use program::terminal::show;
 
-use super::{Booking, BookingSystem, Context, Created, LookupResult, NewBooking, NoEffect, SendResult, Unknown, transcript};
+use super::{Booking, BookingSystem, Context, Created, LookupResult, NewBooking, NoEffect, Refusal, SendResult, Unknown, transcript};
 use crate::engine::settle::SettleSettings;
 use crate::process::boot_clock::BootInstant;
 
 const HOUR_US: i64 = 3_600_000_000;
 
 /// Reads only, unless there is a request to `book`. `items` are requests to look up; without any, it looks up a bare reference. Prints its steps.
+/// After a signal it still cancels its bookings; a second one ends that, too.
 ///
 /// # Errors
 /// One line for each thing that is wrong, and for each booking that is left.
@@ -24,14 +26,25 @@ pub(crate) async fn run(
     settings: &SettleSettings,
     items: &[Details],
     book: Option<&(Details, Extras)>,
+    stop: &mut StopSignal,
 ) -> Result<(), Vec<String>> {
-    let mut check = Check { system, settings, made: Vec::new() };
+    let check = Check { system, settings };
+    let mut trials = book.map(|(details, extras)| [Trial::new(details, extras), Trial::new(details, extras)]);
     let (mut wrong, doubts) = transcript::record(async {
-        let mut result = check.read(items).await;
-        if let (Ok(()), Some((details, extras))) = (&result, book) {
-            result = check.book(details, extras).await;
+        let steps = async {
+            check.read(items).await?;
+            let Some([first, second]) = &mut trials else { return Ok(()) };
+            check.book_once(first).await?;
+            if settings.capabilities.idempotent { check.book_two_copies(second).await } else { Ok(()) }
+        };
+        let mut wrong = Vec::from_iter(stop.unless("the booking system", steps).await.err().map(|error| error.to_string()));
+        for trial in trials.iter().flatten().filter(|trial| trial.may_exist) {
+            if !matches!(stop.unless("the cancellation", async { Ok::<_, String>(check.clean_up(trial).await) }).await, Ok(true)) {
+                let reference = system.form_of(&trial.reference);
+                wrong.push(format!("a booking with the reference {reference} may be left; cancel it in the booking system"));
+            }
         }
-        result.err().into_iter().chain(check.clean_up().await).collect::<Vec<_>>()
+        wrong
     })
     .await;
     wrong.splice(0..0, doubts);
@@ -41,25 +54,34 @@ pub(crate) async fn run(
 struct Check<'a> {
     system: &'a dyn BookingSystem,
     settings: &'a SettleSettings,
-    /// What has to be cancelled at the end.
-    made: Vec<Trial>,
 }
 
-/// A reference that the check has tried to book.
-#[derive(Clone)]
+/// A reference that the check tries to book.
 struct Trial {
     reference: String,
     details: Details,
     extras: Extras,
     /// The ids of its bookings. There should be one.
     ids: BTreeSet<String>,
+    /// A request that may have booked was sent.
+    may_exist: bool,
+    /// The response says that nothing was booked.
+    was_declined: bool,
     /// A lookup has shown it, so "not found" means that it is gone.
     was_found: bool,
 }
 
 impl Trial {
     fn new(details: &Details, extras: &Extras) -> Self {
-        Self { reference: new_key(), details: details.clone(), extras: extras.clone(), ids: BTreeSet::new(), was_found: false }
+        Self {
+            reference: new_key(),
+            details: details.clone(),
+            extras: extras.clone(),
+            ids: BTreeSet::new(),
+            may_exist: false,
+            was_declined: false,
+            was_found: false,
+        }
     }
 
     fn context(&self) -> Context<'_> {
@@ -113,22 +135,14 @@ impl Check<'_> {
         }
     }
 
-    async fn book(&mut self, details: &Details, extras: &Extras) -> Result<(), String> {
-        let mut trials = [Trial::new(details, extras), Trial::new(details, extras)];
-        let [first, second] = &mut trials;
-        let mut result = self.book_once(first).await;
-        if result.is_ok() && self.settings.capabilities.idempotent {
-            result = self.book_two_copies(second).await;
-            self.made.push(second.clone());
-        }
-        self.made.push(first.clone());
-        result
-    }
-
     /// The life of one booking.
     async fn book_once(&self, trial: &mut Trial) -> Result<(), String> {
         step(format_args!("Booking under the reference {}", self.system.form_of(&trial.reference)));
+        trial.may_exist = true;
         let result = self.create(trial, false).await;
+        trial.may_exist = !matches!(result, SendResult::Refused(Refusal { status: None, .. }));
+        // A wrong rule may call a booking refused, so the lookup of the cleanup has to agree.
+        trial.was_declined = matches!(result, SendResult::Refused(_) | SendResult::NoEffect(_));
         trial.note(&result);
         if !matches!(result, SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided)) {
             return Err(format!("the booking gave {}", said(&result)));
@@ -154,6 +168,7 @@ impl Check<'_> {
     /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds nothing.
     async fn book_two_copies(&self, trial: &mut Trial) -> Result<(), String> {
         step(format_args!("Sending two copies at once under the reference {}", self.system.form_of(&trial.reference)));
+        trial.may_exist = true;
         let copy = async || {
             let result = self.create(trial, true).await;
             let is_believed = matches!(result, SendResult::Refused(_))
@@ -164,6 +179,7 @@ impl Check<'_> {
         trial.note(&one);
         trial.note(&other);
         if one_is_believed && other_is_believed {
+            trial.was_declined = true;
             return Err(format!("both copies gave {}", said(&one)));
         }
         self.expect_booking(trial).await?;
@@ -186,8 +202,8 @@ impl Check<'_> {
         }
     }
 
-    /// Looks up until the result is the `wanted` one, or the time is over in which the system may lag.
-    async fn look_up_until(&self, trial: &Trial, wanted: impl Fn(&LookupResult) -> bool) -> LookupResult {
+    /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in which the system may lag.
+    async fn look_up_until(&self, trial: &Trial, what: &str, wanted: impl Fn(&LookupResult) -> bool) -> LookupResult {
         let (began, mut pause_ms) = (BootInstant::now(), 250);
         loop {
             let left_ms = self.settings.timing.absent_after_ms - began.elapsed_ms();
@@ -195,7 +211,7 @@ impl Check<'_> {
             if wanted(&found) || left_ms <= 0 || matches!(&found, LookupResult::Unknown(why) if *why != Unknown::Undecided) {
                 return found;
             }
-            step(format_args!("Not yet; the system may lag for {} s more", (left_ms + 999) / 1000));
+            step(format_args!("This does not show that {what}. The system may lag for {} s more; Ctrl-C gives up", (left_ms + 999) / 1000));
             tokio::time::sleep(Duration::from_millis(left_ms.min(pause_ms).unsigned_abs())).await;
             pause_ms *= 4;
         }
@@ -206,7 +222,10 @@ impl Check<'_> {
         if trial.ids.len() <= 1 && self.settings.capabilities.lookup {
             step("Looking it up");
             let differences = |booking: &Booking| booking.shown.differences(&trial.details);
-            let found = self.look_up_until(trial, |found| matches!(found, LookupResult::Found(one) if differences(one).is_empty())).await;
+            // Only after a change can a system that lags show other values.
+            let is_final = |booking: &Booking| !trial.was_found || differences(booking).is_empty();
+            let found =
+                self.look_up_until(trial, "it is booked as sent", |found| matches!(found, LookupResult::Found(one) if is_final(one))).await;
             let booking = match found {
                 LookupResult::Found(booking) => booking,
                 LookupResult::NotFound => return Err("a lookup does not find the booking, so a lost response would book twice".into()),
@@ -262,7 +281,7 @@ impl Check<'_> {
         if !matches!(first, SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided)) {
             return Err(format!("the cancellation gave {}", said(&first)));
         }
-        if self.settings.capabilities.lookup && !has_ended(&self.look_up_until(trial, has_ended).await) {
+        if self.settings.capabilities.lookup && !has_ended(&self.look_up_until(trial, "it has ended", has_ended).await) {
             return Err("a lookup does not show that the booking is cancelled".into());
         }
         trial.ids.clear();
@@ -274,32 +293,27 @@ impl Check<'_> {
         }
     }
 
-    /// Cancels what is left. Returns a line for each booking that may still stand.
-    async fn clean_up(&self) -> Vec<String> {
-        let mut left = Vec::new();
-        for trial in &self.made {
-            let reference = self.system.form_of(&trial.reference);
-            step(format_args!("Cleaning up {reference}"));
-            let mut is_cancelled = true;
-            let mut ids: Vec<_> = trial.ids.iter().map(|id| Some(id.as_str())).collect();
-            // No response has named it, but it may exist.
-            if ids.is_empty() && self.settings.capabilities.lookup && !has_ended(&self.system.look_up_with(&trial.context()).await) {
-                ids.push(None);
+    /// Cancels what is left of a trial. Returns false if a booking may still stand.
+    async fn clean_up(&self, trial: &Trial) -> bool {
+        step(format_args!("Cleaning up {}", self.system.form_of(&trial.reference)));
+        let has_lookup = self.settings.capabilities.lookup;
+        let mut ids: Vec<_> = trial.ids.iter().map(|id| Some(id.as_str())).collect();
+        if ids.is_empty() {
+            // No response has named it, but it may exist. A lookup that has never found it proves little.
+            if has_lookup && has_ended(&self.system.look_up_with(&trial.context()).await) {
+                return trial.was_found || trial.was_declined;
             }
-            for booking_id in ids.iter().copied() {
-                let result = self.system.cancel_with(&Context { booking_id, ..trial.context() }, &new_key()).await;
-                is_cancelled &= matches!(result, SendResult::Done { .. });
-            }
-            if self.settings.capabilities.lookup && !ids.is_empty() {
-                let found = self.look_up_until(trial, has_ended).await;
-                // A lookup that has never found it proves nothing.
-                is_cancelled = has_ended(&found) && (is_cancelled || trial.was_found);
-            }
-            if !is_cancelled {
-                left.push(format!("a booking with the reference {reference} may be left; cancel it in the booking system"));
-            }
+            ids.push(None);
         }
-        left
+        let mut is_cancelled = true;
+        for booking_id in ids {
+            let result = self.system.cancel_with(&Context { booking_id, ..trial.context() }, &new_key()).await;
+            is_cancelled &= matches!(result, SendResult::Done { .. });
+        }
+        if has_lookup {
+            return has_ended(&self.look_up_until(trial, "it has ended", has_ended).await) && (is_cancelled || trial.was_found);
+        }
+        is_cancelled || trial.was_declined
     }
 }
 

@@ -52,16 +52,18 @@ pub(super) fn parse(text: &str) -> Result<Node, Mistake> {
     let root = DeTable::parse(text).map_err(|error| {
         let line = lines.of(error.span().map_or(0, |span| span.start));
         let written = text.lines().nth(line - 1).unwrap_or_default();
-        let message = if written.contains('\u{a0}') {
-            "a space here is a no-break space; type it again".into()
-        } else if written.contains(['“', '”', '‘', '’']) {
-            "the quotation marks here are typographic; type \" instead".into()
-        } else {
-            error.message().replace('\n', " ")
-        };
+        let message = typing_slip(written).map_or_else(|| error.message().replace('\n', " "), str::to_owned);
         Mistake { line, message }
     })?;
     lines.node(String::new(), Spanned::new(0..0, DeValue::Table(root.into_inner())))
+}
+
+/// Names what a word processor or a web page may have done to a text that cannot be parsed.
+pub(super) fn typing_slip(text: &str) -> Option<&'static str> {
+    if text.contains('\u{a0}') {
+        return Some("a space here is a no-break space; type it again");
+    }
+    text.contains(['“', '”', '‘', '’']).then_some("the quotation marks here are typographic; type straight ones instead")
 }
 
 /// The offsets of the line ends.

@@ -89,7 +89,8 @@ pub(super) fn cause(error: &Error) -> String {
 /// The error continues a sentence about the expression.
 pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, String> {
     let compiled = ENVIRONMENT.compile_expression_owned(source.to_owned());
-    let compiled = compiled.map_err(|error| format!("is no expression: {}", error.detail().unwrap_or("syntax error")))?;
+    let hint = super::document::typing_slip(source);
+    let compiled = compiled.map_err(|error| format!("is no expression: {}", hint.or(error.detail()).unwrap_or("syntax error")))?;
     // The library would notice an unknown name only when a booking needs it.
     let code = without_texts(source).replace('|', " | ");
     let words: Vec<_> = code.split(|c: char| !c.is_alphanumeric() && !"_|.".contains(c)).filter(|w| !["", "not"].contains(w)).collect();

@@ -88,7 +88,7 @@ impl Mapping {
     pub fn parse(text: &str) -> Result<Self, Mistake> {
         let mut file = document::parse(text)?.table(&TABLES)?;
         let format = file.required("format", "write `format = 1`")?;
-        format.number(1, 1).map_err(|_| format.place.mistake("must be 1; this release knows no other"))?;
+        format.number(1, 1).map_err(|_| format.place.mistake("must be 1, without quotes; this release knows no other"))?;
         let deduplicates = deduplicates(&file.required("deduplicates", "false, or how long a repeated request makes no second booking")?)?;
         let absent_after = file.required("absent_after", "how late a booking may show after a request has timed out, such as \"60s\"")?;
         let absent_after = duration_or_zero(absent_after.text()?).map_err(|why| absent_after.place.mistake(format!("is wrong: {why}")))?;

@@ -69,6 +69,11 @@ impl Template {
         let form = match node.content {
             Content::Scalar(value) => match value.as_str().and_then(|text| text.trim_start().strip_prefix('=')) {
                 Some(source) => return Self::expression(source, node.place, names, uses),
+                None if value.as_str().is_some_and(|text| has_placeholder(text, names)) => {
+                    return Err(node.place.mistake(
+                        "has a placeholder, which would be sent as it is; write an expression, such as \"= 'No. ' ~ reference\"",
+                    ));
+                }
                 None => Form::Literal(value),
             },
             Content::List(list) => Form::List(list.into_iter().map(|node| Self::read(node, names, uses)).collect::<Result<_, _>>()?),
@@ -141,6 +146,11 @@ impl Template {
     pub(super) fn is_true(&self, scope: &Scope) -> Result<bool, Mistake> {
         self.typed(scope, "true or false", |value| value.as_bool())
     }
+}
+
+/// Whether the text has `{name}` or `{{ name }}`, as other tools want it.
+fn has_placeholder(text: &str, names: &[&str]) -> bool {
+    text.split('{').skip(1).any(|rest| rest.trim_start().split(['}', '.', ' ']).next().is_some_and(|name| names.contains(&name)))
 }
 
 /// A text, an integer or a truth value as it stands in an address or a header.

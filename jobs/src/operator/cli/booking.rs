@@ -5,6 +5,7 @@ use std::error::Error;
 use clap::Subcommand;
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
+use program::StopSignal;
 use program::terminal::{print_error, show};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
@@ -37,6 +38,7 @@ pub async fn run(
     booking: &BookingArgs,
     keys: &KeyArgs,
     BookingCommand::Check { book, with }: &BookingCommand,
+    stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
     config::check(booking, keys)?;
     let url = booking.booking_url.clone().ok_or("BOOKING_URL is not set: name the address of your booking system")?;
@@ -49,7 +51,7 @@ pub async fn run(
         None if !settings.capabilities.lookup => return Err("with BOOKING_LOOKUP=false there is nothing to read; add --book ITEM".into()),
         None => {}
     }
-    if let Err(wrong) = check::run(&*system, &settings, &items, request.as_ref()).await {
+    if let Err(wrong) = check::run(&*system, &settings, &items, request.as_ref(), stop).await {
         wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
         return Err("the check failed".into());
     }

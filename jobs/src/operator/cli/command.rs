@@ -133,9 +133,7 @@ impl Command {
                 (stop.unless("the copy of the database", database::run(&database.database_url, command)).await?, None)
             }
             Self::Migration(command) => (command.run(&database.database_url, database.database_acquire_timeout, stop).await?, None),
-            Self::Booking(command) => {
-                (stop.unless("the booking system", booking::run(settings.booking, settings.keys, command)).await?, None)
-            }
+            Self::Booking(command) => (booking::run(settings.booking, settings.keys, command, stop).await?, None),
             Self::Octo(OctoCommand::Check) => (stop.unless("the supplier", octo::check(settings.booking)).await?, None),
         };
         show(&text);
