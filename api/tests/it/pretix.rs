@@ -78,6 +78,34 @@ fn tickets_are_booked_sold_out_changed_and_cancelled() {
 
 #[test]
 #[ignore = "needs pretix"]
+fn what_staff_end_there_is_compared_and_cancelled_here() {
+    run(Engine::Sqlite, "staff", async |case| {
+        let pretix = Pretix::with_product("23.00", 3).await;
+        let service = pretix.service(case).start().await;
+        let mut booked = Vec::new();
+        for (actions, expected) in [(&[][..], "same"), (&["mark_canceled"], "cancelled"), (&["mark_pending", "mark_expired"], "cancelled")]
+        {
+            let reply = service.settle(&case.key(), &request(1)).await.expect_reserved();
+            for action in actions {
+                pretix.call("POST", &format!("orders/{}/{action}/", reply.json()["booking_id"].as_str().unwrap()), &json!({})).await;
+            }
+            booked.push((reply.id(), expected));
+        }
+        let list = case.folder().join("orders.json").display().to_string();
+        std::fs::write(&list, pretix.call("GET", &format!("orders/?item={}", pretix.product), &Value::Null).await.to_string()).unwrap();
+        let columns = "--reference-column code --booking-id-column code --status-column status --confirmed-status p";
+        let compare = ["bookings", "compare", &list].into_iter().chain(columns.split(' '));
+        let compared = pretix.program(case, "jobs", &[]).arguments(compare).run().await;
+        assert!(compared.expect_success().stdout.contains("3 compared, 2 need attention"), "{compared:?}");
+        for (id, expected) in booked {
+            assert_eq!(service.request("POST", &format!("/reservations/{id}/refresh")).await.json()["result"], expected);
+            assert_eq!(service.get(&format!("/reservations/{id}")).await.json()["status"] == "cancelled", expected == "cancelled");
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs pretix"]
 fn a_wrong_product_is_no_final_refusal() {
     run(Engine::Sqlite, "wrong product", async |case| {
         let pretix = Pretix::with_product("0.00", 3).await;

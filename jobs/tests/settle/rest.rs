@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use entity::tables::reservation::Details;
 use jobs::booking::rest::{Mapping, RestBookingSystem};
-use jobs::booking::{BookingSystem as _, Context, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Reason, SendResult, Unknown};
+use jobs::booking::{
+    BookingSystem as _, Context, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Reason, SendResult, Standing, Unknown,
+};
 use serde_json::{Value, json};
 
 use crate::booking::BookingSystem;
@@ -197,6 +199,23 @@ async fn absent_needs_a_complete_list_in_which_every_row_was_read() {
     };
     assert_eq!(booking.booking_id, "4");
     assert!(matches!(mapped.look_up(&[(200, &list(&[row(1, "expired")]))]).await, LookupResult::Refused(_)));
+}
+
+#[tokio::test]
+async fn only_a_booking_that_shows_as_cancelled_or_expired_has_ended() {
+    let (Mapped { system, mut server }, context) = (Mapped::with(&[]).await, Context::new(ID));
+    let mut standing = async |rows: &[Value]| {
+        let body = list(rows);
+        let responses = [(200, &*body)];
+        tokio::join!(system.standing(&context), server.respond(&responses)).0
+    };
+    let ended = Standing::Ended { booking_id: "1".into() };
+    for (state, expected) in [("cancelled", ended.clone()), ("expired", ended), ("pending", Standing::Other), ("refused", Standing::Other)]
+    {
+        assert_eq!(standing(&[row(1, state)]).await, expected, "{state}");
+    }
+    assert_eq!(standing(&[json!({"ref": "theirs", "id": 1, "state": "cancelled"})]).await, Standing::NotFound);
+    assert!(matches!(standing(&[row(1, "cancelled"), row(2, "booked")]).await, Standing::Booked(_)));
 }
 
 #[tokio::test]

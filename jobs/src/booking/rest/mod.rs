@@ -34,7 +34,7 @@ use crate::booking::client::{Client, Failed, HttpSettings};
 use crate::booking::shown::Shown;
 use crate::booking::{
     Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult,
-    Unknown, transcript, unreadable,
+    Standing, Unknown, transcript, unreadable,
 };
 use login::Session;
 use mapping::Call;
@@ -295,6 +295,18 @@ impl BookingSystem for RestBookingSystem {
                 State::Cancelled | State::Expired | State::Refused => LookupResult::Refused(Refusal::with_status(200)),
             },
             Err(why) => LookupResult::Unknown(inconclusive(why)),
+        }
+    }
+
+    async fn standing(&self, context: &Context<'_>) -> Standing {
+        match self.find(context, None).await {
+            Ok(None) => Standing::NotFound,
+            Ok(Some(row)) => match row.state {
+                State::Booked => Standing::Booked(row.booking),
+                State::Cancelled | State::Expired => Standing::Ended { booking_id: row.booking.booking_id },
+                State::Pending | State::Refused => Standing::Other,
+            },
+            Err(why) => Standing::Unknown(inconclusive(why)),
         }
     }
 
