@@ -3,6 +3,7 @@
 import os
 import subprocess
 
+import proxy as p
 from case import Case, faults
 from helpers import command
 
@@ -18,7 +19,7 @@ def book(c: Case, content: bytes) -> tuple[list[str], str]:
     done = subprocess.run(arguments, env=environment, capture_output=True, encoding="utf-8", timeout=90)
     assert (done.returncode == 0) == (done.stderr == ""), done
     events = c.service.events("booked")[known:]
-    return [name for event in events if (name := event["booking"]["reserved_by"]).startswith(c.caller)], done.stderr
+    return [name for event in events if (name := event["booking"]["reserved_by"]).split()[0] == c.caller], done.stderr
 
 
 @faults()
@@ -35,7 +36,7 @@ def csv_files_of_spreadsheets_are_read(c: Case) -> None:
         "semicolons": f'order;item_code;quantity;reserved_by\n1;ROOM-101;1;{names[0]}\n注文2;ROOM-101;1;"{names[1]}"\n'.encode(),
     }
     for number, (kind, content) in enumerate(files.items()):
-        assert book(c, content) == ((names, "") if number == 0 else ([], "")), kind  # the intents are the same in each file
+        assert book(c, content) == ((names, "") if number == 0 else ([], "")), kind  # the orders are the same in each file
 
 
 @faults()
@@ -73,3 +74,42 @@ def csv_files_that_hide_an_order_are_refused(c: Case) -> None:
     assert booked == [] and error.count("\n") == 1, f"a quote that is never closed: {booked} {error}"
     booked, error = book(c, b"order,item_code,quantity\n1,ROOM-101,1\n")
     assert booked == [] and "reserved_by" in error, error
+
+
+@faults(p.kill_after)
+def csv_order_that_an_earlier_version_left_open_is_not_booked_again(c: Case) -> None:
+    """Its request has no reference, as in release 0.2.0, so `ensure` would not find it."""
+    c.proxy.server.policy = {"client_reference": None}
+    assert c.call(intent="order-1", store=str(c.store / "intents"))["result"] == "killed"
+    c.proxy.server.policy = {}
+    booked, error = book(c, f"{HEADER}1,ROOM,1,{c.caller}\n2,ROOM,1,{c.caller} 2\n".encode())
+    assert (booked, error, c.bookings()) == ([f"{c.caller} 2"], "", 1), f"{booked} {error}"
+    assert [seen.path for seen in c.proxy.seen] == ["/reservations", "/reservations", "/reservations/ensure"]
+
+
+@faults()
+def csv_order_that_an_earlier_version_booked_is_not_booked_again(c: Case) -> None:
+    c.proxy.server.policy = {"client_reference": None}
+    assert c.call(intent="order-1", store=str(c.store / "moved"))["result"] == "done"
+    content = f"{HEADER}1,ROOM,1,{c.caller}\n".encode()
+    (c.store / "intents").symlink_to(c.store / "not-mounted")
+    booked, error = book(c, content)
+    assert booked == [] and error.count("\n") == 1, f"a folder that cannot be read: {booked} {error}"
+    (c.store / "moved").rename(c.store / "not-mounted")
+    assert (book(c, content), c.bookings()) == (([], ""), 1)
+
+
+@faults()
+def csv_order_whose_reservation_is_cancelled_is_reported(c: Case) -> None:
+    made = c.call(operation="ensure", intent="order-1")
+    assert c.send("DELETE", f"/reservations/{made['id']}") == 204
+    booked, error = book(c, f"{HEADER}1,ROOM,1,{c.caller}\n2,ROOM,1,{c.caller} 2\n".encode())
+    assert booked == [f"{c.caller} 2"] and "order-1" in error and "cancelled" in error, f"{booked} {error}"
+
+
+@faults()
+def csv_file_whose_orders_were_renumbered_stops(c: Case) -> None:
+    """Its last row has a new number, and would be booked again."""
+    assert book(c, f"{HEADER}1,ROOM,1,{c.caller}\n".encode()) == ([c.caller], "")
+    booked, error = book(c, f"{HEADER}1,ROOM,1,{c.caller} new\n2,ROOM,1,{c.caller}\n".encode())
+    assert booked == [] and "order-1" in error and error.count("\n") == 1, f"{booked} {error}"

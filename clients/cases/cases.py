@@ -43,7 +43,7 @@ def main() -> None:
     soon = {"KEY_RETENTION": "4s", "LEASE": "2s", "BOOKING_TIMEOUT": "2s", "BOOKING_CONNECT_TIMEOUT": "500ms"}
     with (
         Service(API_TOKENS=tokens) as usual,
-        Service(API_TOKENS=tokens, **soon) as forgetful,
+        Service(API_TOKENS=tokens, CLEANUP_SCHEDULE="* * * * * *", **soon) as forgetful,
         Service(API_TOKENS=tokens) as restored,
         ThreadPoolExecutor(8) as pool,  # the cases mostly wait
     ):

@@ -38,7 +38,7 @@ def round_of(service: Service, language: str, number: int, longest: float) -> tu
     with tempfile.TemporaryDirectory(prefix="csv.") as folder:
         caller = f"{language}-{number}"
         rows = Path(folder, "reservations.csv")
-        lines = [f"{order},{item},1,{caller}" for order, item in enumerate(ITEMS, 1)]
+        lines = [f"{caller}-{order},{item},1,{caller}" for order, item in enumerate(ITEMS, 1)]
         rows.write_text("\n".join(["order,item_code,quantity,reserved_by", *lines]) + "\n")
         arguments = [*command(language, "book_csv"), service.url, str(rows), f"{folder}/intents"]
         kills = 0

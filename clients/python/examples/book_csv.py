@@ -1,9 +1,12 @@
 """Books every row of a CSV file exactly once, even if you kill it at any moment and run it again.
 
-python book_csv.py http://127.0.0.1:8000 reservations.csv [FOLDER FOR THE INTENTS]
+python book_csv.py http://127.0.0.1:8000 reservations.csv [FOLDER]
 
 The file has the columns order, item_code, quantity and reserved_by. It is checked as a whole before anything is booked.
 An order number is text: 0017 and 17 are different orders, and a spreadsheet may turn one into the other.
+The server remembers each order number, so it must be unique in your account, also across files.
+It does not remember a refusal for long, so a later run may book a row that was refused. Remove a row that you gave up.
+Earlier versions of this program kept keys in FOLDER ("intents" by default). Their orders go on under these keys.
 """
 
 import codecs
@@ -23,20 +26,35 @@ def main(base_url: str, file: str, intents: str = "intents") -> bool:
     """Returns whether every order was booked."""
     all_booked = True
     orders = read(Path(file).read_bytes())
-    with Client(base_url, FileStore(intents), token=os.environ.get("RESERVATION_TOKEN")) as client:
+    keys = earlier_keys(intents)
+    with Client(base_url, keys, token=os.environ.get("RESERVATION_TOKEN")) as client:
         for number, wanted in orders.items():
-            # The intent must not depend on the row's position, which changes when somebody adds a row.
+            reference = f"order-{number}"  # not the row's position, which changes when somebody adds a row
+            book = client.create if keys and keys.find(reference) else client.ensure
             try:
-                answer = client.create(f"order-{number}", wanted)
+                answer = book(reference, wanted)
             except ReservationError as error:
                 # A row that is sold out or invalid must not stop the orders after it.
                 if not (isinstance(error, Rejected) or error.fields):
                     raise
                 print(f"book_csv: {error}", file=sys.stderr)
                 all_booked = False
+                continue
+            if answer.reservation["status"] == "cancelled":
+                print(f"book_csv: {reference} was booked, but its reservation {answer.reservation['id']} is cancelled", file=sys.stderr)
+                all_booked = False
             else:
                 print(number, answer.reservation["id"], flush=True)
     return all_booked
+
+
+def earlier_keys(folder: str) -> FileStore | None:
+    """`ensure` may not see an order that was begun under a key. So a folder that cannot be read is an error, not an absent one."""
+    try:
+        os.lstat(folder)
+    except FileNotFoundError:
+        return None
+    return FileStore(folder)
 
 
 def read(content: bytes) -> dict[str, NewReservation]:

@@ -45,7 +45,7 @@ class InvalidSetting(Exception):
 
 
 def create_client(task: dict[str, Any]) -> Client:
-    store = FileStore(task["store"])
+    store = None if task["operation"] == "ensure" else FileStore(task["store"])
     try:
         return Client(
             task["base_url"],
@@ -65,6 +65,10 @@ def outcome(task: dict[str, Any]) -> dict[str, Any]:
         if "earlier" in task:
             client.create(task["earlier"], task["body"])
         match task["operation"]:
+            case "ensure":
+                answer = client.ensure(task["intent"], task["body"])
+            case "get":
+                answer = client.get(task["id"])
             case "create":
                 answer = client.create(task["intent"], task["body"], respond_async=task.get("respond_async", False))
             case "change":
@@ -87,7 +91,10 @@ def outcome(task: dict[str, Any]) -> dict[str, Any]:
     return {
         "result": "done",
         "id": reservation["id"],
+        "status": reservation["status"],
         "quantity": reservation["quantity"],
+        "contact": reservation.get("contact"),
+        "metadata": reservation.get("metadata"),
         "etag": answer.etag,
         "replayed": answer.replayed,
         "attempts": answer.attempts,

@@ -3,7 +3,7 @@
     pip install './clients/python[shop]'
     python shop.py 8080
 
-It commits an order, and then reserves under the order's number until the outcome is final.
+It commits an order, and then calls `ensure` with the order's number until the outcome is final. It stores no keys.
 These variables are optional: RESERVATION_URL, RESERVATION_TOKEN, SHOP_DATABASE.
 With WEBHOOK_SECRET, and the package standardwebhooks, it also receives webhooks under /webhooks (docs/webhooks.md).
 It then learns each outcome at once.
@@ -23,7 +23,7 @@ import uvicorn
 from fastapi import FastAPI, Form, HTTPException, Request
 from fastapi.responses import HTMLResponse, RedirectResponse
 
-from reservation_client import Answer, AsyncClient, NeedsCorrection, NewReservation, Rejected, ReservationError, SqliteStore
+from reservation_client import AsyncClient, NewReservation, Rejected, ReservationError, SqliteStore
 
 DATABASE = os.environ.get("SHOP_DATABASE", "shop.db")
 ORDERS = """
@@ -48,12 +48,13 @@ def sql(statement: str, *values: str | int) -> list[sqlite3.Row]:
 class Desk:
     """Reserves the open orders, each in a task of its own."""
 
-    def __init__(self, client: AsyncClient) -> None:
+    def __init__(self, client: AsyncClient, keys: SqliteStore | None) -> None:
         self._client = client
+        self._keys = keys
         self._tasks: dict[str, asyncio.Task[None]] = {}
 
     async def work(self) -> None:
-        """Takes up every open order, also those that a crash interrupted. The same call under the same intent is always safe."""
+        """Takes up every open order, also those that a crash interrupted. The same call is always safe."""
         while True:
             try:
                 for order in sql("SELECT number FROM orders WHERE state = 'open'"):
@@ -75,35 +76,30 @@ class Desk:
     async def _reserve(self, number: str) -> None:
         [order] = sql("SELECT * FROM orders WHERE number = ?", number)
         wanted = NewReservation(item_code=order["item_code"], quantity=order["quantity"], reserved_by=order["name"])
+        # An earlier version of this shop may have begun the order under a key, which `ensure` may not see. A new shop has no keys.
+        book = self._client.create if self._keys and self._keys.find(number) else self._client.ensure
         try:
-            answer = await self._book(number, wanted)
-            state, message = "booked", f"It is booked. Your reservation is {answer.reservation['id']}."
+            reservation = (await book(number, wanted)).reservation
+            if reservation["status"] == "cancelled":
+                state, message = "refused", "Its reservation was cancelled."
+            else:
+                state, message = "booked", f"It is booked. Your reservation is {reservation['id']}."
         except Rejected as error:
             state, message = "refused", error.reason_text or "It is not available."
         except ReservationError as error:
-            if not (isinstance(error, NeedsCorrection) and error.fields):
-                print(error, file=sys.stderr)  # the outcome is open, or our token is wrong
-                return
-            state, message = "refused", "; ".join(f"{name} {fault}" for name, fault in error.fields.items())
+            # The outcome is open, or our token or our request is wrong. An earlier attempt may have booked, so the order stays open.
+            print(error, file=sys.stderr)
+            return
         sql("UPDATE orders SET state = ?, message = ? WHERE number = ?", state, message, number)
-
-    async def _book(self, number: str, wanted: NewReservation) -> Answer:
-        try:
-            return await self._client.create(number, wanted)
-        except NeedsCorrection as error:
-            # An earlier attempt may have booked, although its response was lost.
-            booked = await self._client.look_up(number) if error.fields else None
-            if booked is None:
-                raise
-            return booked
 
 
 @asynccontextmanager
 async def lifespan(app: FastAPI) -> AsyncIterator[None]:
     sql(ORDERS)
     url = os.environ.get("RESERVATION_URL", "http://127.0.0.1:8000")
-    async with AsyncClient(url, SqliteStore(DATABASE), token=os.environ.get("RESERVATION_TOKEN")) as client:
-        app.state.desk = Desk(client)
+    keys = SqliteStore(DATABASE) if sql("SELECT 1 FROM sqlite_master WHERE name = 'reservation_intents'") else None
+    async with AsyncClient(url, keys, token=os.environ.get("RESERVATION_TOKEN")) as client:
+        app.state.desk = Desk(client, keys)
         working = asyncio.create_task(app.state.desk.work())
         yield
         working.cancel()
@@ -117,19 +113,20 @@ async def form() -> str:
     # The form carries the order's number, so that a second click sends the same order.
     return f"""<!doctype html><title>Shop</title><form method="post" action="orders">
         <input type="hidden" name="number" value="{secrets.token_hex(8)}">
-        <label>Item <input name="item_code" value="ROOM-101" required></label>
+        <label>Item <input name="item_code" value="ROOM-101" maxlength="64" required></label>
         <label>Quantity <input name="quantity" type="number" value="1" min="1" required></label>
-        <label>Name <input name="name" required></label>
+        <label>Name <input name="name" maxlength="128" required></label>
         <button>Order</button></form>"""
 
 
 @app.post("/orders")
 async def order(
     number: Annotated[str, Form(pattern="^[0-9a-f]{16}$")],
-    item_code: Annotated[str, Form()],
+    item_code: Annotated[str, Form(pattern=r"^\P{Cc}{1,64}$")],
     quantity: Annotated[int, Form(ge=1, lt=2**31)],
-    name: Annotated[str, Form()],
+    name: Annotated[str, Form(pattern=r"^\P{Cc}{1,128}$")],
 ) -> RedirectResponse:
+    """Accepts only what the reservation server accepts, because an invalid order would stay open."""
     insert = "INSERT INTO orders (number, item_code, quantity, name) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING"
     sql(insert, number, item_code, quantity, name)
     app.state.desk.take(number)

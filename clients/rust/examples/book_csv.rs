@@ -1,15 +1,18 @@
 //! Books every row of a CSV file exactly once, even if you kill it at any moment and run it again.
 //!
-//!     book_csv http://127.0.0.1:8000 reservations.csv [FOLDER FOR THE INTENTS]
+//!     book_csv http://127.0.0.1:8000 reservations.csv [FOLDER]
 //!
 //! The file has the columns order, item_code, quantity and reserved_by. It is checked as a whole before anything is booked.
 //! An order number is text: 0017 and 17 are different orders, and a spreadsheet may turn one into the other.
+//! The server remembers each order number, so it must be unique in your account, also across files.
+//! It does not remember a refusal for long, so a later run may book a row that was refused. Remove a row that you gave up.
+//! Earlier versions of this program kept keys in FOLDER ("intents" by default). Their orders go on under these keys.
 
 use std::collections::HashSet;
 use std::error::Error;
 use std::process::ExitCode;
 
-use reservation_client::{Client, FileStore, NewReservation};
+use reservation_client::{Client, FileStore, IntentStore as _, NewReservation, Status};
 
 const COLUMNS: [&str; 4] = ["order", "item_code", "quantity", "reserved_by"];
 
@@ -103,14 +106,25 @@ async fn book() -> Result<bool, Box<dyn Error>> {
     };
     let intents = arguments.next().unwrap_or_else(|| "intents".to_owned());
     let orders = read(&std::fs::read(file)?)?;
-    let mut client = Client::new(&base_url, FileStore::new(intents)?)?;
+    // `ensure` may not see an order that was begun under a key. So a folder that cannot be read is an error, not an absent one.
+    let is_absent = std::fs::symlink_metadata(&intents).is_err_and(|error| error.kind() == std::io::ErrorKind::NotFound);
+    let keys = (!is_absent).then(|| FileStore::new(&intents)).transpose()?;
+    let mut client = if keys.is_some() { Client::new(&base_url, FileStore::new(&intents)?)? } else { Client::without_store(&base_url)? };
     if let Ok(token) = std::env::var("RESERVATION_TOKEN") {
         client = client.token(token)?;
     }
     let mut all_booked = true;
     for (order, wanted) in orders {
-        // The intent must not depend on the row's position, which changes when somebody adds a row.
-        match client.create(&format!("order-{order}"), &wanted).await {
+        let reference = format!("order-{order}"); // not the row's position, which changes when somebody adds a row
+        let outcome = match &keys {
+            Some(keys) if keys.find_intent(&reference)?.is_some() => client.create(&reference, &wanted).await,
+            _ => client.ensure(&reference, &wanted).await,
+        };
+        match outcome {
+            Ok(answer) if answer.reservation.status == Status::Cancelled => {
+                eprintln!("book_csv: {reference} was booked, but its reservation {} is cancelled", answer.reservation.id);
+                all_booked = false;
+            }
             Ok(answer) => println!("{order} {}", answer.reservation.id),
             // A row that is sold out or invalid must not stop the orders after it.
             Err(error) if matches!(error, reservation_client::Error::Rejected { .. }) || !error.fields().is_empty() => {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use reservation_client::{Answer, Client, Error, FileStore};
+use reservation_client::{Answer, Client, Error, Extras, FileStore};
 use serde_json::{Value, json};
 
 #[tokio::main(flavor = "current_thread")]
@@ -20,12 +20,13 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     };
     let create_client = || {
-        let client = Client::new(text("base_url"), store)?
-            .deadline(seconds("deadline").unwrap_or_default())
-            .attempt_timeout(seconds("attempt_timeout").unwrap_or_default())?
-            .pause(seconds("pause").unwrap_or_default())?
-            .keep_for(seconds("keep_for").unwrap_or(Duration::from_secs(72000)))?
-            .respond_async(task["respond_async"] == true);
+        let client =
+            if text("operation") == "ensure" { Client::without_store(text("base_url")) } else { Client::new(text("base_url"), store) }?
+                .deadline(seconds("deadline").unwrap_or_default())
+                .attempt_timeout(seconds("attempt_timeout").unwrap_or_default())?
+                .pause(seconds("pause").unwrap_or_default())?
+                .keep_for(seconds("keep_for").unwrap_or(Duration::from_secs(72000)))?
+                .respond_async(task["respond_async"] == true);
         if let Some(token) = task["token"].as_str() { client.token(token) } else { Ok(client) }
     };
     let client = match create_client() {
@@ -38,6 +39,11 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     };
 
     let outcome = match text("operation") {
+        "ensure" => {
+            let (body, extras) = (serde_json::from_value(task["body"].clone())?, serde_json::from_value(task["body"].clone())?);
+            describe_with_extras(client.ensure_with_extras(text("intent"), &body, &extras).await)?
+        }
+        "get" => describe_with_extras(client.get_with_extras(text("id")).await)?,
         "create" => {
             let body = serde_json::from_value(task["body"].clone())?;
             if let Some(earlier) = task["earlier"].as_str() {
@@ -74,6 +80,7 @@ fn describe(outcome: Result<Option<Answer>, Error>) -> Result<Value, String> {
         Ok(Some(answer)) => json!({
             "result": "done",
             "id": answer.reservation.id,
+            "status": answer.reservation.status,
             "quantity": answer.reservation.quantity,
             "etag": answer.etag,
             "replayed": answer.replayed,
@@ -92,6 +99,15 @@ fn describe(outcome: Result<Option<Answer>, Error>) -> Result<Value, String> {
             "message": error.to_string(),
         }),
     })
+}
+
+fn describe_with_extras(outcome: Result<(Answer, Extras), Error>) -> Result<Value, String> {
+    let extras = json!(outcome.as_ref().ok().map(|(_, extras)| extras));
+    let mut described = describe(outcome.map(|(answer, _)| Some(answer)))?;
+    for name in ["contact", "metadata"] {
+        described[name] = extras[name].clone();
+    }
+    Ok(described)
 }
 
 fn change(body: &Value) -> reservation_client::ChangeReservation {

@@ -27,13 +27,15 @@ pub(crate) struct Outgoing {
     pub body: Option<String>,
     /// The only status that means success.
     pub success: u16,
+    /// 200 means success too.
+    pub may_find: bool,
     /// Checks the body of a success.
     pub is_expected: fn(&Value) -> bool,
 }
 
 impl Outgoing {
     pub(crate) fn unkeyed(method: Method, path: String, success: u16, is_expected: fn(&Value) -> bool) -> Self {
-        Self { method, path, key: None, if_match: None, prefer: None, body: None, success, is_expected }
+        Self { method, path, key: None, if_match: None, prefer: None, body: None, success, may_find: false, is_expected }
     }
 
     pub(crate) fn keyed(record: &Record, prefer: Option<String>) -> Self {
@@ -46,6 +48,7 @@ impl Outgoing {
             prefer,
             body: Some(Value::Object(record.request.body.clone()).to_string()),
             success: if create { 201 } else { 200 },
+            may_find: false,
             is_expected: crate::models::is_reservation,
         }
     }
@@ -120,7 +123,8 @@ impl<'a> Call<'a> {
     pub(crate) async fn send(&mut self, outgoing: &mut Outgoing) -> Result<Success, Failure> {
         self.attempts += 1;
         let received = self.exchange(outgoing).await?;
-        let result = read(outgoing.success, outgoing.is_expected, &received, self.attempts);
+        let success = if outgoing.may_find && received.status == StatusCode::OK { 200 } else { outgoing.success };
+        let result = read(success, outgoing.is_expected, &received, self.attempts);
         if let Err(Failure::Inconclusive(Inconclusive { accepted: true, .. })) = &result {
             // From now on the server holds the connection until it has the result.
             outgoing.prefer = Some(format!("wait={}", (self.settings.attempt_timeout.as_secs() / 2).clamp(1, 10)));

@@ -13,7 +13,10 @@ use crate::models::is_reservation;
 use crate::outcome::reservation_path;
 use crate::response::Success;
 use crate::server::Server;
-use crate::{ChangeReservation, Error, IntentRecord, IntentStore, NewReservation, Problem, Reservation, SavedAnswer, SavedRequest, Store};
+use crate::store::NoStore;
+use crate::{
+    ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem, Reservation, SavedAnswer, SavedRequest, Store,
+};
 
 const LARGEST_PAUSE_SETTING: Duration = Duration::from_secs(3600);
 
@@ -24,13 +27,13 @@ pub struct Answer {
     pub reservation: Reservation,
     /// Pass it to [`Client::change`] as `if_match`.
     pub etag: Option<String>,
-    /// True if an earlier attempt did the work and the server replayed its stored response.
+    /// True if an earlier attempt did the work: the server replayed its stored response, or [`Client::ensure`] found the reservation.
     pub replayed: bool,
     /// Number of HTTP requests that this call sent. 0 if the response was already in the store.
     pub attempts: u32,
 }
 
-/// Sends each intent under one idempotency key until the outcome is final.
+/// Repeats each request until its outcome is final, and books at most once.
 pub struct Client {
     pub(crate) settings: Settings,
     pub(crate) store: Box<dyn IntentStore>,
@@ -77,6 +80,14 @@ impl Client {
             keep_for: Duration::from_secs(20 * 3600),
         };
         Ok(Self { settings, store: store.into_intent_store(), respond_async: false, server: Server::default(), witness: Mutex::default() })
+    }
+
+    /// A client for [`Client::ensure`], [`Client::get`] and [`Client::cancel`]. The methods that need a store fail with [`Error::Store`].
+    ///
+    /// # Errors
+    /// Like [`Client::new`].
+    pub fn without_store(base_url: &str) -> Result<Self, Error> {
+        Self::new(base_url, NoStore)
     }
 
     /// Sets the bearer token.
@@ -140,7 +151,7 @@ impl Client {
         Ok(self)
     }
 
-    /// Lets the server respond to [`Client::create`] before the booking is finished. The client then polls.
+    /// Lets the server respond to [`Client::create`] and [`Client::ensure`] before the booking is finished. The client then polls.
     #[must_use]
     pub fn respond_async(mut self, respond_async: bool) -> Self {
         self.respond_async = respond_async;
@@ -222,6 +233,15 @@ impl Client {
         Ok((finish(done.answer, false, attempts)?, reference))
     }
 
+    /// Reads the current state of a reservation, with its contact and its metadata.
+    ///
+    /// # Errors
+    /// Like [`Client::get`].
+    pub async fn get_with_extras(&self, id: &str) -> Result<(Answer, Extras), Error> {
+        let (done, attempts) = self.settle(Outgoing::unkeyed(Method::GET, reservation_path(id), 200, is_reservation)).await?;
+        finish_with_extras(done.answer, false, attempts)
+    }
+
     /// Asks the server what happened to an intent. Books nothing.
     ///
     /// Use it if one attempt got no final response and a later one was refused with [`Error::NeedsCorrection`].
@@ -288,13 +308,19 @@ impl Client {
     }
 
     /// Sends a request without a key until the response is final.
-    async fn settle(&self, mut outgoing: Outgoing) -> Result<(Success, u32), Error> {
-        let located = |error: Error, path: &str| error.with_location(&format!("{}{path}", self.settings.base_url));
-        let mut call = Call::new(&self.settings).map_err(|error| located(error, &outgoing.path))?;
+    async fn settle(&self, outgoing: Outgoing) -> Result<(Success, u32), Error> {
+        let path = outgoing.path.clone();
+        self.settle_at(outgoing, &path).await
+    }
+
+    /// If the outcome stays unknown, the error says that `path` shows it.
+    pub(crate) async fn settle_at(&self, mut outgoing: Outgoing, path: &str) -> Result<(Success, u32), Error> {
+        let located = |error: Error| error.with_location(&format!("{}{path}", self.settings.base_url));
+        let mut call = Call::new(&self.settings).map_err(located)?;
         loop {
             match call.send(&mut outgoing).await {
                 Ok(done) => return Ok((done, call.attempts)),
-                Err(failure) => call.pause(failure).await.map_err(|error| located(error, &outgoing.path))?,
+                Err(failure) => call.pause(failure).await.map_err(located)?,
             }
         }
     }
@@ -305,8 +331,13 @@ fn setting_error(name: &'static str, wanted: &str) -> Error {
 }
 
 /// Only called with structs, which serialize to objects.
-fn to_map(value: &impl serde::Serialize) -> Map<String, Value> {
+pub(crate) fn to_map(value: &impl serde::Serialize) -> Map<String, Value> {
     if let Ok(Value::Object(members)) = serde_json::to_value(value) { members } else { Map::new() }
+}
+
+pub(crate) fn finish_with_extras(saved: SavedAnswer, replayed: bool, attempts: u32) -> Result<(Answer, Extras), Error> {
+    let extras = Extras::deserialize(&saved.body).map_err(|error| unknown(error.to_string(), attempts))?;
+    Ok((finish(saved, replayed, attempts)?, extras))
 }
 
 /// Deserializing cannot fail here: `check` or `read` has validated the body.

@@ -30,7 +30,7 @@ pub enum Error {
         /// Number of HTTP requests that the call sent.
         attempts: u32,
     },
-    /// The key belongs to another request. This is a bug in your program. Do not work around it with a new key.
+    /// The key or the reference belongs to a different request. This is a bug in your program. Do not work around it with a new one.
     #[error("{}{}", prefix(intent), describe(problem))]
     KeyReused {
         /// The name that you passed, or `None` for operations without an intent.
@@ -195,7 +195,8 @@ fn fields(problem: &Problem) -> Vec<(String, String)> {
 /// The error for a final response that is no success.
 pub(crate) fn refusal(problem: Box<Problem>, attempts: u32) -> Error {
     match problem.retry {
-        Retry::Never => Error::Rejected { intent: None, problem, attempts },
+        // As `Rejected`, a shop would call an order refused although its reference has a reservation.
+        Retry::Never if problem.code != "reference-reused" => Error::Rejected { intent: None, problem, attempts },
         Retry::Corrected => Error::NeedsCorrection { intent: None, problem, attempts },
         _ => Error::KeyReused { intent: None, problem, attempts },
     }

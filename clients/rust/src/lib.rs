@@ -2,6 +2,7 @@
 
 mod call;
 mod client;
+mod ensure;
 mod error;
 mod file_store;
 mod intents;
@@ -17,7 +18,7 @@ pub use self::{
     client::{Answer, Client},
     error::Error,
     file_store::FileStore,
-    models::{ChangeReservation, FieldError, NewReservation, Problem, Reservation, Retry, Status},
+    models::{ChangeReservation, Contact, Extras, FieldError, NewReservation, Problem, Reservation, Retry, Status},
     record::{IntentRecord, Record, SavedAnswer, SavedRequest, State},
     store::{IntentStore, MemoryStore, Store},
 };

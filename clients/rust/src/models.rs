@@ -1,5 +1,7 @@
 //! Requests and responses of the API. A test compares these types with those generated from openapi.yaml.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
 
@@ -21,6 +23,37 @@ pub struct NewReservation {
     /// Free text, at most 1000 characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub note: Option<String>,
+}
+
+/// The contact and the metadata of a reservation. No change alters them. Begin with [`Extras::default`], which has neither.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Extras {
+    /// How to reach the person who reserves.
+    #[serde(skip_serializing_if = "Contact::is_empty")]
+    pub contact: Contact,
+    /// Up to 50 pairs of your own.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub metadata: BTreeMap<String, String>,
+}
+
+/// How to reach the person who reserves.
+#[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Contact {
+    /// At most 254 characters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub email: Option<String>,
+    /// 1 to 32 characters.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub phone: Option<String>,
+}
+
+impl Contact {
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 /// The body of a change request. `None` leaves a member as it is. `Some(None)` clears an optional member.

@@ -19,10 +19,14 @@ pub(crate) fn reservation_path(id: &str) -> String {
     format!("/reservations/{}", utf8_percent_encode(id, RESERVED))
 }
 
+pub(crate) fn list_path(reference: &str) -> String {
+    format!("/reservations?client_reference={}", utf8_percent_encode(reference, RESERVED))
+}
+
 /// The path that shows what was booked for an intent.
 pub(crate) fn path_to_look_at(record: &Record) -> String {
     match reference(&record.request) {
-        Some(reference) => format!("{}?client_reference={}", record.path, utf8_percent_encode(reference, RESERVED)),
+        Some(reference) => list_path(reference),
         None => record.path.clone(),
     }
 }

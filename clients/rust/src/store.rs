@@ -159,3 +159,28 @@ impl IntentStore for MemoryStore {
         Ok(records.values().filter(|record| record.state != State::Final).map(|record| record.intent.clone()).collect())
     }
 }
+
+/// Refuses every record, so that nothing is sent under a key that a crash would lose.
+pub(crate) struct NoStore;
+
+impl IntentStore for NoStore {
+    fn begin_intent(&self, _: &IntentRecord) -> io::Result<IntentRecord> {
+        no_store()
+    }
+
+    fn save_intent(&self, _: &IntentRecord) -> io::Result<IntentRecord> {
+        no_store()
+    }
+
+    fn find_intent(&self, _: &str) -> io::Result<Option<IntentRecord>> {
+        no_store()
+    }
+
+    fn unfinished(&self) -> io::Result<Vec<String>> {
+        no_store()
+    }
+}
+
+fn no_store<T>() -> io::Result<T> {
+    Err(io::Error::new(io::ErrorKind::Unsupported, "this client has no store; create it with Client::new, or use ensure"))
+}

@@ -61,6 +61,12 @@ async fn an_order_without_a_name_is_refused() {
     assert!(matches!(refused, Err(Error::Setting { name: "intent", .. })), "{refused:?}");
 }
 
+#[tokio::test]
+async fn no_key_is_sent_without_a_store() {
+    let refused = Client::without_store(NO_SERVER).expect("a client").create("order", &room()).await;
+    assert!(matches!(refused, Err(Error::Store { .. })), "{refused:?}");
+}
+
 #[test]
 fn an_invalid_setting_is_named() {
     let client = |url| Client::new(url, MemoryStore::default());

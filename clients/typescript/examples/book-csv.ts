@@ -1,12 +1,16 @@
 /**
  * Books every row of a CSV file exactly once, even if you kill it at any moment and run it again.
  *
- *     node book-csv.js http://127.0.0.1:8000 reservations.csv [FOLDER FOR THE INTENTS]
+ *     node book-csv.js http://127.0.0.1:8000 reservations.csv [FOLDER]
  *
  * The file has the columns order, item_code, quantity and reserved_by. It is checked as a whole before anything is booked.
  * An order number is text: 0017 and 17 are different orders, and a spreadsheet may turn one into the other.
+ * The server remembers each order number, so it must be unique in your account, also across files.
+ * It does not remember a refusal for long, so a later run may book a row that was refused. Remove a row that you gave up.
+ * Earlier versions of this program kept keys in FOLDER ("intents" by default). Their orders go on under these keys.
  */
 import { isUtf8 } from "node:buffer";
+import { lstatSync, readdirSync } from "node:fs";
 import { readFile } from "node:fs/promises";
 import { argv, env } from "node:process";
 
@@ -57,12 +61,19 @@ async function main([baseUrl, file, intents = "intents"]: string[]): Promise<voi
   if (baseUrl === undefined || file === undefined) throw new Error("usage: book-csv URL ROWS.csv [FOLDER]");
   const token = env["RESERVATION_TOKEN"];
   const orders = read(await readFile(file));
-  const client = new Client(baseUrl, new FileStore(intents), token === undefined ? {} : { token });
+  // `ensure` may not see an order that was begun under a key. So a folder that cannot be read is an error, not an absent one.
+  const keys = lstatSync(intents, { throwIfNoEntry: false }) && readdirSync(intents).length > 0 ? new FileStore(intents) : null;
+  const client = new Client(baseUrl, keys, token === undefined ? {} : { token });
   for (const [order, wanted] of orders) {
-    // The intent must not depend on the row's position, which changes when somebody adds a row.
+    const reference = `order-${order}`; // not the row's position, which changes when somebody adds a row
     try {
-      const answer = await client.create(`order-${order}`, wanted);
-      console.log(order, answer.reservation.id);
+      const { reservation } = (await keys?.find(reference)) ? await client.create(reference, wanted) : await client.ensure(reference, wanted);
+      if (reservation.status === "cancelled") {
+        console.error(`book-csv: ${reference} was booked, but its reservation ${reservation.id} is cancelled`);
+        process.exitCode = 1;
+      } else {
+        console.log(order, reservation.id);
+      }
     } catch (error) {
       // A row that is sold out or invalid must not stop the orders after it.
       if (!(error instanceof Rejected || (error instanceof ReservationError && Object.keys(error.fields).length > 0))) throw error;

@@ -29,7 +29,7 @@ const task = JSON.parse(await text(stdin));
 
 function createClient(): Client | undefined {
   try {
-    return new Client(task.base_url, new FileStore(task.store), {
+    return new Client(task.base_url, task.operation === "ensure" ? null : new FileStore(task.store), {
       token: task.token,
       deadline: task.deadline * 1000,
       attemptTimeout: task.attempt_timeout * 1000,
@@ -49,7 +49,8 @@ async function describe(work: () => Promise<Answer | undefined>): Promise<object
     const answer = await work();
     if (answer === undefined) return { result: "nothing" };
     const { reservation, etag, replayed, attempts } = answer;
-    return { result: "done", id: reservation.id, quantity: reservation.quantity, etag, replayed, attempts };
+    const { id, status, quantity, contact = null, metadata = null } = reservation;
+    return { result: "done", id, status, quantity, contact, metadata, etag, replayed, attempts };
   } catch (error) {
     return describeError(error);
   }
@@ -65,6 +66,10 @@ function describeError(error: unknown): object {
 
 async function run(client: Client): Promise<object> {
   switch (task.operation) {
+    case "ensure":
+      return describe(() => client.ensure(task.intent, task.body));
+    case "get":
+      return describe(() => client.get(task.id));
     case "cancel":
       return client.cancel(task.id).then(() => ({ result: "done" }), describeError);
     case "look-up":

@@ -4,7 +4,7 @@
  *     npm install better-sqlite3
  *     node shop.js 8080
  *
- * It commits an order, and then reserves under the order's number until the outcome is final.
+ * It commits an order, and then calls `ensure` with the order's number until the outcome is final. It stores no keys.
  * These variables are optional: RESERVATION_URL, RESERVATION_TOKEN, SHOP_DATABASE.
  */
 import { randomBytes } from "node:crypto";
@@ -13,7 +13,7 @@ import { argv, env } from "node:process";
 import { text } from "node:stream/consumers";
 
 import Database from "better-sqlite3";
-import { Client, NeedsCorrection, Rejected, ReservationError, type Answer, type NewReservation } from "reservation-client";
+import { Client, Rejected } from "reservation-client";
 import { SqliteStore } from "reservation-client/sqlite-store";
 
 interface Order {
@@ -36,16 +36,18 @@ database.exec(`
     state     TEXT NOT NULL DEFAULT 'open', -- open, booked or refused
     message   TEXT NOT NULL DEFAULT 'We are reserving it. You need not order again.'
   )`);
-const client = new Client(RESERVATION_URL, new SqliteStore(SHOP_DATABASE), token === undefined ? {} : { token });
+const keys = database.prepare("SELECT 1 FROM sqlite_master WHERE name = 'reservation_intents'").get() ? new SqliteStore(SHOP_DATABASE) : null;
+const client = new Client(RESERVATION_URL, keys, token === undefined ? {} : { token });
 const underWay = new Set<string>();
 
-/** Takes up every open order, also those that a crash interrupted. The same call under the same intent is always safe. */
+/** Takes up every open order, also those that a crash interrupted. The same call is always safe. */
 function work(): void {
   for (const order of database.prepare<[], Order>("SELECT * FROM orders WHERE state = 'open'").all()) {
     if (underWay.has(order.number)) continue;
     underWay.add(order.number);
+    // The outcome may be open, or our token or our request wrong. An earlier attempt may have booked, so the order stays open.
     reserve(order)
-      .catch(console.error) // the outcome is open, or our token is wrong
+      .catch(console.error)
       .finally(() => underWay.delete(order.number));
   }
 }
@@ -53,35 +55,24 @@ function work(): void {
 async function reserve({ number, item_code, quantity, name }: Order): Promise<void> {
   const settle = (state: Order["state"], message: string) =>
     database.prepare("UPDATE orders SET state = ?, message = ? WHERE number = ?").run(state, message, number);
+  const wanted = { item_code, quantity, reserved_by: name };
   try {
-    const { reservation } = await book(number, { item_code, quantity, reserved_by: name });
-    settle("booked", `It is booked. Your reservation is ${reservation.id}.`);
+    // An earlier version of this shop may have begun the order under a key, which `ensure` may not see. A new shop has no keys.
+    const { reservation } = (await keys?.find(number)) ? await client.create(number, wanted) : await client.ensure(number, wanted);
+    if (reservation.status === "cancelled") settle("refused", "Its reservation was cancelled.");
+    else settle("booked", `It is booked. Your reservation is ${reservation.id}.`);
   } catch (error) {
-    const fields = error instanceof ReservationError ? Object.entries(error.fields) : [];
-    if (error instanceof Rejected) settle("refused", error.reasonText ?? "It is not available.");
-    else if (error instanceof NeedsCorrection && fields.length > 0) settle("refused", fields.map((field) => field.join(" ")).join("; "));
-    else throw error;
-  }
-}
-
-async function book(number: string, wanted: NewReservation): Promise<Answer> {
-  try {
-    return await client.create(number, wanted);
-  } catch (error) {
-    if (!(error instanceof NeedsCorrection) || Object.keys(error.fields).length === 0) throw error;
-    // An earlier attempt may have booked, although its response was lost.
-    const booked = await client.lookUp(number);
-    if (booked === undefined) throw error;
-    return booked;
+    if (!(error instanceof Rejected)) throw error;
+    settle("refused", error.reasonText ?? "It is not available.");
   }
 }
 
 /** The form carries the order's number, so that a second click sends the same order. */
 const form = () => `<!doctype html><title>Shop</title><form method="post" action="orders">
   <input type="hidden" name="number" value="${randomBytes(8).toString("hex")}">
-  <label>Item <input name="item_code" value="ROOM-101" required></label>
+  <label>Item <input name="item_code" value="ROOM-101" maxlength="64" required></label>
   <label>Quantity <input name="quantity" type="number" value="1" min="1" required></label>
-  <label>Name <input name="name" required></label>
+  <label>Name <input name="name" maxlength="128" required></label>
   <button>Order</button></form>`;
 
 /** While the outcome is open, the page loads itself again. */
@@ -99,9 +90,11 @@ interface Page {
   content?: string;
 }
 
+/** Accepts only what the reservation server accepts, because an invalid order would stay open. */
 async function accept(request: IncomingMessage): Promise<Page> {
-  const { number = "", item_code, quantity, name } = Object.fromEntries(new URLSearchParams(await text(request)));
-  if (!/^[0-9a-f]{16}$/.test(number) || !item_code || !name || !(Number(quantity) >= 1)) return { status: 422, content: "This order is incomplete." };
+  const { number = "", item_code = "", quantity = "", name = "" } = Object.fromEntries(new URLSearchParams(await text(request)));
+  const isValid = /^[0-9a-f]{16}$/.test(number) && /^\P{Cc}{1,64}$/u.test(item_code) && /^\P{Cc}{1,128}$/u.test(name);
+  if (!isValid || !/^0*[1-9][0-9]{0,8}$/.test(quantity)) return { status: 422, content: "This order is incomplete or invalid." };
   const insert = "INSERT INTO orders (number, item_code, quantity, name) VALUES (?, ?, ?, ?) ON CONFLICT DO NOTHING";
   database.prepare(insert).run(number, item_code, Number(quantity), name);
   work();

@@ -19,6 +19,8 @@ export interface Outgoing<T> {
   body?: string;
   /** The only status that means success. */
   success: number;
+  /** 200 means success too. */
+  mayFind?: boolean;
   /** Checks the body of a success. */
   isExpected: Check<T>;
 }
@@ -70,7 +72,7 @@ export class Call {
     this.attempts += 1;
     const received = await this.exchange(outgoing);
     try {
-      const outcome = read(outgoing.success, outgoing.isExpected, received);
+      const outcome = read(outgoing.mayFind && received.status === 200 ? 200 : outgoing.success, outgoing.isExpected, received);
       if ("retry" in outcome) throw refusal(outcome, this.attempts);
       return outcome;
     } catch (error) {

@@ -1,5 +1,6 @@
 /** The client: creates, changes, cancels, reads, looks up and resumes reservations. */
 import { Call, type Outgoing } from "./call.js";
+import { ensure } from "./ensure.js";
 import { OutcomeUnknown } from "./errors.js";
 import { Intents } from "./intents.js";
 import { isReservation, type ChangeReservation, type NewReservation, type Reservation } from "./models.js";
@@ -12,7 +13,7 @@ export interface Answer {
   reservation: Reservation;
   /** Pass it to `change` as `ifMatch`. */
   etag: string | null;
-  /** True if an earlier attempt did the work and the server replayed its stored response. */
+  /** True if an earlier attempt did the work: the server replayed its stored response, or `ensure` found the reservation. */
   replayed: boolean;
   /** Number of HTTP requests that this call sent. 0 if the response was already in the store. */
   attempts: number;
@@ -21,17 +22,36 @@ export interface Answer {
 /** The outcome of an intent that `resume` continued: what `create` or `change` would return or throw. */
 export type Resumed = { intent: string; answer: Answer; error?: undefined } | { intent: string; answer?: undefined; error: unknown };
 
-/** Sends each intent under one idempotency key until the outcome is final. */
+/** Repeats each request until its outcome is final, and books at most once. */
 export class Client {
   readonly #settings: Settings;
-  readonly #intents: Intents;
+  readonly #stored: Intents | undefined;
 
-  constructor(baseUrl: string, store: AnyStore, options: ClientOptions = {}) {
+  /** @param store keeps the intents and their keys. `ensure`, `get` and `cancel` need none. */
+  constructor(baseUrl: string, store: AnyStore | null = null, options: ClientOptions = {}) {
     this.#settings = readSettings(baseUrl, options);
-    if (![store?.begin, store?.save].every((method) => typeof method === "function")) {
+    if (store === null) return;
+    if (![store.begin, store.save].every((method) => typeof method === "function")) {
       throw new TypeError(`store must have the methods begin and save, not ${display(store)}`);
     }
-    this.#intents = new Intents(this.#settings, store);
+    this.#stored = new Intents(this.#settings, store);
+  }
+
+  get #intents(): Intents {
+    if (this.#stored === undefined) throw new TypeError("store must be given to the client for this; ensure needs none");
+    return this.#stored;
+  }
+
+  /**
+   * Books an order unless it has a reservation, and returns the reservation as it is now. It needs no store.
+   *
+   * Call again with the same arguments at any time, from any process.
+   * Check the `status` of the reservation: somebody may have cancelled it since an earlier call booked it.
+   *
+   * @param reference your order number. It must be unique in your account, forever.
+   */
+  async ensure(reference: string, reservation: NewReservation): Promise<Answer> {
+    return ensure(this.#settings, reference, reservation);
   }
 
   /**
@@ -65,7 +85,7 @@ export class Client {
 
   async get(id: string): Promise<Answer> {
     const answer = await this.#settle({ method: "GET", path: reservationPath(id), success: 200, isExpected: isReservation });
-    this.#intents.remember(answer.reservation);
+    this.#stored?.remember(answer.reservation);
     return { ...answer, replayed: false };
   }
 

@@ -89,7 +89,7 @@ export class Rejected extends ReservationError {}
  */
 export class NeedsCorrection extends ReservationError {}
 
-/** The key belongs to another request. This is a bug in your program. Do not work around it with a new key. */
+/** The key or the reference belongs to a different request. This is a bug in your program. Do not work around it with a new one. */
 export class KeyReused extends ReservationError {}
 
 /** The request may or may not have been booked. Make the same call again later, never under a new intent. */
@@ -111,7 +111,9 @@ export class DamagedRecord extends ReservationError {
 
 /** The error for a final response that is no success. */
 export function refusal(problem: Problem, attempts: number): ReservationError {
-  const Kind = problem.retry === "never" ? Rejected : problem.retry === "corrected" ? NeedsCorrection : KeyReused;
+  // As `Rejected`, a shop would call an order refused although its reference has a reservation.
+  const isRejected = problem.retry === "never" && problem.code !== "reference-reused";
+  const Kind = isRejected ? Rejected : problem.retry === "corrected" ? NeedsCorrection : KeyReused;
   const more = Object.entries(fieldsOf(problem)).map(([name, detail]) => `${name}: ${detail}`);
   const reason = problem.reason_text || problem.reason;
   if (reason) more.push(reason);

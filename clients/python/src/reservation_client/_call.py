@@ -83,14 +83,19 @@ class Call:
         headers: dict[str, str] | None = None,
         body: dict[str, Any] | None = None,
         may_send: Callable[[], bool] | None = None,
+        may_find: bool = False,
     ) -> Success:
-        """Raises `Inconclusive` if there is no final response, and another error if it is a refusal."""
+        """Raises `Inconclusive` if there is no final response, and another error if it is a refusal.
+
+        :param may_find: 200 means success too.
+        """
         kind = {} if body is None else {"Content-Type": "application/json"}
         content = None if body is None else encode(body)
         request = Request(method, self._settings.base + path, self._settings.headers | kind | (headers or {}), content, may_send)
         self.attempts += 1
         try:
             response = await self._io.send(request, self._seconds_left())
+            success = 200 if may_find and response.status == 200 else success
             result = read(success, expected, response.status, response.headers, response.content)
         except Inconclusive as inconclusive:
             self._problem = inconclusive.problem or self._problem

@@ -8,12 +8,14 @@ from urllib.parse import quote
 
 import httpx
 
+from ._call import Call
+from ._ensure import ensure
 from ._errors import ReservationError
 from ._intents import Answer, Intents
-from ._io import AsyncIo, BlockingIo, run
+from ._io import AsyncIo, BlockingIo, Io, run
 from ._models import ChangeReservation, NewReservation, Reservation
 from ._record import SavedRequest
-from ._settings import check_header, check_settings
+from ._settings import Settings, check_header, check_settings
 from ._store import AnyStore
 
 AnyIo = TypeVar("AnyIo", AsyncIo, BlockingIo)
@@ -25,7 +27,7 @@ class _Client(Generic[AnyIo]):
     def __init__(
         self,
         base_url: str,
-        store: AnyStore,
+        store: AnyStore | None = None,
         *,
         token: str | None = None,
         deadline: float = 120.0,
@@ -38,7 +40,7 @@ class _Client(Generic[AnyIo]):
         # `_Io` limits the connections. A limit of the pool would also count those that a cancelled attempt left half open.
         limits = httpx.Limits(max_connections=None, max_keepalive_connections=20)
         self._io: AnyIo = self._Io(http or httpx.AsyncClient(limits=limits))
-        self._operations = _Operations(Intents(settings, store, self._io))
+        self._operations = _Operations(settings, store, self._io)
 
 
 class AsyncClient(_Client[AsyncIo]):
@@ -54,6 +56,9 @@ class AsyncClient(_Client[AsyncIo]):
 
     async def close(self) -> None:
         await self._io.close()
+
+    async def ensure(self, reference: str, reservation: NewReservation) -> Answer:
+        return await self._operations.ensure(reference, reservation)
 
     async def create(self, intent: str, reservation: NewReservation, *, respond_async: bool = False) -> Answer:
         return await self._operations.create(intent, reservation, respond_async)
@@ -79,13 +84,13 @@ class AsyncClient(_Client[AsyncIo]):
 
 
 class Client(_Client[BlockingIo]):
-    """Sends each intent under one idempotency key until the outcome is final.
+    """Repeats each request until its outcome is final, and books at most once.
 
     Threads may share a client. Create it after forking, not before.
 
     All times are in seconds.
 
-    :param store: keeps the intents and their keys.
+    :param store: keeps the intents and their keys. `ensure`, `get` and `cancel` need none.
     :param token: bearer token.
     :param deadline: limit for one call, including all attempts and pauses. With 0 nothing is sent. Infinity is refused.
     :param attempt_timeout: limit for one attempt, above 0.
@@ -111,6 +116,16 @@ class Client(_Client[BlockingIo]):
     def close(self) -> None:
         """Calls that still run in other threads end with `RuntimeError`. Their intents stay unfinished."""
         self._io.close()
+
+    def ensure(self, reference: str, reservation: NewReservation) -> Answer:
+        """Books an order unless it has a reservation, and returns the reservation as it is now. It needs no store.
+
+        Call again with the same arguments at any time, from any process.
+        Check the ``status`` of the reservation: somebody may have cancelled it since an earlier call booked it.
+
+        :param reference: your order number. It must be unique in your account, forever.
+        """
+        return run(self._operations.ensure(reference, reservation))
 
     def create(self, intent: str, reservation: NewReservation, *, respond_async: bool = False) -> Answer:
         """Creates a reservation. Calls with the same intent book at most once.
@@ -168,8 +183,19 @@ class Client(_Client[BlockingIo]):
 
 
 class _Operations:
-    def __init__(self, intents: Intents) -> None:
-        self.intents = intents
+    def __init__(self, settings: Settings, store: AnyStore | None, io: Io) -> None:
+        self._settings = settings
+        self._io = io
+        self._intents = None if store is None else Intents(settings, store, io)
+
+    @property
+    def intents(self) -> Intents:
+        if self._intents is None:
+            raise TypeError("store must be given to the client for this; ensure needs none")
+        return self._intents
+
+    async def ensure(self, reference: str, reservation: NewReservation) -> Answer:
+        return await ensure(Call(self._io, self._settings), self._settings, reference, reservation)
 
     async def create(self, intent: str, reservation: NewReservation, respond_async: bool) -> Answer:
         # The server treats an absent member and null as the same request.
@@ -181,11 +207,11 @@ class _Operations:
         return await self.intents.send(intent, "PATCH", _path(reservation_id), request)
 
     async def cancel(self, reservation_id: str) -> None:
-        call = self.intents.call()
+        call = Call(self._io, self._settings)
         await call.repeat(partial(call.send, "DELETE", _path(reservation_id), 204))
 
     async def get(self, reservation_id: str) -> Answer:
-        call = self.intents.call()
+        call = Call(self._io, self._settings)
         found = await call.repeat(partial(call.send, "GET", _path(reservation_id), 200))
         return Answer(cast(Reservation, found.body), found.etag, False, call.attempts)
 

@@ -71,7 +71,7 @@ class NeedsCorrection(ReservationError):
 
 
 class KeyReused(ReservationError):
-    """The key belongs to another request. This is a bug in your program. Do not work around it with a new key."""
+    """The key or the reference belongs to a different request. This is a bug in your program. Do not work around it with a new one."""
 
 
 class OutcomeUnknown(ReservationError):
@@ -95,7 +95,9 @@ class DamagedRecord(ReservationError):
 def refused(problem: Problem, attempts: int) -> ReservationError:
     """The error for a final response that is no success."""
     kinds: dict[str, type[ReservationError]] = {"never": Rejected, "corrected": NeedsCorrection, "new_key": KeyReused}
-    error = kinds[problem["retry"]](f"{problem['title']}: {problem['detail']}", problem=problem, attempts=attempts)
+    # As `Rejected`, a shop would call an order refused although its reference has a reservation.
+    kind = KeyReused if problem["code"] == "reference-reused" else kinds[problem["retry"]]
+    error = kind(f"{problem['title']}: {problem['detail']}", problem=problem, attempts=attempts)
     more = [f"{name}: {detail}" for name, detail in error.fields.items()] + [error.reason_text or error.reason or ""]
     if any(more):
         error.args = (f"{error.args[0]} ({'; '.join(filter(None, more))})",)

@@ -32,7 +32,7 @@ class Answer:
     reservation: Reservation
     #: Pass it to `Client.change` as ``if_match``.
     etag: str | None
-    #: True if an earlier attempt did the work and the server replayed its stored response.
+    #: True if an earlier attempt did the work: the server replayed its stored response, or `Client.ensure` found the reservation.
     replayed: bool
     #: Number of HTTP requests that this call sent. 0 if the response was already in the store.
     attempts: int

@@ -70,6 +70,8 @@ class Problem(TypedDict):
     instance: NotRequired[str]
     errors: NotRequired[list[FieldError]]
     mismatch: NotRequired[list[str]]
+    #: With ``reference-reused``: the reservation that the order has.
+    reservation: NotRequired[Reservation]
     #: Why the booking system refused: ``sold_out``, ``not_available``, ``too_many`` or ``other``.
     reason: NotRequired[str]
     #: The booking system's own words for its refusal.

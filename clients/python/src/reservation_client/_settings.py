@@ -37,7 +37,7 @@ def check_settings(
         url = httpx.URL()
     if url.scheme not in ("http", "https") or not url.host or (url.port or 0) > 65535:
         raise ValueError(f"base_url must begin with http:// or https:// and name a host, not {base_url!r}")
-    if not all(callable(getattr(store, name, None)) for name in ("begin", "save")):
+    if store is not None and not all(callable(getattr(store, name, None)) for name in ("begin", "save")):
         raise TypeError(f"store must have the methods begin and save, not {store!r}")
     if token is not None and not isinstance(token, str):
         raise TypeError("token must be a string")

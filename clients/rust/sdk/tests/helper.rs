@@ -34,6 +34,22 @@ fn new_reservation_matches() {
 }
 
 #[test]
+fn an_order_with_extras_matches() {
+    let mut extras = helper::Extras::default();
+    extras.contact.email = Some("taro@example.com".into());
+    extras.contact.phone = Some("+81 3 0000 0000".into());
+    extras.metadata.insert("seat".into(), "12A".into());
+    let mut body = json!(extras);
+    for (name, value) in
+        [("item_code", json!("ROOM")), ("quantity", json!(1)), ("reserved_by", json!("taro")), ("client_reference", json!("17"))]
+    {
+        body[name] = value;
+    }
+    let (ours, generated) = convert::<types::EnsureReservation>(&body);
+    assert_eq!(ours, generated);
+}
+
+#[test]
 fn change_matches() {
     let ours = helper::ChangeReservation {
         quantity: Some(2),
