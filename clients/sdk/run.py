@@ -59,7 +59,16 @@ def python(url: str, token: str) -> None:
     modules = [file.stem for file in folder.glob("reservation_api_client/api/*/*.py") if file.stem != "__init__"]
     compare(modules, [snake(name) for name in operations()])
     os.environ["MYPYPATH"] = str(folder)
-    run(sys.executable, "-m", "mypy", "--strict", "--follow-imports=silent", f"--cache-dir={BUILD}/mypy", HERE / "check.py")
+    run(
+        sys.executable,
+        "-m",
+        "mypy",
+        "--strict",
+        "--follow-imports=silent",
+        f"--cache-dir={BUILD}/mypy",
+        HERE / "check.py",
+        HERE / "shop.py",
+    )
     os.environ["PYTHONPATH"] = str(folder)
     run(sys.executable, HERE / "check.py", url, token)
 
@@ -133,6 +142,9 @@ def go(url: str, token: str) -> None:
     )
     compare(found, [name[0].upper() + name[1:] for name in operations()])
     run(folder / "check", url, token, "go")
+    shutil.copytree(HERE / "go-shop", folder / "shop")  # kill_shops.py runs it
+    run("go", "vet", ".", cwd=folder / "shop")
+    run("go", "build", "-o", "shop", ".", cwd=folder / "shop")
 
 
 def go_released(url: str, token: str) -> None:

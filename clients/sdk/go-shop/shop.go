@@ -1,0 +1,58 @@
+// A shop that keeps nothing but its orders: shop URL TOKEN FOLDER. ../kill_shops.py describes the folder.
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand"
+	"net/http"
+	"os"
+	"path/filepath"
+	"time"
+
+	sdk "check/reservations"
+)
+
+// Returns the response's status and the outcome: the id of the reservation, "cancelled" or "refused".
+// Returns "" if the order stays open.
+func book(client *sdk.APIClient, number string, item string) string {
+	order := sdk.EnsureReservation{ItemCode: item, Quantity: 1, ReservedBy: number, ClientReference: number}
+	reservation, response, err := client.ReservationsAPI.EnsureReservation(context.Background()).EnsureReservation(order).Execute()
+	if err == nil && reservation != nil && (response.StatusCode == 200 || response.StatusCode == 201) {
+		if reservation.Status == "cancelled" {
+			return "200 cancelled"
+		}
+		return fmt.Sprintf("%d %s", response.StatusCode, reservation.Id)
+	}
+	var failed *sdk.GenericOpenAPIError
+	if errors.As(err, &failed) {
+		if problem, ok := failed.Model().(sdk.Problem); ok && problem.Code == "booking-rejected" {
+			return "422 refused"
+		}
+	}
+	return ""
+}
+
+func main() {
+	configuration := sdk.NewConfiguration()
+	configuration.Servers = sdk.ServerConfigurations{{URL: os.Args[1]}}
+	configuration.HTTPClient = &http.Client{Timeout: 40 * time.Second}
+	configuration.AddDefaultHeader("Authorization", "Bearer "+os.Args[2])
+	client := sdk.NewAPIClient(configuration)
+	random := rand.New(rand.NewSource(time.Now().UnixNano()))
+	for ; ; time.Sleep(time.Second) {
+		orders, _ := filepath.Glob(filepath.Join(os.Args[3], "*"))
+		random.Shuffle(len(orders), func(a, b int) { orders[a], orders[b] = orders[b], orders[a] })
+		for _, order := range orders {
+			item, err := os.ReadFile(order)
+			if err != nil {
+				continue // the other worker has finished it
+			}
+			if outcome := book(client, filepath.Base(order), string(item)); outcome != "" {
+				fmt.Println(filepath.Base(order), outcome)
+				os.Remove(order)
+			}
+		}
+	}
+}

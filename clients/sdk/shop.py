@@ -1,0 +1,40 @@
+"""A shop that keeps nothing but its orders: `shop.py URL TOKEN FOLDER`. kill_shops.py describes the folder."""
+
+import os
+import random
+import sys
+import time
+from contextlib import suppress
+from pathlib import Path
+
+import httpx
+from reservation_api_client import AuthenticatedClient
+from reservation_api_client.api.reservations import ensure_reservation
+from reservation_api_client.models import EnsureReservation, Problem, Reservation
+
+client = AuthenticatedClient(base_url=sys.argv[1], token=sys.argv[2], timeout=httpx.Timeout(40))
+
+
+def book(number: str, item: str) -> str | None:
+    """Returns the response's status and the outcome: the id of the reservation, "cancelled" or "refused".
+
+    Returns nothing if the order stays open.
+    """
+    order = EnsureReservation(item_code=item, quantity=1, reserved_by=number, client_reference=number)
+    try:
+        response = ensure_reservation.sync_detailed(client=client, body=order)
+    except (httpx.HTTPError, ValueError):  # no response, or one that the SDK cannot read
+        return None
+    if response.status_code in (200, 201) and isinstance(response.parsed, Reservation):
+        return "200 cancelled" if response.parsed.status.value == "cancelled" else f"{response.status_code} {response.parsed.id}"
+    return "422 refused" if isinstance(response.parsed, Problem) and response.parsed.code.value == "booking-rejected" else None
+
+
+while True:
+    orders = list(Path(sys.argv[3]).iterdir())
+    for file in random.sample(orders, len(orders)):
+        with suppress(FileNotFoundError):  # the other worker has finished it
+            if outcome := book(file.name, file.read_text()):
+                os.write(sys.stdout.fileno(), f"{file.name} {outcome}\n".encode())
+                file.unlink()
+    time.sleep(1)
