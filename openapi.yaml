@@ -987,12 +987,16 @@ components:
           format: "date-time"
           type: "string"
       required:
+        - "booking_id"
+        - "created_at"
+        - "ends_at"
         - "id"
-        - "status"
         - "item_code"
+        - "note"
         - "quantity"
         - "reserved_by"
-        - "created_at"
+        - "starts_at"
+        - "status"
         - "updated_at"
       title: "Reservation"
       type: "object"
@@ -1460,7 +1464,7 @@ paths:
       tags:
         - "Reservations"
     post:
-      description: "Books at most once for each key, even after crashes, timeouts and retries. Create one key for each booking that\nyou intend, before the first attempt. Send the same request with the same key until you get a final response."
+      description: "Books at most once for each key, even after crashes, timeouts and retries. Create one key for each booking that\nyou intend, before the first attempt. Send the same request with the same key until you get a final response.\n\nSome generators leave out header parameters, and so the key, unless you ask for them: orval needs `headers: true`."
       operationId: "createReservation"
       parameters:
         -

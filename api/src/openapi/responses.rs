@@ -187,7 +187,10 @@ pub(super) fn add_problem(schemas: &mut Value) {
     let mut registry = Registry::new();
     ProblemBody::register(&mut registry);
     for (name, schema) in registry.schemas {
-        schemas[name] = json!(schema);
+        // A problem can show a reservation, whose schema the document has already corrected.
+        if schemas[&name].is_null() {
+            schemas[name] = json!(schema);
+        }
     }
 }
 

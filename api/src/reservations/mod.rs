@@ -43,6 +43,8 @@ impl ReservationsApi {
     ///
     /// Books at most once for each key, even after crashes, timeouts and retries. Create one key for each booking that
     /// you intend, before the first attempt. Send the same request with the same key until you get a final response.
+    ///
+    /// Some generators leave out header parameters, and so the key, unless you ask for them: orval needs `headers: true`.
     #[oai(path = "/reservations", method = "post", operation_id = "createReservation")]
     async fn create(
         &self,

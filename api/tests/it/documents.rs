@@ -72,6 +72,8 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
     }
     assert_eq!(keyed, 2, "createReservation and changeReservation take a key");
     assert_eq!(document["tags"][0]["name"], "Reservations", "reservations come first");
+    let required = document["components"]["schemas"]["Reservation"]["required"].as_array().unwrap();
+    assert!(required.contains(&json!("booking_id")), "a member that may be null is always there");
     let cancel = &document["paths"]["/reservations/{id}"]["delete"];
     assert!(cancel["responses"]["422"]["headers"]["Idempotent-Replayed"].is_null(), "the response to a cancellation is never stored");
     let create = &document["paths"]["/reservations"]["post"];
