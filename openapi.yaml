@@ -470,6 +470,24 @@ components:
           type: "string"
       title: "Contact"
       type: "object"
+    CreateContact:
+      additionalProperties: false
+      description: "How to reach the person who reserves. A contact without any value is the same as none."
+      properties:
+        email:
+          description: "E-mail address: text before and after an `@`, without spaces or control characters."
+          maxLength: 254
+          minLength: 3
+          nullable: true
+          type: "string"
+        phone:
+          description: "Telephone number in the form that the booking system takes, without control characters."
+          maxLength: 32
+          minLength: 1
+          nullable: true
+          type: "string"
+      title: "CreateContact"
+      type: "object"
     CreateReservation:
       additionalProperties: false
       description: "A new reservation. An optional member may be absent or null; both mean the same."
@@ -491,7 +509,7 @@ components:
         contact:
           allOf:
             -
-              "$ref": "#/components/schemas/NewContact"
+              "$ref": "#/components/schemas/CreateContact"
           description: "How to reach the person who reserves. The booking system gets it. It cannot be changed later."
           nullable: true
         ends_at:
@@ -559,7 +577,7 @@ components:
         contact:
           allOf:
             -
-              "$ref": "#/components/schemas/NewContact"
+              "$ref": "#/components/schemas/CreateContact"
           description: "How to reach the person who reserves. The booking system gets it. It cannot be changed later."
           nullable: true
         ends_at:
@@ -769,24 +787,6 @@ components:
         - "createReservation"
         - "changeReservation"
       type: "string"
-    NewContact:
-      additionalProperties: false
-      description: "How to reach the person who reserves. A contact without any value is the same as none."
-      properties:
-        email:
-          description: "E-mail address: text before and after an `@`, without spaces or control characters."
-          maxLength: 254
-          minLength: 3
-          nullable: true
-          type: "string"
-        phone:
-          description: "Telephone number in the form that the booking system takes, without control characters."
-          maxLength: 32
-          minLength: 1
-          nullable: true
-          type: "string"
-      title: "NewContact"
-      type: "object"
     Problem:
       additionalProperties: true
       description: "An error response (RFC 9457)."

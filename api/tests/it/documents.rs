@@ -67,7 +67,7 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
     }
     // Strict generated clients refuse a member that a later release adds, unless the schema allows it.
     for (name, schema) in document["components"]["schemas"].as_object().unwrap().iter().filter(|(_, schema)| schema["type"] == "object") {
-        let is_request = ["CreateReservation", "EnsureReservation", "NewContact", "ChangeReservation"].contains(&name.as_str());
+        let is_request = ["CreateReservation", "EnsureReservation", "CreateContact", "ChangeReservation"].contains(&name.as_str());
         assert_eq!(schema["additionalProperties"], !is_request, "{name}");
     }
     assert_eq!(keyed, 2, "createReservation and changeReservation take a key");

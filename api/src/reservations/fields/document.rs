@@ -38,9 +38,10 @@ pub struct CreateReservationBody {
     pub metadata: Option<BTreeMap<String, String>>,
 }
 
+// Not `NewContact`: a generated Go SDK gives that name to the constructor of `Contact`.
 /// How to reach the person who reserves. A contact without any value is the same as none.
 #[derive(Debug, Clone, Object)]
-#[oai(rename = "NewContact", deny_unknown_fields, skip_serializing_if_is_none)]
+#[oai(rename = "CreateContact", deny_unknown_fields, skip_serializing_if_is_none)]
 pub struct NewContactBody {
     /// E-mail address: text before and after an `@`, without spaces or control characters.
     #[oai(nullable, validator(min_length = 3, max_length = 254))]

@@ -87,7 +87,7 @@ mod tests {
         assert_eq!(create["properties"]["reserved_by"]["maxLength"], validate::RESERVED_BY_MAX);
         assert_eq!(create["properties"]["metadata"]["maxProperties"], validate::METADATA_PAIRS_MAX);
         assert_eq!(create["properties"]["metadata"]["additionalProperties"]["maxLength"], validate::METADATA_VALUE_MAX);
-        let contact = serde_json::to_value(&registry.schemas["NewContact"]).unwrap();
+        let contact = serde_json::to_value(&registry.schemas["CreateContact"]).unwrap();
         assert_eq!(contact["properties"]["email"]["maxLength"], validate::EMAIL_MAX);
         assert_eq!(contact["properties"]["phone"]["maxLength"], validate::PHONE_MAX);
         assert!(change.get("required").is_none());
