@@ -512,6 +512,7 @@ components:
               "$ref": "#/components/schemas/CreateContact"
           description: "How to reach the person who reserves. The booking system gets it. It cannot be changed later."
           nullable: true
+          type: "object"
         ends_at:
           description: "End of the period, after its start; kept to the microsecond."
           format: "date-time"
@@ -580,6 +581,7 @@ components:
               "$ref": "#/components/schemas/CreateContact"
           description: "How to reach the person who reserves. The booking system gets it. It cannot be changed later."
           nullable: true
+          type: "object"
         ends_at:
           description: "End of the period, after its start; kept to the microsecond."
           format: "date-time"

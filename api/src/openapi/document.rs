@@ -58,6 +58,8 @@ fn correct_schemas(schemas: &mut Value) {
         // The bodies have `deny_unknown_fields`, which the generator does not show.
         schemas[schema]["additionalProperties"] = json!(false);
     }
+    // `nullable` is valid only beside a `type`, which the generator leaves to the schema that it refers to.
+    schemas["CreateReservation"]["properties"]["contact"]["type"] = json!("object");
     schemas["ChangeReservation"]["minProperties"] = json!(1);
     // A member that may be null is always there, but the generator leaves it out of `required`.
     for schema in ["Reservation", "ReservationList", "IdempotencyKey"] {
