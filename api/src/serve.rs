@@ -9,6 +9,7 @@ use entity::lifecycle::Keys;
 use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
 use jobs::booking::octo::Items;
+use jobs::booking::rest::{Mapping, check_continuity};
 use jobs::config::{self as shared, BookingArgs, Protocol};
 use jobs::engine::settle::Settler;
 use jobs::engine::settle::journal::Journal;
@@ -71,7 +72,8 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     let booking = shared::booking_system(&settings.booking, booking_url.clone(), default_items)?;
     stop_signal.unless("the booking system", shared::check_booking_system(&*booking)).await?;
     if sandbox.is_none() {
-        stop_signal.unless("the database", note_booking_system(&db, &booking_url)).await?;
+        let mapping = settings.booking.rest.mapping().map(AsRef::as_ref);
+        stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;
     }
     let worker = worker_id();
     let journal = Journal::start(db.clone(), worker.clone());
@@ -164,8 +166,9 @@ async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), Failure> 
 }
 
 /// A database that cannot store the note can still replay responses, so the start goes on.
-async fn note_booking_system(db: &Database, url: &Url) -> Result<(), Failure> {
-    if let Err(error) = booking_system::note(db, &url.origin().ascii_serialization()).await {
+async fn note_booking_system(db: &Database, url: &Url, mapping: Option<&Mapping>) -> Result<(), Failure> {
+    check_continuity(&Keys::new(db.clone()), mapping).await?;
+    if let Err(error) = booking_system::note(db, &url.origin().ascii_serialization(), mapping.map(Mapping::sample_reference)).await {
         tracing::warn!(%error, "cannot note the booking system in the database; the next start tries again");
     }
     Ok(())

@@ -17,6 +17,8 @@ tests!(both [
     two_bookings_under_one_reference_wait_for_a_person,
     a_misspelt_filter_or_member_books_once,
     a_mistake_in_the_settings_stops_the_start,
+    no_process_speaks_another_language_than_its_database,
+    a_moved_booking_that_no_search_shows_yet_is_not_cancelled,
     the_check_passes_and_leaves_nothing,
     the_check_fails_if_the_file_claims_too_much,
     the_check_cancels_its_booking_after_a_signal,
@@ -174,6 +176,8 @@ async fn operators_compare_adopt_and_settle_by_the_form_of_a_reference(case: &Ca
     says("bookings compare LIST", "missing  forgottenguest  2\n2 compared, 1 need attention, 1 of other").await;
     let adopt = "--account local --item-code ROOM-101 --quantity 2 --reserved-by jiro --reason test";
     command(&format!("keys adopt {form} --booking-id 1 {adopt}")).await.expect_refusal();
+    command(&format!("keys adopt forgottenguest --booking-id 2 {}", adopt.replace("--quantity 2", "--quantity 3"))).await.expect_refusal();
+    says(&format!("keys show {key}"), &format!("known there as    {form}")).await;
     let adopted = command(&format!("keys adopt forgottenguest --booking-id 2 {adopt}")).await;
     let id = adopted.expect_success().stdout.split(' ').next().unwrap();
     says("bookings compare LIST --complete", "2 compared, 0 need attention").await;
@@ -204,6 +208,41 @@ async fn a_mistake_in_the_settings_stops_the_start(case: &Case) {
         let exit = setup.run().await;
         assert!(exit.expect_refusal().stderr.contains(expected), "{expected}: {exit:?}");
     }
+}
+
+async fn no_process_speaks_another_language_than_its_database(case: &Case) {
+    const FORM: (&str, &str) = ("[create]", "[reference]\nalphabet = \"abcdefghijklmnopqrstuvwxyz\"\nlength = 14\n[create]");
+    let server = JsonServer::start(case).await;
+    let service = server.program(case, "api", &[]).start().await;
+    service.settle(&case.key(), &request("taro")).await.expect_reserved();
+    service.kill_9();
+    let without = |name| server.program(case, name, &[]).unset("BOOKING_PROTOCOL").unset("BOOKING_MAPPING");
+    for (setup, expected) in [
+        (without("api"), "used with BOOKING_PROTOCOL=rest"),
+        (without("jobs").arguments(["--once"]), "used with BOOKING_PROTOCOL=rest"),
+        (without("jobs").arguments(["bookings", "refresh"]), "used with BOOKING_PROTOCOL=rest"),
+    ] {
+        let exit = setup.run().await;
+        assert!(exit.expect_refusal().stderr.contains(expected), "{exit:?}");
+    }
+    let hashed = async || server.program(case, "jobs", &[FORM]).arguments(["--once"]).run().await;
+    assert!(hashed().await.expect_refusal().stderr.contains("another [reference]"));
+    case.database.execute("UPDATE booking_system SET mapping = NULL").await;
+    hashed().await.expect_success();
+    let unsettle = "UPDATE idempotency_key SET state = 'outcome_unknown', completed_at_ms = NULL, expires_at_ms = NULL, answer_status = NULL, \
+                    answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, answer_body = NULL";
+    case.database.execute(unsettle).await;
+    assert!(hashed().await.expect_refusal().stderr.contains("has outcome_unknown keys"));
+}
+
+async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let service = server.program(case, "api", &[("absent_after = \"5s\"", "absent_after = \"1h\"")]).start().await;
+    let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+    case.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+    assert_eq!(service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).until_final().await.status, 200);
+    server.call("PATCH", "/bookings/1", &json!({"reference": "not indexed yet"})).await;
+    assert!(matches!(service.delete(&id).await.status, 409 | 503));
 }
 
 async fn check(case: &Case, server: &JsonServer, edits: Edits<'_>) -> Exit {
@@ -246,6 +285,9 @@ async fn the_check_fails_if_the_file_claims_too_much(case: &Case) {
         (("\"GET\"\npath = \"/bookings\"", "\"GET\"\npath = \"/archive\""), "does not find the booking", false),
         (("json.from = \"= starts_at\"", "json.from = \"= starts_at | time('%FT%TZ', 'Asia/Tokyo')\""), "were sent: starts_at", true),
         (("{booking_id}\"\njson.people", "{booking_id}\"\njson.persons"), "a change that the booking does not show", true),
+        (("json.people = \"= quantity\"", "json.poeple = \"= quantity\"\njson.people = 1"), "were sent: quantity", true),
+        (("\"PATCH\"\npath = \"/bookings/", "\"PATCH\"\npath = \"/bokings/"), "refused every change", true),
+        (("\"PATCH\"", "\"PUT\""), "does not find the booking", false),
         (("\"DELETE\"", "\"GET\""), "does not show that the booking is cancelled", false),
     ];
     for (edit, expected, cleans_up) in wrong_files {

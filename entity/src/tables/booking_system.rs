@@ -15,6 +15,8 @@ pub struct Model {
     pub id: i32,
     /// Scheme, host and port of the latest `BOOKING_URL`. Its path may hold a secret.
     pub origin: String,
+    /// With a mapping: a sample of the form of its references.
+    pub mapping: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
@@ -29,12 +31,12 @@ const SANDBOX_IDS: [&str; 2] = ["BK-____________", "OC-____________"];
 ///
 /// # Errors
 /// [`StoreError`]: it may or may not be noted.
-pub async fn note(db: &Database, origin: &str) -> Result<(), StoreError> {
-    if noted(db).await?.as_deref() == Some(origin) {
+pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Result<(), StoreError> {
+    if noted(db).await?.is_some_and(|noted| noted.origin == origin && noted.mapping == mapping) {
         return Ok(());
     }
-    let insert = Entity::insert(ActiveModel { id: Set(1), origin: Set(origin.to_owned()) });
-    let upsert = insert.on_conflict(OnConflict::column(Column::Id).update_column(Column::Origin).to_owned());
+    let insert = Entity::insert(ActiveModel { id: Set(1), origin: Set(origin.to_owned()), mapping: Set(mapping) });
+    let upsert = insert.on_conflict(OnConflict::column(Column::Id).update_columns([Column::Origin, Column::Mapping]).to_owned());
     db.execute_aside("note booking system", &upsert.into_query()).await.map(|_| ())
 }
 
@@ -42,7 +44,7 @@ pub async fn note(db: &Database, origin: &str) -> Result<(), StoreError> {
 ///
 /// Releases before 0.4.0 noted nothing, so a booking id that no sandbox makes counts too. Only a database of the sandbox is read to its end.
 pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
-    if let Some(origin) = noted(db).await? {
+    if let Some(Model { origin, .. }) = noted(db).await? {
         return Ok(Some(format!("the booking system at {origin}")));
     }
     let other_shape = SANDBOX_IDS.iter().fold(Condition::all(), |all, id| all.add(reservation::Column::BookingId.not_like(*id)));
@@ -52,6 +54,10 @@ pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     Ok(found.first().map(|real| format!("a booking system (see the reservation {})", real.id)))
 }
 
-async fn noted(db: &Database) -> Result<Option<String>, StoreError> {
-    Ok(db.all::<Model>("read booking system", &Entity::find().into_query()).await?.pop().map(|row| row.origin))
+/// What the latest server has noted.
+///
+/// # Errors
+/// [`StoreError`]
+pub async fn noted(db: &Database) -> Result<Option<Model>, StoreError> {
+    Ok(db.all::<Model>("read booking system", &Entity::find().into_query()).await?.pop())
 }

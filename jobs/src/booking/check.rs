@@ -26,9 +26,10 @@ pub(crate) async fn run(
     settings: &SettleSettings,
     items: &[Details],
     book: Option<&(Details, Extras)>,
+    claims_changes: bool,
     stop: &mut StopSignal,
 ) -> Result<(), Vec<String>> {
-    let check = Check { system, settings };
+    let check = Check { system, settings, claims_changes };
     let mut trials = book.map(|(details, extras)| [Trial::new(details, extras), Trial::new(details, extras)]);
     let (mut wrong, doubts) = transcript::record(async {
         let steps = async {
@@ -54,6 +55,8 @@ pub(crate) async fn run(
 struct Check<'a> {
     system: &'a dyn BookingSystem,
     settings: &'a SettleSettings,
+    /// The adapter sends only changes that its settings say the system can make.
+    claims_changes: bool,
 }
 
 /// A reference that the check tries to book.
@@ -159,8 +162,12 @@ impl Check<'_> {
                 return Err(format!("without a lookup, a repeated request must return its booking, but it gave {}", said(&result)));
             }
         }
+        let (booked, mut is_refused) = (trial.details.clone(), false);
         for member in ["note", "quantity", "period"] {
-            self.change(trial, member).await?;
+            is_refused |= self.change(trial, member).await?;
+        }
+        if is_refused && self.claims_changes && trial.details == booked {
+            return Err("the system refused every change that [change] lists; check its address and its members".into());
         }
         self.cancel_twice(trial).await
     }
@@ -172,7 +179,7 @@ impl Check<'_> {
         let copy = async || {
             let result = self.create(trial, true).await;
             let is_believed = matches!(result, SendResult::Refused(_))
-                && (!self.settings.capabilities.lookup || self.system.look_up_with(&trial.context()).await == LookupResult::NotFound);
+                && (!self.settings.capabilities.lookup || self.look_up(trial).await == LookupResult::NotFound);
             (result, is_believed)
         };
         let ((one, one_is_believed), (other, other_is_believed)) = tokio::join!(copy(), copy());
@@ -202,12 +209,17 @@ impl Check<'_> {
         }
     }
 
+    /// What the system shows now. The check itself allows for lag.
+    async fn look_up(&self, trial: &Trial) -> LookupResult {
+        self.system.look_up_with(&Context { is_recent: false, ..trial.context() }).await
+    }
+
     /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in which the system may lag.
     async fn look_up_until(&self, trial: &Trial, what: &str, wanted: impl Fn(&LookupResult) -> bool) -> LookupResult {
         let (began, mut pause_ms) = (BootInstant::now(), 250);
         loop {
             let left_ms = self.settings.timing.absent_after_ms - began.elapsed_ms();
-            let found = self.system.look_up_with(&trial.context()).await;
+            let found = self.look_up(trial).await;
             if wanted(&found) || left_ms <= 0 || matches!(&found, LookupResult::Unknown(why) if *why != Unknown::Undecided) {
                 return found;
             }
@@ -246,17 +258,17 @@ impl Check<'_> {
         }
     }
 
-    /// The system may refuse a change. If it accepts it, the booking must show it, also after a repetition.
-    async fn change(&self, trial: &mut Trial, member: &str) -> Result<(), String> {
+    /// The system may refuse a change. If it accepts it, the booking must show it, also after a repetition. Returns whether it refused.
+    async fn change(&self, trial: &mut Trial, member: &str) -> Result<bool, String> {
         let mut after = trial.details.clone();
         let later = |time: Option<Timestamp>| Timestamp::from_micros(time?.micros() + 24 * HOUR_US).ok();
         match member {
             "note" => after.note = Some("Changed by a check of the connection".into()),
-            "quantity" => after.quantity = after.quantity.saturating_add(1),
+            "quantity" => after.quantity = if after.quantity > 1 { after.quantity - 1 } else { 2 },
             _ => (after.starts_at, after.ends_at) = (later(after.starts_at), later(after.ends_at)),
         }
         if after == trial.details {
-            return Ok(());
+            return Ok(false);
         }
         step(format_args!("Changing the {member}, twice"));
         let key = new_key();
@@ -267,11 +279,11 @@ impl Check<'_> {
             }
             refused @ SendResult::Refused(_) => {
                 step(format_args!("    callers get {}", said(&refused)));
-                return Ok(());
+                return Ok(!matches!(refused, SendResult::Refused(Refusal { status: None, .. })));
             }
             other => return Err(format!("the change of the {member} gave {}", said(&other))),
         }
-        self.expect_booking(trial).await
+        self.expect_booking(trial).await.map(|()| false)
     }
 
     async fn cancel_twice(&self, trial: &mut Trial) -> Result<(), String> {
@@ -300,10 +312,14 @@ impl Check<'_> {
         let mut ids: Vec<_> = trial.ids.iter().map(|id| Some(id.as_str())).collect();
         if ids.is_empty() {
             // No response has named it, but it may exist. A lookup that has never found it proves little.
-            if has_lookup && has_ended(&self.system.look_up_with(&trial.context()).await) {
+            if has_lookup && has_ended(&self.look_up(trial).await) {
                 return trial.was_found || trial.was_declined;
             }
             ids.push(None);
+        }
+        // A booking that no lookup shows any more, although nothing has cancelled it, gets no cancellation either.
+        if has_lookup && trial.was_found && self.look_up(trial).await == LookupResult::NotFound {
+            return false;
         }
         let mut is_cancelled = true;
         for booking_id in ids {

@@ -19,7 +19,7 @@ pub struct Context<'a> {
     pub extras: &'a Extras,
     /// `None` until the booking is confirmed.
     pub booking_id: Option<&'a str>,
-    /// The reservation is younger than `BOOKING_TIMEOUT` + `ABSENT_AFTER`, so a search may not show its booking yet.
+    /// The reservation was made or changed less than `BOOKING_TIMEOUT` + `ABSENT_AFTER` ago, so a search may not show its booking yet.
     pub is_recent: bool,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,

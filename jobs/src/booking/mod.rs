@@ -12,6 +12,7 @@ pub mod octo;
 pub(crate) mod proxy;
 mod refusal;
 pub mod rest;
+mod secrets;
 pub mod shown;
 mod transcript;
 pub(crate) mod unreadable;

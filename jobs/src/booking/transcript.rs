@@ -9,13 +9,14 @@ use reqwest::RequestBuilder;
 use serde_json::Value;
 
 use super::client::{Failed, Reply};
+use super::secrets::Secrets;
 
 /// A longer body is cut, in characters.
 const BODY_LIMIT: usize = 1500;
 
 #[derive(Default)]
 struct Transcript {
-    secrets: BTreeSet<String>,
+    secrets: Secrets,
     doubts: BTreeSet<String>,
 }
 
@@ -33,17 +34,9 @@ pub(super) async fn without_response_body<T>(work: impl Future<Output = T>) -> T
     RESPONSE_IS_SECRET.scope((), work).await
 }
 
-/// Never prints the texts in this value, however a request or a response encodes them.
+/// Never prints the texts in this value.
 pub(super) fn hide(value: &Value) {
-    let _ = TRANSCRIPT.try_with(|transcript| match value {
-        Value::Array(list) => list.iter().for_each(hide),
-        Value::Object(members) => members.values().for_each(hide),
-        Value::String(text) if !text.is_empty() => {
-            let (json, form) = (value.to_string(), form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
-            transcript.borrow_mut().secrets.extend([text.clone(), json[1..json.len() - 1].to_owned(), form.replace('+', "%20")]);
-        }
-        _ => {}
-    });
+    let _ = TRANSCRIPT.try_with(|transcript| transcript.borrow_mut().secrets.add(value));
 }
 
 /// Prints a line below the call.
@@ -84,11 +77,7 @@ pub(super) fn exchanged(request: &str, reply: &Result<Reply, Failed>) {
 impl Transcript {
     /// The text on one line, without secrets, and cut after that.
     fn shown(&self, text: &str) -> String {
-        let mut secrets = Vec::from_iter(&self.secrets);
-        // One secret may be a part of another.
-        secrets.sort_by_key(|secret| std::cmp::Reverse(secret.len()));
-        let text = secrets.into_iter().fold(text.to_owned(), |text, secret| text.replace(secret, "***"));
-        let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+        let line = self.secrets.hidden_in(text).split_whitespace().collect::<Vec<_>>().join(" ");
         match line.char_indices().nth(BODY_LIMIT) {
             Some((end, _)) => format!("{} ...", &line[..end]),
             None => line,

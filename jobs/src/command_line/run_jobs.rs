@@ -11,6 +11,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use super::{Arguments, JobName, once};
+use crate::booking::rest::check_continuity;
 use crate::config;
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::Journal;
@@ -58,6 +59,7 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error
             .into());
     };
     let booking = config::booking_system(&arguments.booking, url, None)?;
+    stop_signal.unless("the database", check_continuity(&keys, arguments.booking.rest.mapping().map(AsRef::as_ref))).await?;
     stop_signal.unless("the booking system", config::check_booking_system(&*booking)).await?;
     let tasks = TaskTracker::new();
     let journal = Journal::start(db.clone(), worker.clone());

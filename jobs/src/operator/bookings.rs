@@ -134,7 +134,15 @@ impl Operator {
             None => self.booked_as(&reference).await?,
         };
         match booking.look_up_with(&Context { booking_id: Some(&booking_id), ..Context::of(&known_as, given.as_ref(), None) }).await {
-            LookupResult::Found(found) if found.booking_id == booking_id => {}
+            LookupResult::Found(found) if found.booking_id == booking_id => {
+                // Nobody has to type the note.
+                let mut others = given.as_ref().map(|given| found.shown.differences(given)).unwrap_or_default();
+                others.retain(|member| *member != "note");
+                // An adapter that describes its bookings gets a better message below.
+                if !others.is_empty() && booking.describe(&known_as).await.is_none() {
+                    return Err(OperatorError::NoSuchBooking(format!("it shows another {}", others.join(" and "))));
+                }
+            }
             LookupResult::Found(found) => return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id))),
             LookupResult::Unknown(why) => return Err(OperatorError::NoSuchBooking(format!("it gave no clear answer ({why})"))),
             _ => return Err(OperatorError::NoSuchBooking("it has none that is confirmed".into())),

@@ -130,7 +130,7 @@ async fn a_callers_text_stays_text() {
     assert_eq!(serde_json::from_str::<Value>(body).unwrap(), json!({"ref": ID, "name": name, "seats": [{"room": 7}, {"room": 7}]}));
 
     for members in [json!({"reserved_by": ".."}), json!({"reserved_by": ".\t."}), json!({"note": "a\r\nHost: b"})] {
-        assert!(matches!(mapped.create(&members, &[]).await, SendResult::NoEffect(_)), "{members}");
+        assert!(matches!(mapped.create(&members, &[]).await, SendResult::Refused(refusal) if refusal.status.is_none()), "{members}");
     }
     assert_eq!(mapped.targets().len(), 1);
 }
@@ -190,6 +190,7 @@ async fn absent_needs_a_complete_list_in_which_every_row_was_read() {
         (200, list(&[row(1, "booked"), row(2, "booked")])),
         (200, list(&[row(1, "pending")])),
         (404, "<html>a gateway</html>".into()),
+        (404, String::new()),
     ] {
         assert!(matches!(mapped.look_up(&[(status, &body)]).await, LookupResult::Unknown(_)), "{body}");
     }
@@ -278,6 +279,44 @@ async fn a_new_booking_that_no_search_shows_yet_is_not_cancelled() {
 }
 
 #[tokio::test]
+async fn a_new_booking_that_no_search_shows_yet_is_not_absent() {
+    let (Mapped { system, mut server }, mut context) = (Mapped::with(&[]).await, Context::new(ID));
+    (context.is_recent, context.booking_id) = (true, Some("1"));
+    let (found, ()) = tokio::join!(system.look_up_with(&context), server.respond(&[(404, "{}")]));
+    assert_eq!(found, LookupResult::Unknown(Unknown::Undecided));
+}
+
+#[tokio::test]
+async fn a_list_of_bare_ids_does_not_show_absence() {
+    let mut mapped = Mapped::with(&[("= row.ref", "= row.ref | default(none)")]).await;
+    assert!(matches!(mapped.look_up(&[(200, &list(&[json!(1), json!(2)]))]).await, LookupResult::Unknown(_)));
+}
+
+#[tokio::test]
+async fn a_refusal_shows_no_secret_that_the_system_quotes() {
+    let mut mapped =
+        Mapped::with(&[("= secret.KEY", "= 'Basic ' ~ ('a?>:' ~ secret.KEY ~ '?>?') | base64"), ("= body.why", "= text")]).await;
+    let quoted = r#"{"code":"full","key":"k3y","sent":"YT8+OmszeT8+Pw=="}"#;
+    let SendResult::Refused(refusal) = mapped.create(&json!({}), &[(400, quoted)]).await else { panic!() };
+    assert_eq!(refusal.reason_text.as_deref(), Some(r#"{"code":"full","key":"***","sent":"***"}"#));
+}
+
+#[tokio::test]
+async fn a_time_that_the_system_would_take_for_another_is_refused() {
+    let mut mapped = Mapped::with(&[("name = ", "at = \"= starts_at | time('%F %R', 'Europe/Berlin')\", name = ")]).await;
+    let SendResult::Refused(refusal) = mapped.create(&json!({"starts_at": "2031-10-26T01:30:00Z"}), &[]).await else { panic!() };
+    assert!(refusal.detail.unwrap().contains("occurs twice"));
+}
+
+#[tokio::test]
+async fn a_change_needs_no_contact_because_it_may_be_erased() {
+    let Mapped { system, mut server } = Mapped::with(&[("room = 7", "room = 7\nrequires = \"contact.email\"")]).await;
+    let (before, after, found) = (details(&json!({})), details(&json!({"note": "aisle"})), list(&[row(9, "booked")]));
+    let (context, responses) = (Context::of(ID, Some(&before), None), [(200, &*found), (200, "{}")]);
+    assert!(matches!(tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses)).0, SendResult::Done { .. }));
+}
+
+#[tokio::test]
 async fn nothing_is_sent_after_the_lease_has_ended() {
     let (mut mapped, mut context) = (Mapped::with(&[]).await, Context::new(ID));
     context.lease_lasts = &|| false;
@@ -345,6 +384,9 @@ fn a_mistake_in_the_file_names_its_line() {
         ("\"/search\"", "\"/search/{note}\"", "line 28: `change.members` has `note`, by which [find] searches"),
         ("\"/search\"", "\"/search/{reserved_by}\"", "line 20: `find.path` uses `reserved_by`"),
         ("429", "503", "line 5: `rules` says that 503 is `busy`"),
+        ("429,", "503, when = \"= 'later' in text\",", "line 5: `rules` says that 503 is `busy`, but a booking may precede"),
+        ("= note or omit", "= 'Note: ' ~ note", "line 12: `create.json.note` joins `note`, which may be none"),
+        ("\"DELETE\"", "\"DELETE\"\nquery.a = \"= metadata.a\"", "line 35: `cancel.query.a` uses `metadata`"),
         ("404, is", "200, is", "line 21: `find.rules` says that 200 is `absent`"),
         (", complete = \"= body.next is none\"", "", "line 21: `find.rules` lacks `complete`"),
         ("= body.rows", "= body.rows | selectattr('ref')", "line 21: `find.rules.rows` has the unknown filter `selectattr`"),

@@ -23,6 +23,7 @@ mod m20261225_000021_drop_hash_indexes;
 mod m20261225_000025_create_booking_system;
 mod m20261225_000027_keep_events_of_disabled_webhooks;
 mod m20261225_000029_add_extras;
+mod m20261225_000031_add_mapping;
 
 /// Oldest first.
 pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
@@ -48,5 +49,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261225_000025_create_booking_system::Migration),
         Box::new(m20261225_000027_keep_events_of_disabled_webhooks::Migration),
         Box::new(m20261225_000029_add_extras::Migration),
+        Box::new(m20261225_000031_add_mapping::Migration),
     ]
 }

@@ -24,7 +24,7 @@ impl RestBookingSystem {
         if let Some(fixed) = changed.find(|name| !members.contains(name)) {
             return Err(refused(format!("The booking system cannot change `{fixed}`.")));
         }
-        self.accepts(after, context.extras)?;
+        self.accepts(after, None)?;
         let Some(row) = self.live_booking(context).await? else {
             return Err(refused("The booking system no longer has this booking.".into()));
         };

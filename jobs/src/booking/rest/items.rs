@@ -7,7 +7,7 @@ use super::template::Uses;
 use crate::booking::{Reason, Refusal};
 
 /// The members that a request may lack. `metadata.NAME` is one, too.
-const OPTIONAL: [&str; 6] = ["starts_at", "ends_at", "note", "client_reference", "contact.email", "contact.phone"];
+pub(super) const OPTIONAL: [&str; 6] = ["starts_at", "ends_at", "note", "client_reference", "contact.email", "contact.phone"];
 
 #[derive(Debug)]
 pub(super) struct Item {
@@ -45,14 +45,19 @@ impl Item {
         Ok(Self { values, requires, forbids, max_quantity })
     }
 
-    /// `request` is the reservation as JSON.
+    pub(super) const fn max_quantity(&self) -> u16 {
+        self.max_quantity
+    }
+
+    /// `request` is the reservation as JSON. A change has no `contact` and `metadata` to check: it cannot alter them, and an erasure removes them.
     pub(super) fn accepts(&self, request: &Value) -> Result<(), Refusal> {
         let refused = |reason, detail| Err(Refusal::before_sending(reason, detail));
         let has = |member: &&String| !member.splitn(2, '.').fold(request, |whole, name| &whole[name]).is_null();
+        let applies = |member: &&String| member.split('.').next().is_some_and(|whole| request.get(whole).is_some());
         if request["quantity"].as_u64().is_none_or(|quantity| quantity > u64::from(self.max_quantity)) {
             return refused(Reason::TooMany, format!("The largest quantity of this item is {}.", self.max_quantity));
         }
-        if let Some(member) = self.requires.iter().find(|member| !has(member)) {
+        if let Some(member) = self.requires.iter().filter(applies).find(|member| !has(member)) {
             return refused(Reason::Other, format!("This item needs `{member}`."));
         }
         match self.forbids.iter().find(has) {

@@ -7,10 +7,12 @@ use std::fmt::Write as _;
 use std::sync::LazyLock;
 
 use base64::Engine as _;
-use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, TimeZone as _};
+use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, TimeZone as _, Timelike as _};
 use chrono_tz::Tz;
 use minijinja::value::{Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, Expression, UndefinedBehavior, Value, filters, tests};
+
+use super::remarks;
 
 const FUEL: u64 = 5_000_000;
 const FILTERS: [&str; 16] = [
@@ -43,17 +45,17 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     language.add_filter("first", filters::first);
     language.add_filter("float", filters::float);
     language.add_filter("int", filters::int);
-    language.add_filter("join", filters::join);
+    language.add_filter("join", join);
     language.add_filter("last", filters::last);
     language.add_filter("length", filters::length);
-    language.add_filter("lower", filters::lower);
+    language.add_filter("lower", |value: &Value| on_text(value, str::to_lowercase));
     language.add_filter("read_time", read_time);
-    language.add_filter("replace", filters::replace);
+    language.add_filter("replace", |value: &Value, from: &str, to: &str| on_text(value, |text| text.replace(from, to)));
     language.add_filter("split", filters::split);
-    language.add_filter("string", filters::string);
+    language.add_filter("string", |value: &Value| on_text(value, str::to_owned));
     language.add_filter("time", time);
-    language.add_filter("trim", filters::trim);
-    language.add_filter("upper", filters::upper);
+    language.add_filter("trim", |value: &Value| on_text(value, |text| text.trim().to_owned()));
+    language.add_filter("upper", |value: &Value| on_text(value, str::to_uppercase));
     language.add_test("defined", tests::is_defined);
     let kinds = [ValueKind::Map, ValueKind::None, ValueKind::Number, ValueKind::Seq, ValueKind::String];
     for (name, kind) in TESTS[1..].iter().zip(kinds) {
@@ -101,7 +103,25 @@ pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, Stri
             _ => {}
         }
     }
+    refuse_none_as_text(&code)?;
     Ok(compiled)
+}
+
+/// `~` makes none the text "None", and the library has no way to change that. An expression with `if` may have made its own test.
+fn refuse_none_as_text(code: &str) -> Result<(), String> {
+    let is_of_name = |c: char| c.is_alphanumeric() || "_.".contains(c);
+    if code.split(|c| !is_of_name(c)).any(|word| word == "if") {
+        return Ok(());
+    }
+    for (at, _) in code.match_indices('~') {
+        let (left, right) =
+            (code[..at].trim_end().rsplit(|c| !is_of_name(c)).next(), code[at + 1..].trim_start().split(|c| !is_of_name(c)).next());
+        let may_be_none = |name: &&str| super::items::OPTIONAL.contains(name);
+        if let Some(name) = left.into_iter().chain(right).find(may_be_none) {
+            return Err(format!("joins `{name}`, which may be none; write ({name} or '')"));
+        }
+    }
+    Ok(())
 }
 
 /// An expression without what stands in quotes.
@@ -114,12 +134,34 @@ fn without_texts(source: &str) -> String {
             (Some(_), '\\') => _ = chars.next(),
             (Some(open), _) if open == c => {
                 quote = None;
-                code.push(' ');
+                code.push('\'');
             }
             (Some(_), _) => {}
         }
     }
     code
+}
+
+/// None stays none. The filters of the library would make it the text "None".
+fn on_text(value: &Value, change: impl FnOnce(&str) -> String) -> Result<Value, Error> {
+    if value.is_none() { Ok(value.clone()) } else { Ok(change(&text_of(value)?).into()) }
+}
+
+fn text_of(value: &Value) -> Result<String, Error> {
+    match value.kind() {
+        ValueKind::String | ValueKind::Number => Ok(value.to_string()),
+        ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),
+        _ => Err(failure("a filter got no text or number")),
+    }
+}
+
+/// Leaves out what is none.
+fn join(list: &Value, between: Option<&str>) -> Result<String, Error> {
+    if !matches!(list.kind(), ValueKind::Seq | ValueKind::Iterable) {
+        return Err(failure("`join` got no list"));
+    }
+    let texts = list.try_iter()?.filter(|one| !one.is_none()).map(|one| text_of(&one)).collect::<Result<Vec<_>, _>>()?;
+    Ok(texts.join(between.unwrap_or_default()))
 }
 
 fn zone(name: &Value) -> Result<Tz, Error> {
@@ -132,8 +174,23 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
         return Ok(value.clone());
     }
     let at = value.as_str().and_then(|text| DateTime::parse_from_rfc3339(text).ok()).ok_or_else(|| failure("`time` got no time"))?;
-    let mut text = String::new();
-    write!(text, "{}", at.with_timezone(&zone(zone_name)?).format(format)).map_err(|_| failure("the format has an unknown %"))?;
+    let written = |at: DateTime<Tz>| {
+        let mut text = String::new();
+        write!(text, "{}", at.format(format)).map(|()| text).map_err(|_| failure("the format has an unknown %"))
+    };
+    let at = at.with_timezone(&zone(zone_name)?);
+    let text = written(at)?;
+    let reads_the_same = |other: DateTime<Tz>| written(other).is_ok_and(|other| other == text);
+    // A format without minutes, such as that of a day, is vague on purpose.
+    let minute = TimeDelta::minutes(1);
+    if !reads_the_same(at + minute) && !reads_the_same(at - minute) {
+        if at.second() != 0 && reads_the_same(at - TimeDelta::seconds(at.second().into())) {
+            remarks::unfit("The booking system takes only times in whole minutes.");
+        }
+        if at.timezone().from_local_datetime(&at.naive_local()).earliest().is_some_and(|first| first != at && reads_the_same(first)) {
+            remarks::unfit("The booking system takes local times, and this one occurs twice because the clocks go back.");
+        }
+    }
     Ok(text.into())
 }
 
@@ -186,6 +243,39 @@ mod language_tests {
         assert!(compile("body|selectattr('a')").unwrap_err().contains("unknown filter `selectattr`"));
         assert!(compile("body is not odd").unwrap_err().contains("unknown test `odd`"));
         compile(r#"'it\'s a|b' ~ "it is odd" ~ body.is ~ body | lower"#).unwrap();
+    }
+
+    #[test]
+    fn none_never_becomes_a_text() {
+        for filter in ["lower", "upper", "trim", "string", "replace('a', 'b')"] {
+            assert_eq!(value_of(&format!("none | {filter} is none")).unwrap().to_lowercase(), "true", "{filter}");
+        }
+        for source in ["none | base64", "none | split(' ')", "none | join", "['a', body.typo] | join(' ')"] {
+            value_of(source).expect_err(source);
+        }
+        assert_eq!(value_of("['A', none, 7] | join(' ') | lower").unwrap(), "a 7");
+        for source in ["'Note: ' ~ note", "contact.email~'!'", "'a' ~ note or ''"] {
+            assert!(compile(source).unwrap_err().contains("which may be none"), "{source}");
+        }
+        for source in ["'Note: ' ~ (note or '')", "'Note: ' ~ note if note else omit", "note or 'a' ~ row.note"] {
+            compile(source).expect(source);
+        }
+    }
+
+    #[test]
+    fn a_time_that_its_format_cannot_tell_from_another_is_noticed() {
+        for (at, format, is_unfit) in [
+            ("2031-07-01T10:00:30Z", "%F %R", true),
+            ("2031-07-01T10:00:30Z", "%F %T", false),
+            ("2031-07-01T21:59:30Z", "%F", false),
+            ("2031-10-26T00:30:00Z", "%F %R", false),
+            ("2031-10-26T01:30:00Z", "%F %R", true),
+            ("2031-10-26T01:30:00Z", "%F %R %z", false),
+            ("2031-10-26T01:30:00Z", "%F", false),
+        ] {
+            let (_, remarks) = remarks::collect(|| value_of(&format!("'{at}' | time('{format}', 'Europe/Berlin')")).unwrap());
+            assert_eq!(remarks.unfit.is_some(), is_unfit, "{at} {format}");
+        }
     }
 
     #[test]

@@ -109,8 +109,10 @@ impl Mapping {
         }
         let find = call(&mut file.required("find", "a table with the request that looks up")?.table(&members)?, rules::FIND, &["window"])?;
         let existing = [&PERSONAL[..], &["key", "booking_id", "row"]].concat();
+        // After `person erase`, an expression with `metadata` would fail, and nobody could cancel the booking.
+        let lasting: Vec<_> = existing.iter().copied().filter(|name| *name != "metadata").collect();
         let cancel =
-            call(&mut file.required("cancel", "a table with the request that cancels")?.table(&members)?, rules::CHANGE, &existing)?;
+            call(&mut file.required("cancel", "a table with the request that cancels")?.table(&members)?, rules::CHANGE, &lasting)?;
         let mut change = None;
         if let Some(node) = file.optional("change") {
             let mut table = node.table(&[&members[..], &["members"]].concat())?;
@@ -134,6 +136,11 @@ impl Mapping {
         let reference = file.optional("reference").map(ReferenceForm::read).transpose()?;
         let secrets = uses.members("secret").map(|(name, place)| (name.to_owned(), place.clone())).collect();
         Ok(Self { deduplicates, absent_after, headers, rules, reference, login, items, create, find, booking, change, cancel, secrets })
+    }
+
+    /// The largest quantity of an item, or 1 if there is no such item.
+    pub(crate) fn max_quantity(&self, item_code: &str) -> u16 {
+        self.items.get(item_code).map_or(1, Item::max_quantity)
     }
 
     /// Every `item_code`.

@@ -4,6 +4,7 @@
 //! whatever the file does not explain is unknown.
 
 mod change;
+mod continuity;
 mod document;
 mod find;
 mod items;
@@ -11,6 +12,7 @@ mod language;
 mod login;
 mod mapping;
 mod reference;
+mod remarks;
 mod request;
 mod rows;
 mod rules;
@@ -26,11 +28,13 @@ use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde_json::{Map, Value, json};
 
+pub use continuity::check_continuity;
 pub use document::Mistake;
 pub use mapping::Mapping;
 pub use settings::RestArgs;
 
 use crate::booking::client::{Client, Failed, HttpSettings};
+use crate::booking::secrets::Secrets;
 use crate::booking::shown::Shown;
 use crate::booking::{
     Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult,
@@ -99,11 +103,17 @@ fn unsent(mistake: &Mistake) -> NoEffect {
 }
 
 /// The members of a request. Those that the caller has left out are none.
-fn request_names(details: &Details, extras: &Extras) -> Value {
+fn detail_names(details: &Details) -> Value {
     let mut names = json!(details);
     for name in mapping::OPTIONAL {
         names[name] = names[name].take();
     }
+    names
+}
+
+/// The same, with the extras.
+fn request_names(details: &Details, extras: &Extras) -> Value {
+    let mut names = detail_names(details);
     names["contact"] = json!({"email": extras.email(), "phone": extras.phone()});
     names["metadata"] = json!(extras.metadata);
     names
@@ -152,10 +162,12 @@ impl RestBookingSystem {
         Scope::of(&names)
     }
 
-    fn accepts(&self, details: &Details, extras: &Extras) -> Result<(), Unanswered> {
+    /// `extras`: `None` for a change.
+    fn accepts(&self, details: &Details, extras: Option<&Extras>) -> Result<(), Unanswered> {
         let unknown = || Refusal::before_sending(Reason::NotAvailable, format!("There is no item `{}`.", details.item_code));
         let item = self.mapping.items.get(&details.item_code).ok_or_else(unknown);
-        item.and_then(|item| item.accepts(&request_names(details, extras))).map_err(Unanswered::Refused)
+        let request = extras.map_or_else(|| detail_names(details), |extras| request_names(details, extras));
+        item.and_then(|item| item.accepts(&request)).map_err(Unanswered::Refused)
     }
 
     /// Makes a call, after a login if the mapping has one. If the system no longer accepts the token, it logs in once more.
@@ -194,7 +206,12 @@ impl RestBookingSystem {
         credentials: &Scope,
         context: &Context<'_>,
     ) -> Result<(&'a Meaning, Response), Unanswered> {
-        let request = call.request.build(&self.client, &self.mapping.headers, &scope.and(credentials), context.reference);
+        let build = || call.request.build(&self.client, &self.mapping.headers, &scope.and(credentials), context.reference);
+        let (request, remarks) = remarks::collect(build);
+        // A search or a cancellation may be vague about a time, and a booking may not.
+        if let Some(why) = remarks.unfit.filter(|_| matches!(name, "book" | "change")) {
+            return Err(Unanswered::Refused(Refusal::before_sending(Reason::Other, why.into())));
+        }
         let request = request.map_err(|mistake| Unanswered::NoEffect(unsent(&mistake)))?;
         // A login or a lookup may have taken long.
         if !(context.lease_lasts)() {
@@ -212,7 +229,11 @@ impl RestBookingSystem {
             }
             transcript::note(format_args!("rule in line {}: {}", rule.place.line, rule.word));
             return Err(match &rule.meaning {
-                Meaning::Refused { reason, text } => Unanswered::Refused(response.refusal(*reason, text.as_ref())?),
+                Meaning::Refused { reason, text } => {
+                    let mut secrets = Secrets::default();
+                    remarks.secrets.iter().chain([&self.secrets]).for_each(|value| secrets.add(value));
+                    Unanswered::Refused(response.refusal(*reason, text.as_ref(), &secrets)?)
+                }
                 Meaning::Busy => Unanswered::NoEffect(NoEffect::Busy { retry_after_s: response.retry_after_s }),
                 Meaning::Misconfigured => Unanswered::NoEffect(NoEffect::Misconfigured { status }),
                 Meaning::Undecided => Unanswered::Unknown(Unknown::Undecided),
@@ -225,7 +246,7 @@ impl RestBookingSystem {
     }
 
     async fn book(&self, new: &NewBooking<'_>, extras: &Extras) -> Result<SendResult<Created>, Unanswered> {
-        self.accepts(new.details, extras)?;
+        self.accepts(new.details, Some(extras))?;
         let context = Context { details: Some(new.details), extras, lease_lasts: new.lease_lasts, ..Context::new(new.reference) };
         let scope = self.scope(&context, context.details).and(&Scope::of(&json!({"key": new.reference})));
         let (meaning, response) = self.call("book", &self.mapping.create, &scope, &context).await?;
@@ -288,6 +309,8 @@ impl BookingSystem for RestBookingSystem {
 
     async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
         match self.find(context, None).await {
+            // The booking exists, and the search lags. After a refused cancellation, "not found" would count as cancelled.
+            Ok(None) if context.is_recent && context.booking_id.is_some() => LookupResult::Unknown(Unknown::Undecided),
             Ok(None) => LookupResult::NotFound,
             Ok(Some(row)) => match row.state {
                 State::Booked => LookupResult::Found(row.booking),

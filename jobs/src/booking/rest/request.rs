@@ -5,6 +5,7 @@ use reqwest::{Method, RequestBuilder};
 use serde_json::Value;
 
 use super::document::{Mistake, Node, Table};
+use super::remarks;
 use super::template::{Scope, Template, Uses, as_text};
 use crate::booking::client::Client;
 
@@ -98,10 +99,18 @@ fn path(node: &Node, names: &[&str], uses: &mut Uses) -> Result<Vec<Vec<Template
 fn segment(pieces: &[Template], scope: &Scope) -> Result<String, Mistake> {
     let mut segment = String::new();
     for piece in pieces {
-        let fits = |text: &String| !matches!(text.as_str(), "" | "." | "..") && !text.contains(char::is_control);
-        segment += &piece.typed(scope, "a text that can be a part of a path", |value| as_text(value).filter(fits))?;
+        let text = piece.typed(scope, "a text that can be a part of a path", as_text)?;
+        if matches!(text.as_str(), "" | "." | "..") || text.contains(char::is_control) {
+            return Err(unfit(piece, "did not give a text that can be a part of a path"));
+        }
+        segment += &text;
     }
     Ok(segment)
+}
+
+fn unfit(template: &Template, what: &str) -> Mistake {
+    remarks::unfit("A text of this request cannot be sent to the booking system: it is empty, has only dots, or has a control character.");
+    template.place.mistake(what)
 }
 
 /// Encodes a query or a form. A list repeats its name. Null is a mistake: a search without its filter could miss the booking.
@@ -140,8 +149,8 @@ impl Headers {
         let mut headers = HeaderMap::new();
         for (name, template) in &self.0 {
             let Some(value) = template.optional(scope)? else { continue };
-            let value = as_text(value).and_then(|text| HeaderValue::try_from(text).ok());
-            let mut value = value.ok_or_else(|| template.place.mistake("did not give a text on one line"))?;
+            let text = as_text(value).ok_or_else(|| template.place.mistake("did not give a text"))?;
+            let mut value = HeaderValue::try_from(text).map_err(|_| unfit(template, "did not give a text on one line"))?;
             value.set_sensitive(true);
             headers.insert(name, value);
         }

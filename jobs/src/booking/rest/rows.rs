@@ -85,6 +85,10 @@ impl RowReader {
 
     /// Reads one row. `reference` is ours, in the form of the system.
     pub(super) fn owner(&self, row: Value, reference: &str, booking: &Scope) -> Result<Owner, Mistake> {
+        // With a default, a list of bare ids would look like the bookings of other channels.
+        if !row.is_object() && !row.is_array() {
+            return Err(self.reference.place.mistake("got a booking that is neither an object nor a list"));
+        }
         let mut names = json!({"row": row});
         let scope = booking.and(&Scope::of(&names));
         // A number is not accepted: it would have lost the zeros at its beginning.

@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 use super::document::{Mistake, Node, Place};
 use super::template::{Scope, Template, Uses};
 use crate::booking::client::Reply;
+use crate::booking::secrets::Secrets;
 use crate::booking::{Reason, Refusal};
 
 /// The names that rules have besides those of the booking.
@@ -73,6 +74,12 @@ impl Rule {
                 format!("says that {status} is `{word}`, which this status alone does not prove; add a `when` that reads the response");
             return Err(table.place.mistake(what));
         }
+        if let Some(status) = statuses.iter().find(|status| **status >= 500 && meanings != FIND && matches!(word, "busy" | "misconfigured"))
+        {
+            let what =
+                format!("says that {status} is `{word}`, but a booking may precede this status; remove the rule, so that a lookup decides");
+            return Err(table.place.mistake(what));
+        }
         let meaning = match word {
             "booked" if table.members.contains_key("id") => Meaning::BookedAs(computed(table.required("id", "")?)?),
             "booked" | "found" => Meaning::Booking { row: table.optional("row").map(computed).transpose()? },
@@ -103,6 +110,8 @@ impl Rule {
         }
         match &self.when {
             Some(when) => when.is_true(&response.scope),
+            // A gateway's 404 may be empty.
+            None if self.word == "absent" && response.status != 204 => Ok(response.body.is_some()),
             // A gateway's page says nothing about a booking.
             None => Ok(!response.is_page || !matches!(self.word, "absent" | "booked" | "done" | "refused")),
         }
@@ -150,8 +159,10 @@ impl Response {
         Self { status: reply.status, retry_after_s: reply.retry_after_s, body, is_page, scope }
     }
 
-    pub(super) fn refusal(&self, reason: Option<Reason>, text: Option<&Template>) -> Result<Refusal, Mistake> {
-        let text = text.map(|text| text.typed(&self.scope, "a text", |value| value.as_str().map(str::to_owned))).transpose()?;
+    /// Callers see the text, and a system may quote the request in it.
+    pub(super) fn refusal(&self, reason: Option<Reason>, text: Option<&Template>, secrets: &Secrets) -> Result<Refusal, Mistake> {
+        let text =
+            text.map(|text| text.typed(&self.scope, "a text", |value| value.as_str().map(|text| secrets.hidden_in(text)))).transpose()?;
         let said = Refusal::said(self.status, None, text.as_deref());
         Ok(Refusal { reason: reason.or(said.reason), ..said })
     }

@@ -128,6 +128,7 @@ impl Template {
                 let Some(value) = value.map_err(|cause| self.place.mistake(format!("failed: {cause}")))? else { return Ok(None) };
                 if *is_secret {
                     transcript::hide(&value);
+                    super::remarks::secret(&value);
                 }
                 value
             }

@@ -21,7 +21,7 @@ impl Attempt<'_> {
 
     /// `request` is what the key asks for, unless it cancels.
     fn context<'a>(&'a self, request: Option<&'a Details>, lease_lasts: LeaseLasts<'a>) -> Context<'a> {
-        let age_ms = self.before.as_ref().map_or(0, |before| self.record.now_ms + self.started.elapsed_ms() - before.created_at_ms);
+        let age_ms = self.before.as_ref().map_or(0, |before| self.record.now_ms + self.started.elapsed_ms() - before.updated_at_ms);
         let is_recent = age_ms < self.timing().settles_after_ms();
         Context { is_recent, lease_lasts, ..Context::of(self.booking_reference(), request, self.before.as_deref()).or_extras(&self.extras) }
     }

@@ -44,14 +44,16 @@ pub async fn run(
     let url = booking.booking_url.clone().ok_or("BOOKING_URL is not set: name the address of your booking system")?;
     let origin = url.origin().ascii_serialization();
     let (system, settings) = (config::booking_system(booking, url, None)?, config::settle_settings(booking, keys));
-    let request = book.as_deref().map(|item| request(item, with.clone().unwrap_or_default())).transpose()?;
+    // With 1, a system that never gets the quantity would seem to have booked it.
+    let quantity = |item| booking.rest.mapping().map_or(1, |mapping| mapping.max_quantity(item).min(2));
+    let request = book.as_deref().map(|item| request(item, quantity(item), with.clone().unwrap_or_default())).transpose()?;
     let items: Vec<_> = booking.rest.mapping().iter().flat_map(|mapping| mapping.item_codes()).filter_map(sample).collect();
     match book {
         Some(item) => show(&format!("This check makes REAL bookings of {item} at {origin}, changes them and cancels them.")),
         None if !settings.capabilities.lookup => return Err("with BOOKING_LOOKUP=false there is nothing to read; add --book ITEM".into()),
         None => {}
     }
-    if let Err(wrong) = check::run(&*system, &settings, &items, request.as_ref(), stop).await {
+    if let Err(wrong) = check::run(&*system, &settings, &items, request.as_ref(), booking.rest.mapping().is_some(), stop).await {
         wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
         return Err("the check failed".into());
     }
@@ -69,8 +71,8 @@ pub async fn run(
     Ok(format!("OK: the system did what the settings claim, and no booking is left.\nNot verified:\n- {}", open.join("\n- ")))
 }
 
-fn request(item_code: &str, with: Map<String, Value>) -> Result<(Details, Extras), String> {
-    let mut request = json!({"item_code": item_code, "quantity": 1, "reserved_by": "Connection Check"});
+fn request(item_code: &str, quantity: u16, with: Map<String, Value>) -> Result<(Details, Extras), String> {
+    let mut request = json!({"item_code": item_code, "quantity": quantity, "reserved_by": "Connection Check"});
     for (name, value) in &with {
         request[name] = value.clone();
     }

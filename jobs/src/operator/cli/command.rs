@@ -18,6 +18,7 @@ use super::refresh::{self, Refresh};
 use super::report::{self, Report};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
+use crate::booking::rest::check_continuity;
 use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs};
 use crate::gate::Priority;
 use crate::operator::Operator;
@@ -154,6 +155,9 @@ impl Settings<'_> {
         config::check(self.booking, self.keys)?;
         let keys = Keys::new(config::open_existing(self.database, stop).await?);
         let booking = self.booking.booking_url.clone().map(|url| config::booking_system(self.booking, url, None)).transpose()?;
+        if booking.is_some() {
+            stop.unless("the database", check_continuity(&keys, self.booking.rest.mapping().map(AsRef::as_ref))).await?;
+        }
         let settings = config::settle_settings(self.booking, self.keys);
         let booking = booking.map(|booking| config::gate(self.booking).before(booking, Priority::Settling, settings.answer_within));
         let operator = Operator { keys, booking, settings };

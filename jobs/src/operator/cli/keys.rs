@@ -235,6 +235,11 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                     format!("reference         {}\nstate             {}\n", found.reference(), printable(&state))
                 }
             };
+            let id = if let KeyTrace::Key(key) = &found { &key.reservation_id } else { found.reference() };
+            let id = reservation.as_ref().map_or(id, reservation::Reservation::reference);
+            if let Some(form) = operator.booking.as_ref().map(|booking| booking.form_of(id)).filter(|form| form != id) {
+                let _ = writeln!(text, "known there as    {form}");
+            }
             if let Some(reservation) = reservation {
                 let status = if reservation.status == reservation::Status::Confirmed { "confirmed" } else { "cancelled" };
                 let _ = writeln!(text, "status            {status}\nbooking id        {}", printable(&reservation.booking_id));

@@ -1,0 +1,40 @@
+//! Hides secrets in a text that people will read, however a request or a response has encoded them.
+
+use std::cmp::Reverse;
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+#[derive(Default)]
+pub(super) struct Secrets(BTreeSet<String>);
+
+impl Secrets {
+    /// Adds all texts in the value.
+    pub(super) fn add(&mut self, value: &Value) {
+        match value {
+            Value::Array(list) => list.iter().for_each(|one| self.add(one)),
+            Value::Object(members) => members.values().for_each(|one| self.add(one)),
+            // A system may quote a header without its `Basic` or `Bearer`.
+            Value::String(text) => {
+                [text.as_str(), text.rsplit(' ').next().unwrap_or_default()].into_iter().for_each(|one| self.add_text(one))
+            }
+            Value::Null | Value::Bool(_) | Value::Number(_) => {}
+        }
+    }
+
+    fn add_text(&mut self, text: &str) {
+        if text.is_empty() {
+            return;
+        }
+        let (quoted, form) = (Value::from(text).to_string(), form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
+        let json = &quoted[1..quoted.len() - 1];
+        self.0.extend([text.to_owned(), json.to_owned(), json.replace('/', "\\/"), form.replace('+', "%20")]);
+    }
+
+    pub(super) fn hidden_in(&self, text: &str) -> String {
+        let mut secrets = Vec::from_iter(&self.0);
+        // One secret may be a part of another.
+        secrets.sort_by_key(|secret| Reverse(secret.len()));
+        secrets.into_iter().fold(text.to_owned(), |text, secret| text.replace(secret, "***"))
+    }
+}
