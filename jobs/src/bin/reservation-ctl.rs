@@ -13,7 +13,7 @@ fn main() -> ExitCode {
     let mut command = match program.to_str() {
         Some("api" | "jobs") => Command::new(beside().unwrap_or_else(|| program.clone().into())),
         // Unlike the command that is built in, that program reads no setting but those of the database.
-        Some("migration") if let Some(path) = beside() => {
+        Some("migration") if let Some(path) = beside().filter(|_| arguments.len() > 0) => {
             let mut command = Command::new(path);
             command.arg0("reservation-ctl migration");
             command
