@@ -26,10 +26,10 @@ pub(crate) async fn run(
     settings: &SettleSettings,
     items: &[Details],
     book: Option<&(Details, Extras)>,
-    claims_changes: bool,
+    has_mapping: bool,
     stop: &mut StopSignal,
 ) -> Result<(), Vec<String>> {
-    let check = Check { system, settings, claims_changes };
+    let check = Check { system, settings, has_mapping };
     let mut trials = book.map(|(details, extras)| [Trial::new(details, extras), Trial::new(details, extras)]);
     let (mut wrong, doubts) = transcript::record(async {
         let steps = async {
@@ -42,7 +42,8 @@ pub(crate) async fn run(
         for trial in trials.iter().flatten().filter(|trial| trial.may_exist) {
             if !matches!(stop.unless("the cancellation", async { Ok::<_, String>(check.clean_up(trial).await) }).await, Ok(true)) {
                 let reference = system.form_of(&trial.reference);
-                wrong.push(format!("a booking with the reference {reference} may be left; cancel it in the booking system"));
+                let ids: String = trial.ids.iter().map(|id| format!(" (id {id})")).collect();
+                wrong.push(format!("a booking with the reference {reference}{ids} may be left; cancel it in the booking system"));
             }
         }
         wrong
@@ -55,8 +56,8 @@ pub(crate) async fn run(
 struct Check<'a> {
     system: &'a dyn BookingSystem,
     settings: &'a SettleSettings,
-    /// The adapter sends only changes that its settings say the system can make.
-    claims_changes: bool,
+    /// A mapping lists the changes that the system can make, and sends no others.
+    has_mapping: bool,
 }
 
 /// A reference that the check tries to book.
@@ -166,7 +167,7 @@ impl Check<'_> {
         for member in ["note", "quantity", "period"] {
             is_refused |= self.change(trial, member).await?;
         }
-        if is_refused && self.claims_changes && trial.details == booked {
+        if is_refused && self.has_mapping && trial.details == booked {
             return Err("the system refused every change that [change] lists; check its address and its members".into());
         }
         self.cancel_twice(trial).await
@@ -209,6 +210,10 @@ impl Check<'_> {
         }
     }
 
+    const fn of_mapping(&self, advice: &'static str) -> &'static str {
+        if self.has_mapping { advice } else { "" }
+    }
+
     /// What the system shows now. The check itself allows for lag.
     async fn look_up(&self, trial: &Trial) -> LookupResult {
         self.system.look_up_with(&Context { is_recent: false, ..trial.context() }).await
@@ -240,7 +245,10 @@ impl Check<'_> {
                 self.look_up_until(trial, "it is booked as sent", |found| matches!(found, LookupResult::Found(one) if is_final(one))).await;
             let booking = match found {
                 LookupResult::Found(booking) => booking,
-                LookupResult::NotFound => return Err("a lookup does not find the booking, so a lost response would book twice".into()),
+                LookupResult::NotFound => {
+                    let advice = self.of_mapping("; compare [find] with where [create] and [change] put the reference");
+                    return Err(format!("a lookup does not find the booking, so a lost response would book twice{advice}"));
+                }
                 LookupResult::Unknown(why) => return Err(format!("the lookup of the booking gave {why}")),
                 _ => return Err("a lookup shows the booking as not confirmed".into()),
             };
@@ -254,7 +262,10 @@ impl Check<'_> {
         match trial.ids.len() {
             0 => Err("no response names the booking".into()),
             1 => Ok(()),
-            _ => Err(format!("one reference has the bookings {:?}: the system does not deduplicate, or shows another id", trial.ids)),
+            _ => {
+                let advice = self.of_mapping("; write `deduplicates = false`");
+                Err(format!("one reference has the bookings {:?}: the system does not deduplicate, or shows another id{advice}", trial.ids))
+            }
         }
     }
 

@@ -65,7 +65,12 @@ impl RestBookingSystem {
             (Meaning::Booking { row: None }, Some(body)) => body.clone(),
             _ => return Err(Unanswered::Unknown(because("the body is no JSON"))),
         };
-        match self.mapping.booking.owner(row, reference, scope)? {
+        let is_whole_body = matches!(meaning, Meaning::Booking { row: None });
+        let owner = self.mapping.booking.owner(row, reference, scope);
+        if is_whole_body && !matches!(owner, Ok(Owner::We(_))) {
+            transcript::note("if the booking is a part of the body, give the rule a `row`, such as row = \"= body.data\"");
+        }
+        match owner? {
             Owner::We(row) => Ok(*row),
             Owner::Other | Owner::Nobody => {
                 transcript::note("`booking.reference` does not find our reference in this booking");

@@ -241,7 +241,7 @@ impl RestBookingSystem {
                 meaning => return Ok((meaning, response)),
             });
         }
-        transcript::note("no rule matches");
+        transcript::note(format_args!("no rule matches status {status} with this body"));
         Err(Unanswered::Unknown(Unknown::Status(status)))
     }
 
@@ -273,8 +273,14 @@ impl BookingSystem for RestBookingSystem {
             Ok(None) => Ok(()),
             Ok(Some(_)) => mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into()),
             Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. })) => mistake(format!(
-                "the booking system answers {status}: check BOOKING_URL and the secrets with `reservation-ctl booking check`"
+                "the booking system answers {status}: check BOOKING_URL, the secrets, and that the common `headers` stand above the first table"
             )),
+            Err(Unanswered::NoEffect(NoEffect::NoConnection)) => {
+                Err(CheckError::Unavailable("no connection; check the scheme, the host and the port of BOOKING_URL".into()))
+            }
+            Err(Unanswered::Unknown(Unknown::Status(status))) => {
+                Err(CheckError::Unavailable(format!("no rule of [find] explains status {status}; check the path of BOOKING_URL")))
+            }
             Err(why) => Err(CheckError::Unavailable(inconclusive(why).to_string())),
         }
     }

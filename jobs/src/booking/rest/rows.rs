@@ -97,7 +97,8 @@ impl RowReader {
         if !named.eq_ignore_ascii_case(reference) {
             // With a misspelt member and a default, every booking would be somebody else's, and the service would book again.
             if mentions(&names["row"], &reference.to_ascii_lowercase()) {
-                return Err(self.reference.place.mistake("does not give our reference, although the booking contains it"));
+                return Err(self.reference.place.mistake("does not give our reference, although the booking contains it; compare it with where [create] puts `reference`, and with \
+                     the `row` of the rule"));
             }
             return Ok(if named.is_empty() { Owner::Nobody } else { Owner::Other });
         }

@@ -74,6 +74,12 @@ impl Template {
                         "has a placeholder, which would be sent as it is; write an expression, such as \"= 'No. ' ~ reference\"",
                     ));
                 }
+                // Every guest would have the name "reserved_by".
+                None if let Some(text) = value.as_str().filter(|text| is_name(text, names)) => {
+                    return Err(node
+                        .place
+                        .mistake(format!("must be an expression: write \"= {text}\", or \"= '{text}'\" for this very text")));
+                }
                 None => Form::Literal(value),
             },
             Content::List(list) => Form::List(list.into_iter().map(|node| Self::read(node, names, uses)).collect::<Result<_, _>>()?),
@@ -152,6 +158,11 @@ impl Template {
 /// Whether the text has `{name}` or `{{ name }}`, as other tools want it.
 fn has_placeholder(text: &str, names: &[&str]) -> bool {
     text.split('{').skip(1).any(|rest| rest.trim_start().split(['}', '.', ' ']).next().is_some_and(|name| names.contains(&name)))
+}
+
+/// Whether the text is one of these names, or a member of one.
+fn is_name(text: &str, names: &[&str]) -> bool {
+    text.chars().all(|c| c.is_alphanumeric() || "_.".contains(c)) && text.split('.').next().is_some_and(|whole| names.contains(&whole))
 }
 
 /// A text, an integer or a truth value as it stands in an address or a header.

@@ -66,8 +66,16 @@ pub async fn run(
         true => "how long the system recognises a repeated request",
         false => "repeated requests: the settings claim no deduplication, so none was sent",
     };
-    let open =
-        [repetitions, "how late a booking may show under load", "a list with a second page", "refusals, such as sold out", "other items"];
+    let mut open = vec![
+        repetitions,
+        "how late a booking may show under load",
+        "a list with a second page",
+        "refusals, such as sold out",
+        "other items",
+    ];
+    if request.is_some_and(|(details, _)| details.starts_at.is_none()) {
+        open.push("times, and changes of them: give starts_at and ends_at in --with");
+    }
     Ok(format!("OK: the system did what the settings claim, and no booking is left.\nNot verified:\n- {}", open.join("\n- ")))
 }
 
