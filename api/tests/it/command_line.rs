@@ -59,8 +59,7 @@ async fn a_group_without_a_command_lists_its_commands(case: &Case) {
             let ended = setup.run().await;
             let lists =
                 ended.stderr.contains(&format!("Usage: reservation-ctl {group}")) && ended.stderr.contains(&format!("\n  {command} "));
-            // `migration` is a program of its own, which uses all of its settings.
-            assert!(lists && (group == "migration" || !ended.stderr.contains("[env: ")) && ended.status == Some(2), "{ended:?}");
+            assert!(lists && !ended.stderr.contains("[env: ") && ended.status == Some(2), "{ended:?}");
         }
     }
 }
