@@ -73,6 +73,7 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     stop_signal.unless("the booking system", shared::check_booking_system(&*booking)).await?;
     if sandbox.is_none() {
         let mapping = settings.booking.rest.mapping().map(AsRef::as_ref);
+        stop_signal.unless("the booking system", check_continuity(&Keys::new(db.clone()), &*booking, mapping)).await?;
         stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;
     }
     let worker = worker_id();
@@ -167,7 +168,6 @@ async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), Failure> 
 
 /// A database that cannot store the note can still replay responses, so the start goes on.
 async fn note_booking_system(db: &Database, url: &Url, mapping: Option<&Mapping>) -> Result<(), Failure> {
-    check_continuity(&Keys::new(db.clone()), mapping).await?;
     if let Err(error) = booking_system::note(db, &url.origin().ascii_serialization(), mapping.map(Mapping::sample_reference)).await {
         tracing::warn!(%error, "cannot note the booking system in the database; the next start tries again");
     }

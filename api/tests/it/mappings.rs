@@ -227,12 +227,19 @@ async fn no_process_speaks_another_language_than_its_database(case: &Case) {
     }
     let hashed = async || server.program(case, "jobs", &[FORM]).arguments(["--once"]).run().await;
     assert!(hashed().await.expect_refusal().stderr.contains("another [reference]"));
+
+    // As if a proxy had made the booking. Only a mapping that finds it may take its place.
     case.database.execute("UPDATE booking_system SET mapping = NULL").await;
+    server.program(case, "jobs", &[]).arguments(["--once"]).run().await.expect_success();
+    let refused = hashed().await;
+    case.database.execute(refused.expect_refusal().stderr.split_once("run: ").unwrap().1.trim()).await;
     hashed().await.expect_success();
+
+    case.database.execute("UPDATE booking_system SET mapping = NULL").await;
     let unsettle = "UPDATE idempotency_key SET state = 'outcome_unknown', completed_at_ms = NULL, expires_at_ms = NULL, answer_status = NULL, \
                     answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, answer_body = NULL";
     case.database.execute(unsettle).await;
-    assert!(hashed().await.expect_refusal().stderr.contains("has outcome_unknown keys"));
+    assert!(server.program(case, "api", &[]).run().await.expect_refusal().stderr.contains("has unsettled keys"));
 }
 
 async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) {

@@ -15,6 +15,7 @@ tests!(both [
 ] sqlite [
     a_reservation_that_is_not_settled_or_not_ours_is_not_asked_about,
     a_refresh_waits_behind_a_later_booking,
+    an_erased_note_is_no_difference,
     the_command_fails_and_gives_up_if_the_booking_system_is_down,
     a_lookup_that_shows_a_cancelled_booking_confirms_nothing,
     a_response_that_shows_a_cancelled_booking_is_no_success,
@@ -291,4 +292,12 @@ async fn a_response_that_shows_a_cancelled_booking_is_no_success(case: &Case) {
     upstream.on_change([vec![showing(&created, json!({"status": "cancelled"}))]]);
     let changed = service.patch(&created.id(), &case.key(), &created.etag(), &json!({"quantity": 2})).until_final().await;
     changed.expect_problem(422, "booking-rejected");
+}
+
+async fn an_erased_note_is_no_difference(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let created = service.post(&case.key(), &changed(&case.body(), json!({"note": "vegan"}))).await;
+    case.jobs(&upstream).arguments(["person", "erase", "--reservation", &created.id(), "--reason", "asked"]).run().await.expect_success();
+    upstream.on_lookup([vec![showing(&created, json!({"note": "vegan"}))]]);
+    assert_eq!(refresh(&service, &created.id()).await.json()["result"], "same");
 }

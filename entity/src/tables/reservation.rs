@@ -250,6 +250,15 @@ pub async fn confirmed(db: &Database, after: &str, until: &str, limit: u64) -> R
     Ok(found.into_iter().map(|reservation| (reservation.id, reservation.booking_id)).collect())
 }
 
+/// Returns at most `limit` confirmed reservations of all accounts, newest first.
+///
+/// # Errors
+/// [`StoreError`]
+pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservation>, StoreError> {
+    let found = Entity::find().filter(Column::Status.eq(Status::Confirmed)).order_by_desc(db.bytewise(Column::Id)).limit(limit);
+    db.select("read reservations", &whole(db, found)).await?.iter().map(Reservation::read).collect()
+}
+
 /// Finds the reservation of any account that has this booking. It reads the whole table.
 ///
 /// # Errors

@@ -69,7 +69,8 @@ UPDATE idempotency_key
 -- entity::lifecycle::erase::ERASE_RESERVATION
 UPDATE reservation
   SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1
-  WHERE id = $1;
+  WHERE id = $1
+  AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL);
 
 -- entity::lifecycle::erase::KEYS
 SELECT digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key

@@ -5,6 +5,11 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 
+/// A system may quote a header without these.
+const SCHEMES: [&str; 3] = ["Basic ", "Bearer ", "Token "];
+/// A shorter secret, such as the number of a hotel, may be a part of any number or word by chance.
+const UNMISTAKABLE_LENGTH: usize = 6;
+
 #[derive(Default)]
 pub(super) struct Secrets(BTreeSet<String>);
 
@@ -14,9 +19,9 @@ impl Secrets {
         match value {
             Value::Array(list) => list.iter().for_each(|one| self.add(one)),
             Value::Object(members) => members.values().for_each(|one| self.add(one)),
-            // A system may quote a header without its `Basic` or `Bearer`.
             Value::String(text) => {
-                [text.as_str(), text.rsplit(' ').next().unwrap_or_default()].into_iter().for_each(|one| self.add_text(one))
+                self.add_text(text);
+                self.add_text(SCHEMES.iter().find_map(|scheme| text.strip_prefix(scheme)).unwrap_or_default());
             }
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
@@ -35,6 +40,20 @@ impl Secrets {
         let mut secrets = Vec::from_iter(&self.0);
         // One secret may be a part of another.
         secrets.sort_by_key(|secret| Reverse(secret.len()));
-        secrets.into_iter().fold(text.to_owned(), |text, secret| text.replace(secret, "***"))
+        secrets.into_iter().fold(text.to_owned(), |text, secret| hide(&text, secret))
     }
+}
+
+fn hide(text: &str, secret: &str) -> String {
+    let (mut shown, mut from) = (String::new(), 0);
+    for (at, _) in text.match_indices(secret) {
+        let end = at + secret.len();
+        if secret.len() >= UNMISTAKABLE_LENGTH
+            || !(text[..at].ends_with(char::is_alphanumeric) || text[end..].starts_with(char::is_alphanumeric))
+        {
+            shown.extend([&text[from..at], "***"]);
+            from = end;
+        }
+    }
+    shown + &text[from..]
 }

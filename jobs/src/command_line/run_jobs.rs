@@ -59,7 +59,9 @@ pub(super) async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error
             .into());
     };
     let booking = config::booking_system(&arguments.booking, url, None)?;
-    stop_signal.unless("the database", check_continuity(&keys, arguments.booking.rest.mapping().map(AsRef::as_ref))).await?;
+    stop_signal
+        .unless("the booking system", check_continuity(&keys, &*booking, arguments.booking.rest.mapping().map(AsRef::as_ref)))
+        .await?;
     stop_signal.unless("the booking system", config::check_booking_system(&*booking)).await?;
     let tasks = TaskTracker::new();
     let journal = Journal::start(db.clone(), worker.clone());

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use entity::database::StoreError;
-use entity::lifecycle::Keys;
+use entity::lifecycle::{ERASED_NAME, Keys};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
 
@@ -58,6 +58,8 @@ impl Refresher {
             Standing::Ended { .. } => Refreshed::Differs(vec!["booking_id", "status"]),
             Standing::Booked(booking) => {
                 let mut members = booking.shown.differences(&reservation.details);
+                // An erasure removes the note only here.
+                members.retain(|member| *member != "note" || reservation.details.reserved_by != ERASED_NAME);
                 members.extend((!is_ours(&booking.booking_id)).then_some("booking_id"));
                 if members.is_empty() { Refreshed::Same } else { Refreshed::Differs(members) }
             }

@@ -136,6 +136,12 @@ async fn a_callers_text_stays_text() {
 }
 
 #[tokio::test]
+async fn an_empty_value_of_an_item_is_no_final_refusal() {
+    let mut mapped = Mapped::with(&[("room = 7", "room = \"\"")]).await;
+    assert!(matches!(mapped.create(&json!({}), &[]).await, SendResult::NoEffect(NoEffect::Misconfigured { .. })));
+}
+
+#[tokio::test]
 async fn an_undefined_value_is_never_sent_as_null() {
     for expression in ["= {'a': metadata.typo}", "= [metadata.typo]", "= metadata.typo", "= 1 if false"] {
         let mut mapped = Mapped::with(&[("= note or omit", expression)]).await;
@@ -296,9 +302,9 @@ async fn a_list_of_bare_ids_does_not_show_absence() {
 async fn a_refusal_shows_no_secret_that_the_system_quotes() {
     let mut mapped =
         Mapped::with(&[("= secret.KEY", "= 'Basic ' ~ ('a?>:' ~ secret.KEY ~ '?>?') | base64"), ("= body.why", "= text")]).await;
-    let quoted = r#"{"code":"full","key":"k3y","sent":"YT8+OmszeT8+Pw=="}"#;
+    let quoted = r#"{"code":"full","key":"k3y","room":"Ak3y","sent":"YT8+OmszeT8+Pw=="}"#;
     let SendResult::Refused(refusal) = mapped.create(&json!({}), &[(400, quoted)]).await else { panic!() };
-    assert_eq!(refusal.reason_text.as_deref(), Some(r#"{"code":"full","key":"***","sent":"***"}"#));
+    assert_eq!(refusal.reason_text.as_deref(), Some(r#"{"code":"full","key":"***","room":"Ak3y","sent":"***"}"#));
 }
 
 #[tokio::test]

@@ -5,12 +5,14 @@
 
 use std::error::Error;
 
-use entity::key::KeyState;
-use entity::lifecycle::{KeyFilter, Keys};
+use entity::lifecycle::Keys;
 use entity::tables::{booking_system, reservation};
 
 use super::Mapping;
+use crate::booking::{BookingSystem, Context, Standing};
 
+/// Staff may have deleted some of them.
+const BOOKINGS_TO_FIND: u64 = 5;
 const SAMPLE: &str = "00000000-0000-7000-8000-000000000000";
 
 impl Mapping {
@@ -21,13 +23,14 @@ impl Mapping {
     }
 }
 
-/// Compares the `mapping` of this process, or its lack of one, with that of the latest server.
+/// Compares the `mapping` of this process, or its lack of one, with that of the latest server. They may differ, as when a mapping replaces a
+/// proxy, if no key is unsettled and `booking` finds the bookings of the database.
 ///
 /// # Errors
 /// One line for the user.
-pub async fn check_continuity(keys: &Keys, mapping: Option<&Mapping>) -> Result<(), Box<dyn Error>> {
-    let noted = booking_system::noted(keys.db()).await?.and_then(|noted| noted.mapping);
-    if noted == mapping.map(Mapping::sample_reference) {
+pub async fn check_continuity(keys: &Keys, booking: &dyn BookingSystem, mapping: Option<&Mapping>) -> Result<(), Box<dyn Error>> {
+    let (noted, ours) = (booking_system::noted(keys.db()).await?.and_then(|noted| noted.mapping), mapping.map(Mapping::sample_reference));
+    if noted == ours {
         return Ok(());
     }
     let was = match (&noted, mapping) {
@@ -35,21 +38,31 @@ pub async fn check_continuity(keys: &Keys, mapping: Option<&Mapping>) -> Result<
         (Some(_), None) => "with BOOKING_PROTOCOL=rest and BOOKING_MAPPING",
         (Some(_), Some(_)) => "with another [reference] in BOOKING_MAPPING",
     };
-    for state in [KeyState::InProgress, KeyState::OutcomeUnknown, KeyState::Released] {
-        if !keys.list(&KeyFilter { state: Some(state), limit: 1, ..KeyFilter::default() }).await?.is_empty() {
-            return Err(format!(
-                "this database was used {was}, and has {state} keys, which could book twice now. Use the earlier settings"
-            )
-            .into());
+    let backlog = keys.backlog().await?;
+    if backlog.in_progress + backlog.outcome_unknown + backlog.released > 0 {
+        return Err(
+            format!("this database was used {was}, and has unsettled keys, which could book twice now. Use the earlier settings").into()
+        );
+    }
+    if booking_system::used(keys.db()).await?.is_none() || finds_bookings(keys, booking).await? {
+        return Ok(());
+    }
+    // A sample has only letters, digits and hyphens.
+    let value = ours.map_or_else(|| "NULL".into(), |sample| format!("'{sample}'"));
+    Err(format!(
+        "this database was used {was}, and these settings find none of its latest bookings. Use the earlier settings or another DATABASE_URL. \
+         If all bookings are over, run: INSERT INTO booking_system VALUES (1, '', {value}) ON CONFLICT (id) DO UPDATE SET mapping = {value}"
+    )
+    .into())
+}
+
+/// Also true if there are none.
+async fn finds_bookings(keys: &Keys, booking: &dyn BookingSystem) -> Result<bool, Box<dyn Error>> {
+    let latest = reservation::latest_confirmed(keys.db(), BOOKINGS_TO_FIND).await?;
+    for one in &latest {
+        if matches!(booking.standing(&Context::of(one.reference(), None, Some(one))).await, Standing::Booked(_) | Standing::Ended { .. }) {
+            return Ok(true);
         }
     }
-    // A mapping may replace a proxy that made the same bookings, so only the way from a mapping is closed.
-    if noted.is_some() && !reservation::confirmed(keys.db(), "", "g", 1).await?.is_empty() {
-        return Err(format!(
-            "this database was used {was}, so its bookings would not be found now. Use the earlier settings; or, if all of them are over, \
-             run `UPDATE booking_system SET mapping = NULL`"
-        )
-        .into());
-    }
-    Ok(())
+    Ok(latest.is_empty())
 }

@@ -14,7 +14,8 @@ use minijinja::{Environment, Error, ErrorKind, Expression, UndefinedBehavior, Va
 
 use super::remarks;
 
-const FUEL: u64 = 5_000_000;
+/// The work for about 32 MB of text. A response has at most 1 MiB.
+const FUEL: u64 = 500_000;
 const FILTERS: [&str; 16] = [
     "base64",
     "default",
@@ -42,17 +43,17 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     language.add_global("omit", Value::from_object(Omit));
     language.add_filter("base64", |text: &str| base64::engine::general_purpose::STANDARD.encode(text));
     language.add_filter("default", filters::default);
-    language.add_filter("first", filters::first);
-    language.add_filter("float", filters::float);
-    language.add_filter("int", filters::int);
+    language.add_filter("first", |value: &Value| filters::first(defined(value)?));
+    language.add_filter("float", |value: &Value| number(value).map(Value::from));
+    language.add_filter("int", int);
     language.add_filter("join", join);
-    language.add_filter("last", filters::last);
-    language.add_filter("length", filters::length);
+    language.add_filter("last", |value: &Value| filters::last(defined(value)?.clone()));
+    language.add_filter("length", |value: &Value| filters::length(defined(value)?));
     language.add_filter("lower", |value: &Value| on_text(value, str::to_lowercase));
     language.add_filter("read_time", read_time);
     language.add_filter("replace", |value: &Value, from: &str, to: &str| on_text(value, |text| text.replace(from, to)));
     language.add_filter("split", filters::split);
-    language.add_filter("string", |value: &Value| on_text(value, str::to_owned));
+    language.add_filter("string", string);
     language.add_filter("time", time);
     language.add_filter("trim", |value: &Value| on_text(value, |text| text.trim().to_owned()));
     language.add_filter("upper", |value: &Value| on_text(value, str::to_uppercase));
@@ -107,10 +108,11 @@ pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, Stri
     Ok(compiled)
 }
 
-/// `~` makes none the text "None", and the library has no way to change that. An expression with `if` may have made its own test.
+/// `~` makes none the text "None", and the library has no way to change that. This finds the usual slip, a bare name beside `~`.
+/// An expression with `if` or `and` may have made its own test.
 fn refuse_none_as_text(code: &str) -> Result<(), String> {
     let is_of_name = |c: char| c.is_alphanumeric() || "_.".contains(c);
-    if code.split(|c| !is_of_name(c)).any(|word| word == "if") {
+    if code.split(|c| !is_of_name(c)).any(|word| matches!(word, "if" | "and")) {
         return Ok(());
     }
     for (at, _) in code.match_indices('~') {
@@ -142,9 +144,36 @@ fn without_texts(source: &str) -> String {
     code
 }
 
+/// The filters of the library let a misspelt member pass: its `length` would be 0.
+fn defined(value: &Value) -> Result<&Value, Error> {
+    if value.is_undefined() { Err(ErrorKind::UndefinedError.into()) } else { Ok(value) }
+}
+
+fn number(value: &Value) -> Result<f64, Error> {
+    text_of(value)?.trim().parse().ok().filter(|number: &f64| number.is_finite()).ok_or_else(|| failure("`int` or `float` got no number"))
+}
+
+/// Cuts a fraction off. Unlike the filter of the library, it never takes none or a word for 0.
+fn int(value: &Value) -> Result<i64, Error> {
+    number(value)?;
+    let text = text_of(value)?;
+    let whole = text.trim().split('.').next().filter(|_| !text.contains(['e', 'E']));
+    whole.and_then(|digits| digits.parse().ok()).ok_or_else(|| failure("`int` got no number in plain digits"))
+}
+
 /// None stays none. The filters of the library would make it the text "None".
 fn on_text(value: &Value, change: impl FnOnce(&str) -> String) -> Result<Value, Error> {
     if value.is_none() { Ok(value.clone()) } else { Ok(change(&text_of(value)?).into()) }
+}
+
+/// A truth value, a list or a table becomes its JSON.
+fn string(value: &Value) -> Result<Value, Error> {
+    match value.kind() {
+        ValueKind::Bool | ValueKind::Seq | ValueKind::Map => {
+            Ok(serde_json::to_string(value).map_err(|_| failure("`string` got no JSON"))?.into())
+        }
+        _ => on_text(value, str::to_owned),
+    }
 }
 
 fn text_of(value: &Value) -> Result<String, Error> {
@@ -250,14 +279,26 @@ mod language_tests {
         for filter in ["lower", "upper", "trim", "string", "replace('a', 'b')"] {
             assert_eq!(value_of(&format!("none | {filter} is none")).unwrap().to_lowercase(), "true", "{filter}");
         }
-        for source in ["none | base64", "none | split(' ')", "none | join", "['a', body.typo] | join(' ')"] {
+        for source in [
+            "none | int",
+            "'a' | int",
+            "'1.5e3' | int",
+            "none | float",
+            "none | length",
+            "none | base64",
+            "none | split(' ')",
+            "none | join",
+            "['a', body.typo] | join(' ')",
+        ] {
             value_of(source).expect_err(source);
         }
+        assert_eq!(value_of("(1 > 2) | string ~ [1, 'a'] | string").unwrap(), r#"false[1,"a"]"#);
+        assert_eq!(value_of("' 12 ' | int + 2.9 | int + '0.5' | float").unwrap(), "14.5");
         assert_eq!(value_of("['A', none, 7] | join(' ') | lower").unwrap(), "a 7");
         for source in ["'Note: ' ~ note", "contact.email~'!'", "'a' ~ note or ''"] {
             assert!(compile(source).unwrap_err().contains("which may be none"), "{source}");
         }
-        for source in ["'Note: ' ~ (note or '')", "'Note: ' ~ note if note else omit", "note or 'a' ~ row.note"] {
+        for source in ["'Note: ' ~ (note or '')", "'Note: ' ~ note if note else omit", "note and 'N: ' ~ note", "note or 'a' ~ row.note"] {
             compile(source).expect(source);
         }
     }

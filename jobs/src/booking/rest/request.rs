@@ -108,8 +108,13 @@ fn segment(pieces: &[Template], scope: &Scope) -> Result<String, Mistake> {
     Ok(segment)
 }
 
+/// A caller gets a refusal for its own text. Any other is the operator's mistake, and no final answer.
 fn unfit(template: &Template, what: &str) -> Mistake {
-    remarks::unfit("A text of this request cannot be sent to the booking system: it is empty, has only dots, or has a control character.");
+    if template.is_callers() {
+        remarks::unfit(
+            "A text of this request cannot be sent to the booking system: it is empty, has only dots, or has a control character.",
+        );
+    }
     template.place.mistake(what)
 }
 

@@ -10,6 +10,7 @@ use super::document::{Content, Mistake, Node, Place};
 use super::language::{self, Omit};
 use crate::booking::transcript;
 
+const CALLERS_TEXTS: [&str; 5] = ["reserved_by", "note", "client_reference", "contact", "metadata"];
 /// The most values in the result of an expression.
 const VALUE_LIMIT: usize = 200_000;
 
@@ -58,7 +59,7 @@ pub(super) struct Template {
 #[derive(Debug)]
 enum Form {
     Literal(Value),
-    Expression { compiled: Box<minijinja::Expression<'static, 'static>>, is_secret: bool },
+    Expression { compiled: Box<minijinja::Expression<'static, 'static>>, is_secret: bool, is_callers: bool },
     List(Vec<Template>),
     Table(Vec<(String, Template)>),
 }
@@ -104,6 +105,7 @@ impl Template {
         let compiled = language::compile(source).map_err(|what| place.mistake(what))?;
         let (mut used, mut is_secret) = (Vec::from_iter(compiled.undeclared_variables(true)), false);
         used.sort();
+        let is_callers = used.iter().any(|name| name.split('.').next().is_some_and(|whole| CALLERS_TEXTS.contains(&whole)));
         for name in used {
             let whole = name.split('.').next().unwrap_or_default();
             if whole != "omit" && !names.contains(&whole) {
@@ -112,11 +114,16 @@ impl Template {
             is_secret |= matches!(whole, "secret" | "login");
             uses.0.entry(name).or_insert_with(|| place.clone());
         }
-        Ok(Self { place, form: Form::Expression { compiled: Box::new(compiled), is_secret } })
+        Ok(Self { place, form: Form::Expression { compiled: Box::new(compiled), is_secret, is_callers } })
     }
 
     pub(super) fn literal(text: &str, place: Place) -> Self {
         Self { place, form: Form::Literal(text.into()) }
+    }
+
+    /// Whether it is an expression that uses a text of the caller.
+    pub(super) const fn is_callers(&self) -> bool {
+        matches!(self.form, Form::Expression { is_callers: true, .. })
     }
 
     /// `None`: the value is `omit`.
@@ -128,7 +135,7 @@ impl Template {
                 let member = |(name, one): &(String, Self)| one.optional(scope).map(|value| Some((name.clone(), value?))).transpose();
                 members.iter().filter_map(member).collect::<Result<_, _>>()?
             }
-            Form::Expression { compiled, is_secret } => {
+            Form::Expression { compiled, is_secret, .. } => {
                 let value = compiled.eval(scope.0.clone()).map_err(|error| language::cause(&error));
                 let value = value.and_then(|value| json(&value, &mut { VALUE_LIMIT }).map_err(str::to_owned));
                 let Some(value) = value.map_err(|cause| self.place.mistake(format!("failed: {cause}")))? else { return Ok(None) };

@@ -155,8 +155,8 @@ impl Settings<'_> {
         config::check(self.booking, self.keys)?;
         let keys = Keys::new(config::open_existing(self.database, stop).await?);
         let booking = self.booking.booking_url.clone().map(|url| config::booking_system(self.booking, url, None)).transpose()?;
-        if booking.is_some() {
-            stop.unless("the database", check_continuity(&keys, self.booking.rest.mapping().map(AsRef::as_ref))).await?;
+        if let Some(booking) = &booking {
+            stop.unless("the booking system", check_continuity(&keys, &**booking, self.booking.rest.mapping().map(AsRef::as_ref))).await?;
         }
         let settings = config::settle_settings(self.booking, self.keys);
         let booking = booking.map(|booking| config::gate(self.booking).before(booking, Priority::Settling, settings.answer_within));

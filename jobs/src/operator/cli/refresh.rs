@@ -81,7 +81,9 @@ pub(super) async fn run(operator: &Operator, &Refresh { dry_run }: &Refresh) -> 
 impl Counts {
     /// Returns the words for a finding that a person should see.
     fn add(&mut self, found: Refreshed, cancelled: &str) -> Option<String> {
-        self.unanswered_in_a_row = if matches!(found, Refreshed::Unanswered(_)) { self.unanswered_in_a_row + 1 } else { 0 };
+        // What cannot be read may concern these reservations alone, and must not keep every run from reaching the others.
+        let is_outage = matches!(found, Refreshed::Unanswered(Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(_)));
+        self.unanswered_in_a_row = if is_outage { self.unanswered_in_a_row + 1 } else { 0 };
         let (count, words) = match found {
             Refreshed::Same => (&mut self.same, None),
             Refreshed::Cancelled => (&mut self.cancelled, Some(cancelled.into())),
@@ -101,5 +103,21 @@ impl Counts {
     fn summary(&self, word: &str) -> String {
         let Self { same, cancelled, differ, not_found, busy, unanswered, .. } = self;
         format!("{same} same, {cancelled} {word}, {differ} differ, {not_found} not found, {busy} skipped, {unanswered} unanswered")
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_an_outage_ends_a_run() {
+        for (why, gives_up) in [(Unknown::TimedOut, true), (Unknown::Status(503), true), (Unknown::Unreadable, false)] {
+            let mut counts = Counts::default();
+            for _ in 0..GIVE_UP_AFTER {
+                counts.add(Refreshed::Unanswered(why.clone()), "");
+            }
+            assert_eq!(counts.gives_up(), gives_up, "{why}");
+        }
     }
 }
