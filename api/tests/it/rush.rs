@@ -102,8 +102,10 @@ async fn a_crash_leaves_no_key_of_a_request_that_waited(case: &Case) {
     let requests: Vec<_> = (0..5).map(|_| (case.key(), case.body())).collect();
     let _waiting: Vec<_> = requests.iter().map(|(key, body)| tokio::spawn(service.post(key, body).attempt())).collect();
     until_waiting(&service, 5).await;
+    // Claims are stored in order, so any of the five would be there before this one.
+    assert_eq!(service.post(&case.key(), &case.body()).prefer("respond-async").await.status, 202);
     service.kill_9();
-    assert_eq!(case.database.number(KEYS).await, 1);
+    assert_eq!(case.database.number(KEYS).await, 2);
     service.restart().await;
     for (key, body) in &requests {
         service.post(key, body).await.expect_created();
