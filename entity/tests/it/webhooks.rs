@@ -4,7 +4,6 @@ use entity::lifecycle::{Effect, NewKey, Precondition, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
 use entity::tables::webhook::{self, Again, Event, EventFilter, Next};
-use migration::session::Sessions;
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 use crate::support::{
@@ -200,7 +199,8 @@ async fn webhooks_go_on_after_an_upgrade() {
         while raw.execute_unprepared(waits).await.unwrap().rows_affected() < count {}
     };
     let (upgrade, maker) = (sea_orm::Database::connect(&url).await.unwrap(), raw.clone());
-    let upgrading = tokio::spawn(async move { migration::up(&upgrade, Sessions::Own).await });
+    // Only the next migration: a later one locks the table too, and would hide a fault of this one.
+    let upgrading = tokio::spawn(async move { migration::up_to(&upgrade, 1).await });
     until_so_many_wait(1).await;
     let making = tokio::spawn(async move { maker.execute_unprepared(&insert("other")).await });
     until_so_many_wait(2).await;
