@@ -6,6 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use entity::key::{KeyDigest, Operation};
+use jobs::booking::rest::Mapping;
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseConnection, Statement};
 
 use crate::Outcome;
@@ -83,6 +84,14 @@ impl Database {
         if self.engine == Engine::Postgres {
             connection.execute_unprepared("VACUUM ANALYZE reservation").await?;
         }
+        Ok(connection.close().await?)
+    }
+
+    /// A server refuses a database that was used with another protocol. Here both make the same bookings.
+    pub async fn switch_to(&self, mapping: Option<&Mapping>) -> Outcome<()> {
+        let connection = connect(&self.url).await?;
+        let noted = mapping.map_or_else(|| "NULL".into(), |mapping| format!("'{}'", mapping.sample_reference()));
+        connection.execute_unprepared(&format!("UPDATE booking_system SET mapping = {noted}")).await?;
         Ok(connection.close().await?)
     }
 

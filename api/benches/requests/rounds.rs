@@ -2,6 +2,8 @@
 
 use std::time::Instant;
 
+use jobs::booking::rest::Mapping;
+
 use crate::arguments::Arguments;
 use crate::common::database::Engine;
 use crate::limit::{Limit, Limits};
@@ -85,6 +87,10 @@ async fn measure(arguments: &Arguments, servers: &Servers, limits: &Limits) -> O
                         Variant::Traced => &[("OTEL_EXPORTER_OTLP_ENDPOINT", &*collector)],
                         Variant::Mapped => &[("BOOKING_PROTOCOL", "rest"), ("BOOKING_MAPPING", MAPPING), ("BOOKING_TOKEN", "secret")],
                     };
+                    if arguments.mapped {
+                        let mapping = (variant == Variant::Mapped).then(|| Mapping::read(MAPPING.as_ref())).transpose()?;
+                        server.database.switch_to(mapping.as_ref()).await?;
+                    }
                     load.run(&servers.start(server, settings)?).await
                 }
             };
