@@ -19,6 +19,7 @@ tests!(both [
     a_mistake_in_the_settings_stops_the_start,
     no_process_speaks_another_language_than_its_database,
     a_moved_booking_that_no_search_shows_yet_is_not_cancelled,
+    the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping,
     the_check_passes_and_leaves_nothing,
     the_check_fails_if_the_file_claims_too_much,
     the_check_cancels_its_booking_after_a_signal,
@@ -240,6 +241,14 @@ async fn no_process_speaks_another_language_than_its_database(case: &Case) {
                     answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, answer_body = NULL";
     case.database.execute(unsettle).await;
     assert!(server.program(case, "api", &[]).run().await.expect_refusal().stderr.contains("has unsettled keys"));
+}
+
+async fn the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping(case: &Case) {
+    let sandboxed = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port())).start().await;
+    sandboxed.post(&case.key(), &case.body()).await.expect_created();
+    sandboxed.kill_9();
+    let server = JsonServer::start(case).await;
+    assert!(server.program(case, "api", &[]).run().await.expect_refusal().stderr.contains("another DATABASE_URL"));
 }
 
 async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) {

@@ -44,9 +44,10 @@ pub async fn check_continuity(keys: &Keys, booking: &dyn BookingSystem, mapping:
             format!("this database was used {was}, and has unsettled keys, which could book twice now. Use the earlier settings").into()
         );
     }
-    if booking_system::used(keys.db()).await?.is_none() || finds_bookings(keys, booking).await? {
+    if finds_bookings(keys, booking).await? {
         return Ok(());
     }
+    // The reservations may also be those of the sandbox, which `ensure` would show as booked.
     // A sample has only letters, digits and hyphens.
     let value = ours.map_or_else(|| "NULL".into(), |sample| format!("'{sample}'"));
     Err(format!(

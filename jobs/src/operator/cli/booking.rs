@@ -74,7 +74,7 @@ pub async fn run(
         "other items",
     ];
     if request.is_some_and(|(details, _)| details.starts_at.is_none()) {
-        open.push("times, and changes of them: give starts_at and ends_at in --with");
+        open.push("times, and changes of them: if the system takes any, give starts_at and ends_at in --with");
     }
     Ok(format!("OK: the system did what the settings claim, and no booking is left.\nNot verified:\n- {}", open.join("\n- ")))
 }
