@@ -65,9 +65,10 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     migration::up_to(&raw, BEFORE).await.unwrap();
     // The statements of this release stand in for those of the earlier one, but they need what later migrations add.
     let column = "ALTER TABLE idempotency_key ADD COLUMN trace text; ALTER TABLE reservation ADD COLUMN client_reference text; \
+                  ALTER TABLE reservation ADD COLUMN extras text; \
                   CREATE TABLE booking_reference (id bigserial PRIMARY KEY, reference text, reservation_id text, created_at_ms bigint); \
                   INSERT INTO seaql_migrations (version, applied_at) VALUES ('m20261217_000008_create_booking_reference', 0), \
-                  ('m20261217_000009_add_trace', 0), ('m20261220_000015_add_client_reference', 0)";
+                  ('m20261217_000009_add_trace', 0), ('m20261220_000015_add_client_reference', 0), ('m20261225_000029_add_extras', 0)";
     raw.execute_unprepared(column).await.unwrap();
     let db = Database::connect(&DatabaseSettings { url: url.clone(), pool: 4, acquire_timeout: Duration::from_secs(60) }).await.unwrap();
     let keys = Keys::new(db.clone());
