@@ -48,13 +48,6 @@ def a_refused_row_stops_no_other_order(c: Case) -> None:
 
 
 @faults()
-def a_row_that_was_booked_with_other_values_stops_no_other_order(c: Case) -> None:
-    assert book(c, f"{HEADER}1,ROOM-101,1,{c.caller} 1\n".encode()) == ([f"{c.caller} 1"], "")
-    booked, error = book(c, f"{HEADER}1,ROOM-101,2,{c.caller} 1\n2,ROOM-101,1,{c.caller} 2\n".encode())
-    assert booked == [f"{c.caller} 2"] and "order-1" in error and error.count("\n") == 1, f"{booked} {error}"
-
-
-@faults()
 def an_invalid_row_stops_no_other_order(c: Case) -> None:
     rows = f"1,ROOM-101,0,{c.caller} 1\n2,{'X' * 65},1,{c.caller} 2\n17,ROOM-101,1,{c.caller} 17\n0017,ROOM-101,1,{c.caller} 0017\n"
     booked, error = book(c, (HEADER + rows).encode())

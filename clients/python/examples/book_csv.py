@@ -17,7 +17,7 @@ import re
 import sys
 from pathlib import Path
 
-from reservation_client import Client, FileStore, KeyReused, NewReservation, Rejected, ReservationError
+from reservation_client import Client, FileStore, NewReservation, Rejected, ReservationError
 
 COLUMNS = ["order", "item_code", "quantity", "reserved_by"]
 
@@ -34,8 +34,8 @@ def main(base_url: str, file: str, intents: str = "intents") -> bool:
             try:
                 answer = book(reference, wanted)
             except ReservationError as error:
-                # A row that is sold out, invalid or booked with other values must not stop the orders after it.
-                if not (isinstance(error, (Rejected, KeyReused)) or error.fields):
+                # A row that is sold out or invalid must not stop the orders after it.
+                if not (isinstance(error, Rejected) or error.fields):
                     raise
                 print(f"book_csv: {error}", file=sys.stderr)
                 all_booked = False

@@ -12,7 +12,6 @@ use std::collections::HashSet;
 use std::error::Error;
 use std::process::ExitCode;
 
-use reservation_client::Error::{KeyReused, Rejected};
 use reservation_client::{Client, FileStore, IntentStore as _, NewReservation, Status};
 
 const COLUMNS: [&str; 4] = ["order", "item_code", "quantity", "reserved_by"];
@@ -127,8 +126,8 @@ async fn book() -> Result<bool, Box<dyn Error>> {
                 all_booked = false;
             }
             Ok(answer) => println!("{order} {}", answer.reservation.id),
-            // A row that is sold out, invalid or booked with other values must not stop the orders after it.
-            Err(error) if matches!(error, Rejected { .. } | KeyReused { .. }) || !error.fields().is_empty() => {
+            // A row that is sold out or invalid must not stop the orders after it.
+            Err(error) if matches!(error, reservation_client::Error::Rejected { .. }) || !error.fields().is_empty() => {
                 eprintln!("book_csv: {error}");
                 all_booked = false;
             }

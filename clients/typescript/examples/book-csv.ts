@@ -16,7 +16,7 @@ import { argv, env } from "node:process";
 
 import { parse } from "csv-parse/sync";
 
-import { Client, KeyReused, type NewReservation, Rejected, ReservationError } from "../src/index.js";
+import { Client, type NewReservation, Rejected, ReservationError } from "../src/index.js";
 import { FileStore } from "../src/file-store.js";
 
 const COLUMNS = ["order", "item_code", "quantity", "reserved_by"];
@@ -75,9 +75,8 @@ async function main([baseUrl, file, intents = "intents"]: string[]): Promise<voi
         console.log(order, reservation.id);
       }
     } catch (error) {
-      // A row that is sold out, invalid or booked with other values must not stop the orders after it.
-      if (!(error instanceof ReservationError)) throw error;
-      if (!(error instanceof Rejected || error instanceof KeyReused || Object.keys(error.fields).length > 0)) throw error;
+      // A row that is sold out or invalid must not stop the orders after it.
+      if (!(error instanceof Rejected || (error instanceof ReservationError && Object.keys(error.fields).length > 0))) throw error;
       console.error(`book-csv: ${error.message}`);
       process.exitCode = 1;
     }
