@@ -910,7 +910,7 @@ components:
       title: "Refresh"
       type: "object"
     RefreshResult:
-      description: "What the booking system shows."
+      description: "The refresh ends with one of these results."
       enum:
         - "same"
         - "cancelled"

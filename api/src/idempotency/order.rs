@@ -1,4 +1,4 @@
-//! What `POST /reservations/ensure` adds to a creation: a reservation with the order's reference outranks its key (contract, section 3, "Orders").
+//! `POST /reservations/ensure` adds one rule to a creation: a reservation with the order's reference outranks its key (contract, section 3, "Orders").
 
 use std::sync::Arc;
 

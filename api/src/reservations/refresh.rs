@@ -22,7 +22,7 @@ use crate::query::QueryParameters;
 use crate::state::Service;
 use crate::storage::storage_problem;
 
-/// What the booking system shows.
+/// The refresh ends with one of these results.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
 #[oai(rename = "RefreshResult", rename_all = "snake_case")]
 #[serde(rename_all = "snake_case")]

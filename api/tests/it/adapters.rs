@@ -233,6 +233,15 @@ async fn every_adapter_survives_a_storm(case: &Case) {
     }
 }
 
+/// Counts the bookings of a system that has no holds, from the name on each.
+pub fn count_by_guest<'a>(names: impl Iterator<Item = &'a Value>) -> BTreeMap<String, (usize, usize)> {
+    let mut guests = BTreeMap::<_, (usize, usize)>::new();
+    for name in names {
+        guests.entry(name.as_str().expect("a guest").to_owned()).or_default().0 += 1;
+    }
+    guests
+}
+
 impl Subject for JsonServer {
     fn name(&self) -> String {
         "json-server".into()
@@ -247,11 +256,7 @@ impl Subject for JsonServer {
     }
 
     async fn bookings(&self, _: &Service) -> BTreeMap<String, (usize, usize)> {
-        let mut guests = BTreeMap::<_, (usize, usize)>::new();
-        for row in self.rows().await {
-            guests.entry(row["guest"].as_str().expect("a guest").to_owned()).or_default().0 += 1;
-        }
-        guests
+        count_by_guest(self.rows().await.iter().map(|row| &row["guest"]))
     }
 
     /// Nothing can keep a system without deduplication from booking both copies of a request.

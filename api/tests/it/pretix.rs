@@ -24,11 +24,7 @@ impl Subject for Pretix {
     }
 
     async fn bookings(&self, _: &Service) -> BTreeMap<String, (usize, usize)> {
-        let mut guests = BTreeMap::<_, (usize, usize)>::new();
-        for order in self.orders().await {
-            guests.entry(order["positions"][0]["attendee_name"].as_str().expect("a guest").to_owned()).or_default().0 += 1;
-        }
-        guests
+        adapters::count_by_guest(self.orders().await.iter().map(|order| &order["positions"][0]["attendee_name"]))
     }
 }
 
@@ -37,7 +33,7 @@ fn request(quantity: u32) -> Value {
 }
 
 #[test]
-#[ignore = "needs pretix"]
+#[ignore = "needs pretix: run `make test-pretix`"]
 fn it_passes_the_conformance_suite() {
     let pretix = async || Pretix::with_product("0.00", 1000).await;
     run(Engine::Sqlite, "faults", async |case| adapters::books_once_whatever_breaks(case, &pretix().await).await);
@@ -48,7 +44,7 @@ fn it_passes_the_conformance_suite() {
 }
 
 #[test]
-#[ignore = "needs pretix"]
+#[ignore = "needs pretix: run `make test-pretix`"]
 fn tickets_are_booked_sold_out_changed_and_cancelled() {
     run(Engine::Sqlite, "tickets", async |case| {
         for price in ["0.00", "23.00"] {
@@ -77,7 +73,7 @@ fn tickets_are_booked_sold_out_changed_and_cancelled() {
 }
 
 #[test]
-#[ignore = "needs pretix"]
+#[ignore = "needs pretix: run `make test-pretix`"]
 fn what_staff_end_there_is_compared_and_cancelled_here() {
     run(Engine::Sqlite, "staff", async |case| {
         let pretix = Pretix::with_product("23.00", 3).await;
@@ -105,7 +101,7 @@ fn what_staff_end_there_is_compared_and_cancelled_here() {
 }
 
 #[test]
-#[ignore = "needs pretix"]
+#[ignore = "needs pretix: run `make test-pretix`"]
 fn a_wrong_product_is_no_final_refusal() {
     run(Engine::Sqlite, "wrong product", async |case| {
         let pretix = Pretix::with_product("0.00", 3).await;
@@ -115,7 +111,7 @@ fn a_wrong_product_is_no_final_refusal() {
 }
 
 #[test]
-#[ignore = "needs pretix"]
+#[ignore = "needs pretix: run `make test-pretix`"]
 fn the_check_passes_the_mapping_and_catches_wrong_ones() {
     run(Engine::Sqlite, "check", async |case| {
         let pretix = Pretix::with_product("0.00", 100).await;
@@ -138,7 +134,7 @@ fn the_check_passes_the_mapping_and_catches_wrong_ones() {
 }
 
 #[test]
-#[ignore = "needs pretix"]
+#[ignore = "needs pretix: run `make test-pretix`"]
 fn a_rush_of_300_callers_gets_the_100_seats() {
     run(Engine::Postgres, "rush", async |case| {
         let pretix = Pretix::with_product("0.00", 100).await;

@@ -54,7 +54,7 @@ pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     Ok(found.first().map(|real| format!("a booking system (see the reservation {})", real.id)))
 }
 
-/// What the latest server has noted.
+/// Reads the note of the latest server.
 ///
 /// # Errors
 /// [`StoreError`]

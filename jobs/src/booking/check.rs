@@ -214,7 +214,7 @@ impl Check<'_> {
         if self.has_mapping { advice } else { "" }
     }
 
-    /// What the system shows now. The check itself allows for lag.
+    /// Asks once, and takes "not found" as it is: the check itself allows for lag.
     async fn look_up(&self, trial: &Trial) -> LookupResult {
         self.system.look_up_with(&Context { is_recent: false, ..trial.context() }).await
     }

@@ -1,4 +1,4 @@
-//! What an adapter learns about a booking that it makes, looks up, changes or cancels.
+//! The context tells an adapter about the booking that it makes, looks up, changes or cancels.
 
 use entity::extras::Extras;
 use entity::tables::reservation::{Details, Reservation};
@@ -11,7 +11,7 @@ use super::LeaseLasts;
 pub struct Context<'a> {
     /// As [`super::NewBooking::reference`].
     pub reference: &'a str,
-    /// What was booked or asked for, before any change that is under way. `None`: an operator asks about a reference that we do not know.
+    /// These values were booked or asked for, before any change that is under way. `None`: an operator asks about a reference that we do not know.
     pub details: Option<&'a Details>,
     /// All values after the change that is under way. The booking may show either.
     pub changed_to: Option<&'a Details>,

@@ -201,7 +201,7 @@ pub enum LookupResult {
     Unknown(Unknown),
 }
 
-/// What has become of a booking that was confirmed.
+/// The booking system shows one of these for a booking that was confirmed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Standing {

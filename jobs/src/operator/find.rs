@@ -3,8 +3,7 @@
 use std::collections::BTreeSet;
 
 use entity::database::StoreError;
-use entity::key::{KeyDigest, KeyState, Operation, Record};
-use entity::lifecycle::KeyFilter;
+use entity::key::{KeyDigest, Operation, Record};
 use entity::tables::api_token;
 use entity::tables::attempt_journal;
 use entity::tables::operator_action;
@@ -180,20 +179,13 @@ impl Operator {
     /// The references of keys that may still book for this `client_reference`. Until they have, no reservation has it.
     async fn unsettled_with(&self, client_reference: &str) -> Result<Vec<String>, OperatorError> {
         let mut found = Vec::new();
-        for state in [KeyState::InProgress, KeyState::OutcomeUnknown, KeyState::Released] {
-            let mut filter = KeyFilter { state: Some(state), ..KeyFilter::default() };
-            loop {
-                let page = self.next_page(&mut filter).await?;
-                if page.is_empty() {
-                    break;
-                }
-                let has_it = |key: &Record| {
-                    let details = representation::stored_details(key).ok().filter(|_| key.operation == Operation::Create);
-                    details.is_some_and(|details| details.client_reference.as_deref() == Some(client_reference))
-                };
-                found.extend(page.into_iter().filter(has_it).map(|key| key.reference));
+        let note = |key: Record| {
+            let details = representation::stored_details(&key).ok().filter(|_| key.operation == Operation::Create);
+            if details.is_some_and(|details| details.client_reference.as_deref() == Some(client_reference)) {
+                found.push(key.reference);
             }
-        }
+        };
+        self.each_open_key(note).await?;
         Ok(found)
     }
 

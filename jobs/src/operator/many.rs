@@ -200,4 +200,19 @@ impl Operator {
         filter.after = page.last().map(|key| key.reference.clone());
         Ok(page)
     }
+
+    /// Visits every key that is not completed, page by page. Such a key has no reservation yet, and may still get one.
+    pub(super) async fn each_open_key(&self, mut visit: impl FnMut(Record)) -> Result<(), OperatorError> {
+        for state in [KeyState::InProgress, KeyState::OutcomeUnknown, KeyState::Released] {
+            let mut filter = KeyFilter { state: Some(state), ..KeyFilter::default() };
+            loop {
+                let page = self.next_page(&mut filter).await?;
+                if page.is_empty() {
+                    break;
+                }
+                page.into_iter().for_each(&mut visit);
+            }
+        }
+        Ok(())
+    }
 }

@@ -1,4 +1,4 @@
-//! What an adapter learns about the booking of a call, and that an adapter of 0.3.0 works without it.
+//! An adapter learns about the booking of a call, and one of 0.3.0 works without that.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

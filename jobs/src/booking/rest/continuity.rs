@@ -1,4 +1,4 @@
-//! Keeps a process from speaking another language than the one in which the bookings of its database were made.
+//! Refuses a process whose protocol or form of references differs from that of the bookings in its database.
 //!
 //! It would find none of them. So it would book unsettled keys again, and take each cancellation for done. A cron job without `BOOKING_MAPPING` is
 //! enough for that.
@@ -16,7 +16,7 @@ const BOOKINGS_TO_FIND: u64 = 5;
 const SAMPLE: &str = "00000000-0000-7000-8000-000000000000";
 
 impl Mapping {
-    /// What the table `booking_system` notes of a mapping. It changes with `[reference]`.
+    /// The table `booking_system` notes this of a mapping. It changes with `[reference]`.
     #[must_use]
     pub fn sample_reference(&self) -> String {
         self.reference.as_ref().map_or_else(|| SAMPLE.to_owned(), |form| form.of(SAMPLE))
@@ -47,7 +47,6 @@ pub async fn check_continuity(keys: &Keys, booking: &dyn BookingSystem, mapping:
     if finds_bookings(keys, booking).await? {
         return Ok(());
     }
-    // The reservations may also be those of the sandbox, which `ensure` would show as booked.
     // A sample has only letters, digits and hyphens.
     let value = ours.map_or_else(|| "NULL".into(), |sample| format!("'{sample}'"));
     Err(format!(
@@ -57,7 +56,7 @@ pub async fn check_continuity(keys: &Keys, booking: &dyn BookingSystem, mapping:
     .into())
 }
 
-/// Also true if there are none.
+/// Returns true also if there are none. The reservations of the sandbox count: `ensure` would show them as booked.
 async fn finds_bookings(keys: &Keys, booking: &dyn BookingSystem) -> Result<bool, Box<dyn Error>> {
     let latest = reservation::latest_confirmed(keys.db(), BOOKINGS_TO_FIND).await?;
     for one in &latest {

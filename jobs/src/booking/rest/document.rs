@@ -117,7 +117,7 @@ impl Node {
         number.filter(|n| (least..=most).contains(n)).ok_or_else(|| self.place.mistake(format!("must be a number from {least} to {most}")))
     }
 
-    /// What the word stands for.
+    /// Returns the value that the word stands for.
     pub(super) fn choice<T: Clone>(&self, choices: &[(&str, T)]) -> Result<T, Mistake> {
         let text = self.text()?;
         let names = || choices.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");

@@ -11,7 +11,7 @@ pub(super) const OPTIONAL: [&str; 6] = ["starts_at", "ends_at", "note", "client_
 
 #[derive(Debug)]
 pub(super) struct Item {
-    /// What expressions see as `item`.
+    /// Expressions see these as `item`.
     pub(super) values: Value,
     requires: Vec<String>,
     forbids: Vec<String>,

@@ -1,39 +1,17 @@
 //! The language of expressions: minijinja with limited work, without clock or chance.
 //!
-//! It has only the filters and tests below. Others, such as `selectattr`, turn a misspelt member into an empty list, and an empty list means
+//! It has only the tests below and the filters of `filters.rs`. Others, such as `selectattr`, turn a misspelt member into an empty list, and an empty list means
 //! "not booked".
 
-use std::fmt::Write as _;
 use std::sync::LazyLock;
 
-use base64::Engine as _;
-use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, TimeZone as _, Timelike as _};
-use chrono_tz::Tz;
 use minijinja::value::{Object, ValueKind};
-use minijinja::{Environment, Error, ErrorKind, Expression, UndefinedBehavior, Value, filters, tests};
+use minijinja::{Environment, Error, ErrorKind, Expression, UndefinedBehavior, Value, tests};
 
-use super::remarks;
+use super::filters::{self, FILTERS};
 
 /// The work for about 32 MB of text. A response has at most 1 MiB.
 const FUEL: u64 = 500_000;
-const FILTERS: [&str; 16] = [
-    "base64",
-    "default",
-    "first",
-    "float",
-    "int",
-    "join",
-    "last",
-    "length",
-    "lower",
-    "read_time",
-    "replace",
-    "split",
-    "string",
-    "time",
-    "trim",
-    "upper",
-];
 const TESTS: [&str; 6] = ["defined", "mapping", "none", "number", "sequence", "string"];
 
 static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
@@ -41,22 +19,7 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     language.set_undefined_behavior(UndefinedBehavior::Strict);
     language.set_fuel(Some(FUEL));
     language.add_global("omit", Value::from_object(Omit));
-    language.add_filter("base64", |text: &str| base64::engine::general_purpose::STANDARD.encode(text));
-    language.add_filter("default", filters::default);
-    language.add_filter("first", |value: &Value| filters::first(defined(value)?));
-    language.add_filter("float", |value: &Value| number(value).map(Value::from));
-    language.add_filter("int", int);
-    language.add_filter("join", join);
-    language.add_filter("last", |value: &Value| filters::last(defined(value)?.clone()));
-    language.add_filter("length", |value: &Value| filters::length(defined(value)?));
-    language.add_filter("lower", |value: &Value| on_text(value, str::to_lowercase));
-    language.add_filter("read_time", read_time);
-    language.add_filter("replace", |value: &Value, from: &str, to: &str| on_text(value, |text| text.replace(from, to)));
-    language.add_filter("split", filters::split);
-    language.add_filter("string", string);
-    language.add_filter("time", time);
-    language.add_filter("trim", |value: &Value| on_text(value, |text| text.trim().to_owned()));
-    language.add_filter("upper", |value: &Value| on_text(value, str::to_uppercase));
+    filters::add_to(&mut language);
     language.add_test("defined", tests::is_defined);
     let kinds = [ValueKind::Map, ValueKind::None, ValueKind::Number, ValueKind::Seq, ValueKind::String];
     for (name, kind) in TESTS[1..].iter().zip(kinds) {
@@ -79,7 +42,7 @@ impl Object for Omit {}
 #[error("{0}")]
 struct Hint(&'static str);
 
-fn failure(hint: &'static str) -> Error {
+pub(super) fn failure(hint: &'static str) -> Error {
     Error::from(ErrorKind::InvalidOperation).with_source(Hint(hint))
 }
 
@@ -144,102 +107,9 @@ fn without_texts(source: &str) -> String {
     code
 }
 
-/// The filters of the library let a misspelt member pass: its `length` would be 0.
-fn defined(value: &Value) -> Result<&Value, Error> {
-    if value.is_undefined() { Err(ErrorKind::UndefinedError.into()) } else { Ok(value) }
-}
-
-fn number(value: &Value) -> Result<f64, Error> {
-    text_of(value)?.trim().parse().ok().filter(|number: &f64| number.is_finite()).ok_or_else(|| failure("`int` or `float` got no number"))
-}
-
-/// Cuts a fraction off. Unlike the filter of the library, it never takes none or a word for 0.
-fn int(value: &Value) -> Result<i64, Error> {
-    number(value)?;
-    let text = text_of(value)?;
-    let whole = text.trim().split('.').next().filter(|_| !text.contains(['e', 'E']));
-    whole.and_then(|digits| digits.parse().ok()).ok_or_else(|| failure("`int` got no number in plain digits"))
-}
-
-/// None stays none. The filters of the library would make it the text "None".
-fn on_text(value: &Value, change: impl FnOnce(&str) -> String) -> Result<Value, Error> {
-    if value.is_none() { Ok(value.clone()) } else { Ok(change(&text_of(value)?).into()) }
-}
-
-/// A truth value, a list or a table becomes its JSON.
-fn string(value: &Value) -> Result<Value, Error> {
-    match value.kind() {
-        ValueKind::Bool | ValueKind::Seq | ValueKind::Map => {
-            Ok(serde_json::to_string(value).map_err(|_| failure("`string` got no JSON"))?.into())
-        }
-        _ => on_text(value, str::to_owned),
-    }
-}
-
-fn text_of(value: &Value) -> Result<String, Error> {
-    match value.kind() {
-        ValueKind::String | ValueKind::Number => Ok(value.to_string()),
-        ValueKind::Undefined => Err(ErrorKind::UndefinedError.into()),
-        _ => Err(failure("a filter got no text or number")),
-    }
-}
-
-/// Leaves out what is none.
-fn join(list: &Value, between: Option<&str>) -> Result<String, Error> {
-    if !matches!(list.kind(), ValueKind::Seq | ValueKind::Iterable) {
-        return Err(failure("`join` got no list"));
-    }
-    let texts = list.try_iter()?.filter(|one| !one.is_none()).map(|one| text_of(&one)).collect::<Result<Vec<_>, _>>()?;
-    Ok(texts.join(between.unwrap_or_default()))
-}
-
-fn zone(name: &Value) -> Result<Tz, Error> {
-    name.as_str().and_then(|name| name.parse().ok()).ok_or_else(|| failure("the zone is no name such as Europe/Berlin or UTC"))
-}
-
-/// Writes a time of RFC 3339 in a format and a zone. None stays none.
-fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> {
-    if value.is_none() {
-        return Ok(value.clone());
-    }
-    let at = value.as_str().and_then(|text| DateTime::parse_from_rfc3339(text).ok()).ok_or_else(|| failure("`time` got no time"))?;
-    let written = |at: DateTime<Tz>| {
-        let mut text = String::new();
-        write!(text, "{}", at.format(format)).map(|()| text).map_err(|_| failure("the format has an unknown %"))
-    };
-    let at = at.with_timezone(&zone(zone_name)?);
-    let text = written(at)?;
-    let reads_the_same = |other: DateTime<Tz>| written(other).is_ok_and(|other| other == text);
-    // A format without minutes, such as that of a day, is vague on purpose.
-    let minute = TimeDelta::minutes(1);
-    if !reads_the_same(at + minute) && !reads_the_same(at - minute) {
-        if at.second() != 0 && reads_the_same(at - TimeDelta::seconds(at.second().into())) {
-            remarks::unfit("The booking system takes only times in whole minutes.");
-        }
-        if at.timezone().from_local_datetime(&at.naive_local()).earliest().is_some_and(|first| first != at && reads_the_same(first)) {
-            remarks::unfit("The booking system takes local times, and this one occurs twice because the clocks go back.");
-        }
-    }
-    Ok(text.into())
-}
-
-/// The reverse of [`time`]. Of a local time that occurs twice, it takes the first.
-fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> {
-    if value.is_none() {
-        return Ok(value.clone());
-    }
-    let (text, zone) = (value.to_string(), zone(zone_name)?);
-    let local = || {
-        let day = || NaiveDate::parse_from_str(&text, format).map(|day| day.and_time(NaiveTime::MIN));
-        let local = NaiveDateTime::parse_from_str(&text, format).or_else(|_| day()).ok()?;
-        Some(zone.from_local_datetime(&local).earliest()?.to_utc())
-    };
-    let at = DateTime::parse_from_str(&text, format).ok().map(|at| at.to_utc()).or_else(local);
-    Ok(at.ok_or_else(|| failure("`read_time` got no time in its format"))?.to_rfc3339_opts(SecondsFormat::AutoSi, true).into())
-}
-
 #[cfg(test)]
 mod language_tests {
+    use super::super::remarks;
     use super::*;
 
     fn value_of(source: &str) -> Result<String, String> {

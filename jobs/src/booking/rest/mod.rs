@@ -6,6 +6,7 @@
 mod change;
 mod continuity;
 mod document;
+mod filters;
 mod find;
 mod items;
 mod language;

@@ -1,4 +1,4 @@
-//! What expressions notice while a request is built. A filter can return nothing but its value, so this travels beside it.
+//! Collects the secrets and the unfit values of a request while it is built. A filter can return nothing but its value, so they travel beside it.
 
 use std::cell::RefCell;
 

@@ -45,7 +45,7 @@ impl Row {
     }
 }
 
-/// Whose booking a row is.
+/// The reference in a row names its owner.
 pub(super) enum Owner {
     We(Box<Row>),
     /// It has another reference.

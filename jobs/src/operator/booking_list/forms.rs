@@ -2,8 +2,6 @@
 
 use std::collections::HashMap;
 
-use entity::key::KeyState;
-use entity::lifecycle::KeyFilter;
 use entity::tables::reservation;
 use unicode_normalization::UnicodeNormalization as _;
 
@@ -54,16 +52,7 @@ impl Operator {
         let Some(booking) = self.booking.as_ref().filter(|booking| booking.form_of(&any) != any) else { return Ok(Forms::default()) };
         let mut ids = HashMap::new();
         // Keys come first: one that is settled meanwhile has its reservation by then.
-        for state in [KeyState::InProgress, KeyState::OutcomeUnknown, KeyState::Released] {
-            let mut filter = KeyFilter { state: Some(state), ..KeyFilter::default() };
-            loop {
-                let page = self.next_page(&mut filter).await?;
-                if page.is_empty() {
-                    break;
-                }
-                ids.extend(page.into_iter().map(|key| (booking.form_of(&key.reservation_id).to_ascii_uppercase(), key.reservation_id)));
-            }
-        }
+        self.each_open_key(|key| _ = ids.insert(booking.form_of(&key.reservation_id).to_ascii_uppercase(), key.reservation_id)).await?;
         let mut after = String::new();
         loop {
             let page = reservation::page(self.keys.db(), &after, PAGE).await?;

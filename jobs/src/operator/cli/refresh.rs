@@ -81,7 +81,7 @@ pub(super) async fn run(operator: &Operator, &Refresh { dry_run }: &Refresh) -> 
 impl Counts {
     /// Returns the words for a finding that a person should see.
     fn add(&mut self, found: Refreshed, cancelled: &str) -> Option<String> {
-        // What cannot be read may concern these reservations alone, and must not keep every run from reaching the others.
+        // An unreadable answer may concern these reservations alone, and must not keep every run from reaching the others.
         let is_outage = matches!(found, Refreshed::Unanswered(Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(_)));
         self.unanswered_in_a_row = if is_outage { self.unanswered_in_a_row + 1 } else { 0 };
         let (count, words) = match found {
