@@ -1,4 +1,5 @@
-//! Finds the account of a caller by its bearer token. An open server takes callers without a valid token for the account `local`.
+//! Finds the account of a caller by its bearer token. An open server takes callers without a valid
+//! token for the account `local`.
 
 use std::time::Duration;
 
@@ -16,13 +17,14 @@ use tracing::Span;
 use crate::problem::{Code, Problem};
 use crate::storage;
 
-/// How to make a token, for messages. `cargo run` builds only `api`, so its user has no `reservation-ctl`.
-pub(crate) const CREATE_TOKEN: &str =
-    "`reservation-ctl token create --account NAME` (in the repository: `cargo run --bin api token create --account NAME`)";
+/// How to make a token, for messages. `cargo run` builds only `api`, so its user has no
+/// `reservation-ctl`.
+pub(crate) const CREATE_TOKEN: &str = "`reservation-ctl token create --account NAME` (in the \
+     repository: `cargo run --bin api token create --account NAME`)";
 
 pub const LOCAL_ACCOUNT: &str = api_token::LOCAL_ACCOUNT;
-/// A token stays valid for this long after the beginning of its last check, however long the check took. So every process refuses a revoked
-/// token within 5 s.
+/// A token stays valid for this long after the beginning of its last check, however long the check
+/// took. So every process refuses a revoked token within 5 s.
 const TOKEN_VALID: Duration = Duration::from_secs(4);
 /// How often a process notes in the database that it uses a token.
 const NOTE_USE_EVERY: Duration = Duration::from_secs(60);
@@ -35,7 +37,8 @@ pub struct Caller {
     token: Option<[u8; 32]>,
 }
 
-/// The operator behind a request. Only tokens with the role `operator` pass; an open server takes every caller on its machine.
+/// The operator behind a request. Only tokens with the role `operator` pass; an open server takes
+/// every caller on its machine.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OperatorCaller {
     /// For the audit: the fingerprint of the token, or `local`.
@@ -48,9 +51,15 @@ impl OperatorCaller {
     pub async fn of(authenticator: &Authenticator, request: &Request) -> Result<Self, Problem> {
         let caller = authenticator.authenticate(request).await?;
         if caller.principal.role != Role::Operator {
-            return Err(Problem::new(Code::Forbidden, "This address needs a token with the role `operator`. Nothing was done."));
+            return Err(Problem::new(
+                Code::Forbidden,
+                "This address needs a token with the role `operator`. Nothing was done.",
+            ));
         }
-        let name = caller.token.map_or_else(|| LOCAL_ACCOUNT.into(), |token| format!("token {}", api_token::fingerprint(&token)));
+        let name = caller.token.map_or_else(
+            || LOCAL_ACCOUNT.into(),
+            |token| format!("token {}", api_token::fingerprint(&token)),
+        );
         Ok(Self { name })
     }
 }
@@ -77,7 +86,8 @@ pub struct Authenticator {
     process: i64,
 }
 
-/// Checked tokens by their SHA-256, with the time until which they are valid. The text of a token is kept nowhere.
+/// Checked tokens by their SHA-256, with the time until which they are valid. The text of a token
+/// is kept nowhere.
 #[derive(Debug)]
 struct KnownTokens(Cache<[u8; 32], (BootInstant, Principal)>);
 
@@ -101,18 +111,30 @@ impl Authenticator {
     #[must_use]
     pub fn new(open: bool, db: Database, storage_timeout: Duration, tasks: TaskTracker) -> Self {
         let noted = Cache::builder().max_capacity(10_000).time_to_live(NOTE_USE_EVERY).build();
-        Self { open, db, storage_timeout, tasks, known: KnownTokens::new(), noted, process: rand::random() }
+        Self {
+            open,
+            db,
+            storage_timeout,
+            tasks,
+            known: KnownTokens::new(),
+            noted,
+            process: rand::random(),
+        }
     }
 
     pub(crate) async fn authenticate(&self, request: &Request) -> Result<Caller, Problem> {
         let token = bearer_token(request);
-        // An open server checks tokens, too: the first one may have been created since the start. If it did not count yet, a retry after the
-        // restart would reach another account and book again.
+        // An open server checks tokens, too: the first one may have been created since the start.
+        // If it did not count yet, a retry after the restart would reach another account and book
+        // again.
         let known = match &token {
             Some(token) => self.find(token).await?,
             None => None,
         };
-        let anyone = || Caller { principal: Principal { account: LOCAL_ACCOUNT.into(), role: Role::Operator }, token: None };
+        let anyone = || Caller {
+            principal: Principal { account: LOCAL_ACCOUNT.into(), role: Role::Operator },
+            token: None,
+        };
         let caller = known.or_else(|| self.open.then(anyone)).ok_or_else(unauthenticated)?;
         // Every log line about the request then names its caller.
         let span = Span::current();
@@ -131,7 +153,10 @@ impl Authenticator {
             return Ok(Some(caller(principal)));
         }
         let (db, checked_at, token) = (self.db.clone(), BootInstant::now(), token.to_owned());
-        let found = storage::run(self.storage_timeout, async move { api_token::authenticate(&db, &token).await }).await?;
+        let found = storage::run(self.storage_timeout, async move {
+            api_token::authenticate(&db, &token).await
+        })
+        .await?;
         if let Some(principal) = &found {
             self.known.insert(digest, checked_at, principal.clone());
             self.note_use(digest);
@@ -158,11 +183,15 @@ fn bearer_token(request: &Request) -> Option<String> {
     let (Some(line), None) = (lines.next(), lines.next()) else { return None };
     let (scheme, token) = line.to_str().ok()?.split_once(' ')?;
     let token = token.trim();
-    (scheme.eq_ignore_ascii_case("bearer") && (1..=4096).contains(&token.len())).then(|| token.to_owned())
+    (scheme.eq_ignore_ascii_case("bearer") && (1..=4096).contains(&token.len()))
+        .then(|| token.to_owned())
 }
 
 fn unauthenticated() -> Problem {
-    Problem::new(Code::Unauthenticated, "This request needs a valid token in the header Authorization.")
+    Problem::new(
+        Code::Unauthenticated,
+        "This request needs a valid token in the header Authorization.",
+    )
 }
 
 #[cfg(test)]
@@ -172,7 +201,8 @@ mod tests {
     #[test]
     fn a_token_is_valid_from_the_beginning_of_its_check() {
         let known = KnownTokens::new();
-        let (checked_at, principal) = (BootInstant::now(), Principal { account: "a".into(), role: Role::Client });
+        let (checked_at, principal) =
+            (BootInstant::now(), Principal { account: "a".into(), role: Role::Client });
         known.insert([1; 32], checked_at, principal.clone());
         assert_eq!(known.find(&[1; 32], checked_at.plus_ms(3999)), Some(principal));
         assert_eq!(known.find(&[1; 32], checked_at.plus_ms(4000)), None);

@@ -5,7 +5,9 @@ use std::num::NonZeroU32;
 use std::time::Duration;
 
 use clap::{Args, Parser, Subcommand, ValueEnum};
-use jobs::config::{BookingArgs, DatabaseArgs, KeyArgs, Protocol, ScheduleArgs, account, duration, duration_or_zero};
+use jobs::config::{
+    BookingArgs, DatabaseArgs, KeyArgs, Protocol, ScheduleArgs, account, duration, duration_or_zero,
+};
 use jobs::gate::RateOrOff;
 pub use jobs::operator::cli::octo::OctoCommand;
 pub use jobs::operator::cli::tokens::TokenCommand;
@@ -63,9 +65,19 @@ pub struct Settings {
 #[command(next_help_heading = "API")]
 pub struct HttpArgs {
     /// Address of the API; must be a loopback address as long as there is no token
-    #[arg(long, env, value_name = "ADDRESS", default_value = "127.0.0.1:8000", value_parser = socket_address, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "ADDRESS",
+            default_value = "127.0.0.1:8000",
+            value_parser = socket_address,
+            global = true
+        )
+    ]
     pub listen: SocketAddr,
-    /// Address of the sandbox; by default 127.0.0.1:8001, or a free port if `api` finds that one in use
+    /// Address of the sandbox; by default 127.0.0.1:8001, or a free port if `api` finds that one in
+    /// use
     #[arg(long, env, value_name = "ADDRESS", value_parser = socket_address, global = true)]
     pub sandbox_listen: Option<SocketAddr>,
     /// Where the scheduled jobs run
@@ -75,34 +87,116 @@ pub struct HttpArgs {
     #[arg(long, env, value_name = "HOW", default_value = "conflict", global = true)]
     pub on_duplicate: OnDuplicate,
     /// Longest time that `Prefer: wait=N` and ON_DUPLICATE=wait may wait
-    #[arg(long, env, value_name = "DURATION", default_value = "30s", value_parser = duration_or_zero, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "30s",
+            value_parser = duration_or_zero,
+            global = true
+        )
+    ]
     pub wait_limit: Duration,
     /// Accepted forms of the Idempotency-Key header
     #[arg(long, env, value_name = "SYNTAX", default_value = "lenient", global = true)]
     pub key_syntax: KeySyntaxArg,
     /// Tokens to add at the start if they are missing, as account:token, separated by commas
-    #[arg(long, env, value_name = "TOKENS", hide_env_values = true, value_parser = api_tokens, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "TOKENS",
+            hide_env_values = true,
+            value_parser = api_tokens,
+            global = true
+        )
+    ]
     pub api_tokens: Option<TokenList>,
     /// Largest request body, such as 64KiB or 1MiB
-    #[arg(long, env, value_name = "SIZE", default_value = "64KiB", value_parser = size_bytes, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "SIZE",
+            default_value = "64KiB",
+            value_parser = size_bytes,
+            global = true
+        )
+    ]
     pub body_limit: usize,
     /// Longest time for a request body to arrive
-    #[arg(long, env, value_name = "DURATION", default_value = "10s", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "10s",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub body_timeout: Duration,
     /// How long an idle connection stays open; longer than the load balancer keeps it
-    #[arg(long, env, value_name = "DURATION", default_value = "75s", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "75s",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub idle_timeout: Duration,
     /// Memory for all requests under way, such as 256MiB; more requests get 429
-    #[arg(long, env, value_name = "SIZE", default_value = "256MiB", value_parser = memory_size, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "SIZE",
+            default_value = "256MiB",
+            value_parser = memory_size,
+            global = true
+        )
+    ]
     pub request_memory: usize,
-    /// After SIGTERM, readiness fails for this long while the port still accepts requests; then the stop begins
-    #[arg(long, env, value_name = "DURATION", default_value = "0s", value_parser = duration_or_zero, global = true)]
+    /// After SIGTERM, readiness fails for this long while the port still accepts requests; then the
+    /// stop begins
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "0s",
+            value_parser = duration_or_zero,
+            global = true
+        )
+    ]
     pub drain_delay: Duration,
     /// Memory for responses that are replayed without the database, such as 16MiB, or off
-    #[arg(long, env, value_name = "SIZE", default_value = "16MiB", value_parser = cache_size, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "SIZE",
+            default_value = "16MiB",
+            value_parser = cache_size,
+            global = true
+        )
+    ]
     pub answer_cache: CacheSize,
     /// Most new keys per account, such as 100/s or 600/m; replays do not count
-    #[arg(long, env, value_name = "RATE", default_value = "off", value_parser = rate_limit, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "RATE",
+            default_value = "off",
+            value_parser = rate_limit,
+            global = true
+        )
+    ]
     pub rate_limit: RateLimit,
     /// Origins whose web pages may call the API, separated by commas
     #[arg(long, env, value_name = "ORIGINS", value_parser = cors_origins, global = true)]
@@ -164,14 +258,17 @@ pub struct CacheSize(pub Option<u64>);
 pub struct RateLimit(pub Option<(NonZeroU32, Duration)>);
 
 fn socket_address(text: &str) -> Result<SocketAddr, String> {
-    text.parse().map_err(|_| "must be an IP address and a port, such as 127.0.0.1:8000 or [::1]:8000".into())
+    text.parse().map_err(|_| {
+        "must be an IP address and a port, such as 127.0.0.1:8000 or [::1]:8000".into()
+    })
 }
 
 /// The error messages never repeat a token.
 fn api_tokens(text: &str) -> Result<TokenList, String> {
     let entry = |entry: &str| {
         let (name, token) = entry.split_once(':').ok_or("must be account:token[,account:token]")?;
-        let token_ok = (1..=255).contains(&token.len()) && token.bytes().all(|b| b.is_ascii_graphic());
+        let token_ok =
+            (1..=255).contains(&token.len()) && token.bytes().all(|b| b.is_ascii_graphic());
         if !token_ok {
             return Err("a token has 1 to 255 visible ASCII characters".to_owned());
         }
@@ -180,7 +277,9 @@ fn api_tokens(text: &str) -> Result<TokenList, String> {
     // A comma at the end is allowed; an empty list is not.
     let entries = text.trim_end_matches(',').split(',').map(str::trim);
     let entries: Vec<(String, String)> = entries.map(entry).collect::<Result<_, _>>()?;
-    let elsewhere = |(account, token): &(String, String)| entries.iter().any(|(a, t)| t == token && a != account);
+    let elsewhere = |(account, token): &(String, String)| {
+        entries.iter().any(|(a, t)| t == token && a != account)
+    };
     if entries.iter().any(elsewhere) {
         return Err("the same token is given to two accounts".into());
     }
@@ -191,15 +290,21 @@ fn cache_size(text: &str) -> Result<CacheSize, String> {
     if text == "off" {
         return Ok(CacheSize(None));
     }
-    size_bytes(text).map(|bytes| CacheSize(Some(bytes as u64))).map_err(|error| format!("{error}, or off"))
+    size_bytes(text)
+        .map(|bytes| CacheSize(Some(bytes as u64)))
+        .map_err(|error| format!("{error}, or off"))
 }
 
 fn size_bytes(text: &str) -> Result<usize, String> {
-    size(text).filter(|bytes| *bytes <= 64 << 20).ok_or_else(|| "must be a size from 1 byte to 64MiB, such as 65536, 64KiB or 1MiB".into())
+    size(text)
+        .filter(|bytes| *bytes <= 64 << 20)
+        .ok_or_else(|| "must be a size from 1 byte to 64MiB, such as 65536, 64KiB or 1MiB".into())
 }
 
 fn memory_size(text: &str) -> Result<usize, String> {
-    size(text).filter(|bytes| (1 << 20..=1 << 40).contains(bytes)).ok_or_else(|| "must be a size of at least 1MiB, such as 256MiB".into())
+    size(text)
+        .filter(|bytes| (1 << 20..=1 << 40).contains(bytes))
+        .ok_or_else(|| "must be a size of at least 1MiB, such as 256MiB".into())
 }
 
 fn size(text: &str) -> Option<usize> {
@@ -224,13 +329,16 @@ fn cors_origins(text: &str) -> Result<OriginList, String> {
     // Browsers write an origin in one form only. Any other spelling would never match.
     let is_origin = |origin: &&str| {
         reqwest::Url::parse(origin).is_ok_and(|url| {
-            matches!(url.scheme(), "http" | "https") && url.origin().ascii_serialization() == **origin && !origin.contains('*')
+            matches!(url.scheme(), "http" | "https")
+                && url.origin().ascii_serialization() == **origin
+                && !origin.contains('*')
         })
     };
     if origins.iter().all(is_origin) {
         Ok(OriginList(origins.into_iter().map(str::to_owned).collect()))
     } else {
-        Err("must be origins as browsers send them, such as https://booking.example: lower case, no path, no wildcard, no default port"
+        Err("must be origins as browsers send them, such as https://booking.example: lower case, \
+             no path, no wildcard, no default port"
             .into())
     }
 }
@@ -248,7 +356,10 @@ mod tests {
         }
         assert_eq!((memory_size("256MiB"), memory_size("1KiB").is_err()), (Ok(256 << 20), true));
         assert_eq!(rate_limit("off"), Ok(RateLimit(None)));
-        assert_eq!(rate_limit("600/m"), Ok(RateLimit(NonZeroU32::new(600).map(|n| (n, Duration::from_secs(60))))));
+        assert_eq!(
+            rate_limit("600/m"),
+            Ok(RateLimit(NonZeroU32::new(600).map(|n| (n, Duration::from_secs(60)))))
+        );
         for bad in ["", "0/s", "5/d", "x"] {
             assert!(rate_limit(bad).is_err(), "{bad}");
         }
@@ -267,12 +378,27 @@ mod tests {
         ] {
             assert!(cors_origins(bad).is_err(), "{bad}");
         }
-        for never_sent in ["https://a.example:443", "http://a.example:80", "https://A.example", "HTTPS://a.example", "https://予約.example"]
-        {
+        for never_sent in [
+            "https://a.example:443",
+            "http://a.example:80",
+            "https://A.example",
+            "HTTPS://a.example",
+            "https://予約.example",
+        ] {
             assert!(cors_origins(never_sent).is_err(), "{never_sent}");
         }
         assert!(api_tokens("acme:tok-acme-1,other:tok-other-1").is_ok());
-        for bad in ["a:t,b:t", "", ",", "acme:t,,other:u", "acme", "acme:", ":token", "a b:token", "acme:to ken"] {
+        for bad in [
+            "a:t,b:t",
+            "",
+            ",",
+            "acme:t,,other:u",
+            "acme",
+            "acme:",
+            ":token",
+            "a b:token",
+            "acme:to ken",
+        ] {
             assert!(api_tokens(bad).is_err(), "{bad}");
         }
     }

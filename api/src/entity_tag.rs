@@ -1,7 +1,7 @@
 //! The conditions `If-Match` and `If-None-Match` (RFC 9110, section 13.1).
 //!
-//! The `headers` crate does not fit. It ignores malformed tags, but a malformed `If-Match` must be refused. It also
-//! cannot say that a tag would match if it were not weak.
+//! The `headers` crate does not fit. It ignores malformed tags, but a malformed `If-Match` must be
+//! refused. It also cannot say that a tag would match if it were not weak.
 
 use poem::http::{HeaderMap, header::HeaderName};
 
@@ -22,9 +22,11 @@ impl Condition {
     /// Reads all lines of the header as one list. Returns `None` if there is no such header.
     ///
     /// # Errors
-    /// [`MalformedCondition`]. Refuse the request if the header is `If-Match`, and ignore an `If-None-Match`.
+    /// [`MalformedCondition`]. Refuse the request if the header is `If-Match`, and ignore an
+    /// `If-None-Match`.
     pub fn of(headers: &HeaderMap, name: &HeaderName) -> Result<Option<Self>, MalformedCondition> {
-        let lines: Vec<&[u8]> = headers.get_all(name).iter().map(|line| line.as_bytes().trim_ascii()).collect();
+        let lines: Vec<&[u8]> =
+            headers.get_all(name).iter().map(|line| line.as_bytes().trim_ascii()).collect();
         match lines[..] {
             [] => Ok(None),
             [b"*"] => Ok(Some(Self::Any)),
@@ -52,7 +54,9 @@ impl Condition {
     pub fn names_weakly(&self, current: &str) -> bool {
         match self {
             Self::Any => false,
-            Self::Tags(tags) => tags.iter().any(|tag| tag.strip_prefix(b"W/") == Some(current.as_bytes())),
+            Self::Tags(tags) => {
+                tags.iter().any(|tag| tag.strip_prefix(b"W/") == Some(current.as_bytes()))
+            }
         }
     }
 
@@ -63,8 +67,8 @@ impl Condition {
     }
 }
 
-/// Reads a list that may have empty elements (RFC 9110, section 5.6.1.2). A tag may contain a comma, so the line cannot
-/// be split at commas.
+/// Reads a list that may have empty elements (RFC 9110, section 5.6.1.2). A tag may contain a
+/// comma, so the line cannot be split at commas.
 fn read_tags(line: &[u8], tags: &mut Vec<Vec<u8>>) -> Result<(), MalformedCondition> {
     let mut rest = line;
     while !rest.is_empty() {
@@ -113,7 +117,11 @@ mod tests {
             (&["\"\""], false, false),
         ] {
             let c = condition(lines).unwrap().unwrap();
-            assert_eq!((c.matches_strong("\"a\""), c.matches_weak("\"a\"")), (strong, weak), "{lines:?}");
+            assert_eq!(
+                (c.matches_strong("\"a\""), c.matches_weak("\"a\"")),
+                (strong, weak),
+                "{lines:?}"
+            );
         }
     }
 

@@ -31,8 +31,12 @@ impl Found {
             }
             let Some(record) = keys.find_creation(&account, &id).await? else { return Ok(None) };
             // The key was finalized between the two reads.
-            if matches!(&record.state, State::Completed { response, .. } if response.status == 201) {
-                return Ok(reservation::find(keys.db(), &account, &id).await?.map(Arc::new).map(Self::Permanent));
+            if matches!(&record.state, State::Completed { response, .. } if response.status == 201)
+            {
+                return Ok(reservation::find(keys.db(), &account, &id)
+                    .await?
+                    .map(Arc::new)
+                    .map(Self::Permanent));
             }
             Ok(Some(Self::KeyOnly(Box::new(record))))
         });

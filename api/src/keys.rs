@@ -13,7 +13,9 @@ use crate::auth::Caller;
 use crate::idempotency::fingerprint;
 use crate::idempotency::key::{self, IdempotencyKey, KeySyntax};
 use crate::openapi::parameters::{Query, QueryValue};
-use crate::openapi::schemas::{FingerprintPolicyBody, IdempotencyKeyBody, IdempotencyPolicyBody, OperationBody};
+use crate::openapi::schemas::{
+    FingerprintPolicyBody, IdempotencyKeyBody, IdempotencyPolicyBody, OperationBody,
+};
 use crate::problem::{Code, Problem};
 use crate::query::QueryParameters;
 use crate::state::Service;
@@ -41,7 +43,10 @@ impl KeysApi {
         /// The operation that the key was used for; `createReservation` if absent.
         operation: Query<OperationBody>,
     ) -> Result<Json<IdempotencyKeyBody>> {
-        Ok(Json(get(request, &caller, &key.0, operation.0.unwrap_or(OperationBody::CreateReservation)).await?))
+        Ok(Json(
+            get(request, &caller, &key.0, operation.0.unwrap_or(OperationBody::CreateReservation))
+                .await?,
+        ))
     }
 
     /// Read how this server treats keys
@@ -58,16 +63,24 @@ impl QueryValue for OperationBody {
     type Schema = Self;
 
     fn read(text: &str) -> Result<Self, String> {
-        Self::parse_from_parameter(text).map_err(|_| "must be `createReservation` or `changeReservation`".into())
+        Self::parse_from_parameter(text)
+            .map_err(|_| "must be `createReservation` or `changeReservation`".into())
     }
 }
 
-async fn get(request: &Request, caller: &Caller, key: &str, operation: OperationBody) -> Result<IdempotencyKeyBody, Problem> {
+async fn get(
+    request: &Request,
+    caller: &Caller,
+    key: &str,
+    operation: OperationBody,
+) -> Result<IdempotencyKeyBody, Problem> {
     QueryParameters::read(request, &["operation"])?;
     let service = Service::of(request)?;
     let (key, record) = find(&service, caller, operation.into(), key).await?;
     let (completed_at_ms, expires_at_ms) = match record.state {
-        State::Completed { completed_at_ms, expires_at_ms, .. } => (Some(completed_at_ms), Some(expires_at_ms)),
+        State::Completed { completed_at_ms, expires_at_ms, .. } => {
+            (Some(completed_at_ms), Some(expires_at_ms))
+        }
         State::Released { expires_at_ms, .. } => (None, expires_at_ms),
         State::InProgress { .. } | State::OutcomeUnknown { .. } => (None, None),
     };
@@ -85,14 +98,23 @@ async fn get(request: &Request, caller: &Caller, key: &str, operation: Operation
     })
 }
 
-async fn find(service: &Service, caller: &Caller, operation: Operation, path: &str) -> Result<(IdempotencyKey, Record), Problem> {
+async fn find(
+    service: &Service,
+    caller: &Caller,
+    operation: Operation,
+    path: &str,
+) -> Result<(IdempotencyKey, Record), Problem> {
     for key in key::meant_by_path(path) {
-        let record = service.find(&KeyDigest::of(caller.account(), operation, key.as_str())).await?;
+        let record =
+            service.find(&KeyDigest::of(caller.account(), operation, key.as_str())).await?;
         if let Some(record) = record.filter(|record| !record.is_expired()) {
             return Ok((key, record));
         }
     }
-    Err(Problem::new(Code::NotFound, "This key was never used for this operation, or it has expired."))
+    Err(Problem::new(
+        Code::NotFound,
+        "This key was never used for this operation, or it has expired.",
+    ))
 }
 
 fn policy(request: &Request) -> Result<IdempotencyPolicyBody, Problem> {

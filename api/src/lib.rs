@@ -1,7 +1,8 @@
 //! The HTTP API.
 //!
-//! A request passes through these folders in order: [`server`] accepts the connection, [`auth`] finds the account, [`body`] reads and
-//! validates the JSON, [`reservations`] says what each operation asks for, and [`idempotency`] claims the key and waits for the outcome.
+//! A request passes through these folders in order: [`server`] accepts the connection, [`auth`]
+//! finds the account, [`body`] reads and validates the JSON, [`reservations`] says what each
+//! operation asks for, and [`idempotency`] claims the key and waits for the outcome.
 //! The work itself runs in the `jobs` crate.
 
 pub mod auth;

@@ -1,4 +1,5 @@
-//! `api` serves everything, prints the document, or runs the sandbox alone. Its other commands are those of `reservation-ctl`.
+//! `api` serves everything, prints the document, or runs the sandbox alone. Its other commands are
+//! those of `reservation-ctl`.
 
 use std::error::Error;
 use std::process::ExitCode;
@@ -11,7 +12,8 @@ use mimalloc::MiMalloc;
 use program::arguments::{parse_as, show_used_settings};
 use program::terminal::{print_error, show};
 
-/// Takes less processor time for a request than the allocator of the C library (`docs/benchmarks.md`).
+/// Takes less processor time for a request than the allocator of the C library
+/// (`docs/benchmarks.md`).
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
@@ -20,10 +22,11 @@ fn main() -> ExitCode {
 }
 
 async fn parse_and_run() -> ExitCode {
-    let arguments: Arguments = match parse_as(show_used_settings(Arguments::command(), uses_setting)) {
-        Ok(arguments) => arguments,
-        Err(code) => return code,
-    };
+    let arguments: Arguments =
+        match parse_as(show_used_settings(Arguments::command(), uses_setting)) {
+            Ok(arguments) => arguments,
+            Err(code) => return code,
+        };
     let _telemetry = match jobs::process::telemetry::start("api") {
         Ok(telemetry) => telemetry,
         Err(error) => {
@@ -52,7 +55,9 @@ async fn run(Arguments { command, settings }: Arguments) -> Result<(), Box<dyn E
     settings.booking.use_proxies();
     let command = match command {
         None => return serve::serve(settings).await,
-        Some(Command::Sandbox { protocol }) => return serve::serve_sandbox(protocol, settings).await,
+        Some(Command::Sandbox { protocol }) => {
+            return serve::serve_sandbox(protocol, settings).await;
+        }
         Some(Command::Openapi) => {
             show(&openapi::document::yaml());
             return Ok(());
@@ -61,5 +66,11 @@ async fn run(Arguments { command, settings }: Arguments) -> Result<(), Box<dyn E
         Some(Command::Token(command)) => cli::Command::Token(command),
         Some(Command::Webhook(command)) => cli::Command::Webhook(command),
     };
-    command.run(cli::Settings { database: &settings.database, booking: &settings.booking, keys: &settings.keys }).await
+    command
+        .run(cli::Settings {
+            database: &settings.database,
+            booking: &settings.booking,
+            keys: &settings.keys,
+        })
+        .await
 }

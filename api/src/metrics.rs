@@ -33,21 +33,52 @@ pub struct Metrics {
 
 impl Default for Metrics {
     fn default() -> Self {
-        Self { answers: Family::default(), seconds: Family::new_with_constructor(Seconds), replays_from_memory: Counter::default() }
+        Self {
+            answers: Family::default(),
+            seconds: Family::new_with_constructor(Seconds),
+            replays_from_memory: Counter::default(),
+        }
     }
 }
 
 impl Metrics {
     /// Counts a response. `code` is that of a problem.
-    pub fn answered(&self, method: &'static str, status: u16, code: Option<&'static str>, replayed: bool, took: Duration) {
+    pub fn answered(
+        &self,
+        method: &'static str,
+        status: u16,
+        code: Option<&'static str>,
+        replayed: bool,
+        took: Duration,
+    ) {
         let replayed = if replayed { "true" } else { "false" };
-        self.answers.get_or_create(&AnswerLabels { method, status, code: code.unwrap_or_default(), replayed }).inc();
+        self.answers
+            .get_or_create(&AnswerLabels {
+                method,
+                status,
+                code: code.unwrap_or_default(),
+                replayed,
+            })
+            .inc();
         self.seconds.get_or_create(&MethodLabel { method }).observe(took.as_secs_f64());
     }
 
     pub fn register(&self, registry: &mut Registry) {
-        registry.register("http_answers", "Responses by method, status, problem code and whether they were replays", self.answers.clone());
-        registry.register_with_unit("http_request", "Time until the response began", Unit::Seconds, self.seconds.clone());
-        registry.register("replays_from_memory", "Replays that needed no database", self.replays_from_memory.clone());
+        registry.register(
+            "http_answers",
+            "Responses by method, status, problem code and whether they were replays",
+            self.answers.clone(),
+        );
+        registry.register_with_unit(
+            "http_request",
+            "Time until the response began",
+            Unit::Seconds,
+            self.seconds.clone(),
+        );
+        registry.register(
+            "replays_from_memory",
+            "Replays that needed no database",
+            self.replays_from_memory.clone(),
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! Reads the query string strictly: an unknown parameter is an error, so a misspelled one is never silently ignored.
+//! Reads the query string strictly: an unknown parameter is an error, so a misspelled one is never
+//! silently ignored.
 
 use poem::Request;
 
@@ -15,15 +16,22 @@ impl QueryParameters {
     /// `request-invalid` with every unknown and every repeated parameter.
     pub fn read(request: &Request, known: &[&str]) -> Result<Self, Problem> {
         let query = request.uri().query().unwrap_or_default();
-        let pairs: Vec<(String, String)> = form_urlencoded::parse(query.as_bytes()).into_owned().collect();
+        let pairs: Vec<(String, String)> =
+            form_urlencoded::parse(query.as_bytes()).into_owned().collect();
         let mut errors = Vec::new();
         // Looking for repetitions of thousands of parameters would take long.
         for (i, (name, _)) in pairs.iter().enumerate().take(MAX_ERRORS + known.len()) {
             if !known.contains(&name.as_str()) {
                 let name: String = name.chars().take(LONGEST_NAME).collect();
-                errors.push(FieldError::new("", format!("the query parameter `{name}` is not in the API description")));
+                errors.push(FieldError::new(
+                    "",
+                    format!("the query parameter `{name}` is not in the API description"),
+                ));
             } else if pairs[..i].iter().any(|(earlier, _)| earlier == name) {
-                errors.push(FieldError::new("", format!("the query parameter `{name}` occurs more than once")));
+                errors.push(FieldError::new(
+                    "",
+                    format!("the query parameter `{name}` occurs more than once"),
+                ));
             }
         }
         if errors.is_empty() { Ok(Self(pairs)) } else { Err(Problem::invalid(errors)) }
@@ -35,7 +43,8 @@ impl QueryParameters {
     }
 }
 
-/// `request-invalid` for one query parameter. `detail` continues the sentence that begins with its name.
+/// `request-invalid` for one query parameter. `detail` continues the sentence that begins with its
+/// name.
 #[must_use]
 pub fn invalid(name: &str, detail: &str) -> Problem {
     Problem::invalid(vec![FieldError::new("", format!("the query parameter `{name}` {detail}"))])

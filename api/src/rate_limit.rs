@@ -5,7 +5,8 @@ use std::num::NonZeroU32;
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-/// Remembers when the keys of the last period were made. A limiter that only refills a budget lets almost twice as many pass in one period.
+/// Remembers when the keys of the last period were made. A limiter that only refills a budget lets
+/// almost twice as many pass in one period.
 #[derive(Debug)]
 pub struct RateLimiter {
     count: usize,
@@ -16,7 +17,11 @@ pub struct RateLimiter {
 impl RateLimiter {
     #[must_use]
     pub fn new(count: NonZeroU32, period: Duration) -> Self {
-        Self { count: usize::try_from(count.get()).unwrap_or(usize::MAX), period, accounts: Mutex::default() }
+        Self {
+            count: usize::try_from(count.get()).unwrap_or(usize::MAX),
+            period,
+            accounts: Mutex::default(),
+        }
     }
 
     /// Counts a new key of this account.
@@ -30,7 +35,9 @@ impl RateLimiter {
             made.pop_front();
         }
         match made.front() {
-            Some(first) if made.len() >= self.count => Err(self.period - now.duration_since(*first)),
+            Some(first) if made.len() >= self.count => {
+                Err(self.period - now.duration_since(*first))
+            }
             _ => {
                 made.push_back(now);
                 Ok(())
@@ -51,9 +58,13 @@ mod tests {
         let start = Instant::now();
         let at = |ms| start + Duration::from_millis(ms);
         // A caller that always has a new key, for three minutes.
-        let passed: Vec<u64> = (0..180_000).step_by(100).filter(|ms| limiter.count("a", at(*ms)).is_ok()).collect();
+        let passed: Vec<u64> =
+            (0..180_000).step_by(100).filter(|ms| limiter.count("a", at(*ms)).is_ok()).collect();
         for first in &passed {
-            assert!(passed.iter().filter(|ms| (*first..first + 60_000).contains(*ms)).count() <= 10, "{passed:?}");
+            assert!(
+                passed.iter().filter(|ms| (*first..first + 60_000).contains(*ms)).count() <= 10,
+                "{passed:?}"
+            );
         }
         assert_eq!(passed.len(), 30);
         assert_eq!(limiter.count("a", at(179_900)), Err(Duration::from_millis(100)));

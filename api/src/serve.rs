@@ -73,14 +73,26 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     stop_signal.unless("the booking system", shared::check_booking_system(&*booking)).await?;
     if sandbox.is_none() {
         let mapping = settings.booking.rest.mapping().map(AsRef::as_ref);
-        stop_signal.unless("the booking system", check_continuity(&Keys::new(db.clone()), &*booking, mapping)).await?;
+        stop_signal
+            .unless(
+                "the booking system",
+                check_continuity(&Keys::new(db.clone()), &*booking, mapping),
+            )
+            .await?;
         stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;
     }
     let worker = worker_id();
     let journal = Journal::start(db.clone(), worker.clone());
     let settle_settings = shared::settle_settings(&settings.booking, &settings.keys);
     let gate = shared::gate(&settings.booking);
-    let settler = Settler::with_gate(Keys::new(db.clone()), booking, gate.clone(), settle_settings, journal.clone(), tasks.clone());
+    let settler = Settler::with_gate(
+        Keys::new(db.clone()),
+        booking,
+        gate.clone(),
+        settle_settings,
+        journal.clone(),
+        tasks.clone(),
+    );
     let stop_jobs = CancellationToken::new();
     let scheduler = match settings.http.scheduler {
         SchedulerMode::Embedded => Some(start_jobs(&settings, &settler, worker, &stop_jobs).await?),
@@ -91,22 +103,36 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     say(format_args!("Swagger UI  http://{api_address}/docs"));
     say(format_args!("Console     http://{api_address}/console"));
     match &sandbox {
-        Some((url, _)) => say(format_args!("Sandbox     {url} (a booking system to try with; BOOKING_URL names a real one)")),
+        Some((url, _)) => say(format_args!(
+            "Sandbox     {url} (a booking system to try with; BOOKING_URL names a real one)"
+        )),
         None => say(format_args!("Booking     {}", booking_url.origin().ascii_serialization())),
     }
     say(format_args!("Try         {}", try_it(api_address, open, &item_to_try(&settings.booking))));
     if !open && !has_token {
-        say(format_args!("No token    Every request needs one, because PUBLIC_URL is open to others. Make one with {CREATE_TOKEN}"));
+        say(format_args!(
+            "No token    Every request needs one, because PUBLIC_URL is open to others. Make one \
+             with {CREATE_TOKEN}"
+        ));
     }
 
     let patience = Patience::new(&settings.schedule);
-    let service = Arc::new(Service::new(settler, open, &settings.http, settings.database.database_acquire_timeout, patience));
+    let service = Arc::new(Service::new(
+        settler,
+        open,
+        &settings.http,
+        settings.database.database_acquire_timeout,
+        patience,
+    ));
     let (draining, stop_serving) = (CancellationToken::new(), service.stopping.clone());
     let app = app(
         service,
         AppSettings {
             open,
-            body: BodyLimits { limit_bytes: settings.http.body_limit, timeout: settings.http.body_timeout },
+            body: BodyLimits {
+                limit_bytes: settings.http.body_limit,
+                timeout: settings.http.body_timeout,
+            },
             request_memory: settings.http.request_memory,
             cors_origins: settings.http.cors_origins.clone().map(|o| o.0).unwrap_or_default(),
             public_base: settings.keys.public_base(),
@@ -116,18 +142,30 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     .data(UsesSandbox(sandbox.is_some()));
     let grace = settings.schedule.shutdown_grace;
     let limits = Limits { idle_timeout: settings.http.idle_timeout, ..Limits::default() };
-    let listening = tokio::spawn(listener::serve(api_listener, app, limits, stop_serving.clone(), drain::for_work(grace)));
+    let listening = tokio::spawn(listener::serve(
+        api_listener,
+        app,
+        limits,
+        stop_serving.clone(),
+        drain::for_work(grace),
+    ));
     tell_systemd_ready();
     stop_signal.requested().await;
     draining.cancel();
     if !settings.http.drain_delay.is_zero() {
-        say(format_args!("Draining: not ready, but still serving for {}", humantime::format_duration(settings.http.drain_delay)));
+        say(format_args!(
+            "Draining: not ready, but still serving for {}",
+            humantime::format_duration(settings.http.drain_delay)
+        ));
         tokio::select! {
             () = tokio::time::sleep(settings.http.drain_delay) => {}
             () = stop_signal.requested() => {}
         }
     }
-    say(format_args!("Stopping: no new requests; running work has {} to finish", humantime::format_duration(grace)));
+    say(format_args!(
+        "Stopping: no new requests; running work has {} to finish",
+        humantime::format_duration(grace)
+    ));
     let began = Instant::now();
     stop_serving.cancel();
     stop_jobs.cancel();
@@ -156,20 +194,34 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     Ok(())
 }
 
-/// The sandbox would confirm bookings that nobody made, and cancel real ones only here. A new terminal without the settings is enough for that.
+/// The sandbox would confirm bookings that nobody made, and cancel real ones only here. A new
+/// terminal without the settings is enough for that.
 async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), Failure> {
     let Some(used) = booking_system::used(db).await? else { return Ok(()) };
     Err(format!(
-        "BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL. To try the sandbox, use another DATABASE_URL; \
+        "BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL. To try \
+         the sandbox, use another DATABASE_URL; \
          to fake bookings in this database, run `api sandbox` and set BOOKING_URL to its address"
     )
     .into())
 }
 
 /// A database that cannot store the note can still replay responses, so the start goes on.
-async fn note_booking_system(db: &Database, url: &Url, mapping: Option<&Mapping>) -> Result<(), Failure> {
-    if let Err(error) = booking_system::note(db, &url.origin().ascii_serialization(), mapping.map(Mapping::sample_reference)).await {
-        tracing::warn!(%error, "cannot note the booking system in the database; the next start tries again");
+async fn note_booking_system(
+    db: &Database,
+    url: &Url,
+    mapping: Option<&Mapping>,
+) -> Result<(), Failure> {
+    if let Err(error) = booking_system::note(
+        db,
+        &url.origin().ascii_serialization(),
+        mapping.map(Mapping::sample_reference),
+    )
+    .await
+    {
+        tracing::warn!(
+            %error, "cannot note the booking system in the database; the next start tries again"
+        );
     }
     Ok(())
 }
@@ -178,32 +230,47 @@ async fn note_booking_system(db: &Database, url: &Url, mapping: Option<&Mapping>
 async fn has_token(db: &Database, settings: &Settings) -> Result<bool, Failure> {
     for (account, token) in settings.http.api_tokens.iter().flat_map(|list| &list.0) {
         if !api_token::add(db, token, account, Role::Client).await? {
-            return Err(format!("API_TOKENS: the token given to {account} belongs to another account already").into());
+            return Err(format!(
+                "API_TOKENS: the token given to {account} belongs to another account already"
+            )
+            .into());
         }
     }
     Ok(api_token::any(db).await?)
 }
 
-/// Without a token, only this machine may call. A `PUBLIC_URL` elsewhere says that others call, too: through a proxy on this machine, their
-/// requests could look like our own. Then every request needs a token, even though there is none yet.
+/// Without a token, only this machine may call. A `PUBLIC_URL` elsewhere says that others call,
+/// too: through a proxy on this machine, their requests could look like our own. Then every request
+/// needs a token, even though there is none yet.
 fn is_for_this_machine(settings: &Settings) -> Result<bool, Failure> {
-    if settings.keys.public_url.as_ref().and_then(Url::host_str).is_some_and(|host| !is_loopback_name(host.as_bytes())) {
+    if settings
+        .keys
+        .public_url
+        .as_ref()
+        .and_then(Url::host_str)
+        .is_some_and(|host| !is_loopback_name(host.as_bytes()))
+    {
         return Ok(false);
     }
     let listen = settings.http.listen;
     if !listen.ip().is_loopback() {
-        return Err(
-            format!("LISTEN ({listen}) must be a loopback address as long as there is no token; make one with {CREATE_TOKEN}").into()
-        );
+        return Err(format!(
+            "LISTEN ({listen}) must be a loopback address as long as there is no token; make \
+                 one with {CREATE_TOKEN}"
+        )
+        .into());
     }
     Ok(true)
 }
 
 async fn bind(address: SocketAddr, setting: &str) -> Result<TcpListener, Failure> {
-    TcpListener::bind(address).await.map_err(|error| format!("cannot listen on {address} ({setting}): {error}").into())
+    TcpListener::bind(address)
+        .await
+        .map_err(|error| format!("cannot listen on {address} ({setting}): {error}").into())
 }
 
-/// Uses `SANDBOX_LISTEN` if it is set. Otherwise the default address, or a free port if that is taken.
+/// Uses `SANDBOX_LISTEN` if it is set. Otherwise the default address, or a free port if that is
+/// taken.
 async fn sandbox_listener(settings: &Settings) -> Result<TcpListener, Failure> {
     if let Some(address) = settings.http.sandbox_listen {
         return bind(address, "SANDBOX_LISTEN").await;
@@ -214,11 +281,26 @@ async fn sandbox_listener(settings: &Settings) -> Result<TcpListener, Failure> {
     }
 }
 
-async fn start_jobs(settings: &Settings, settler: &Settler, worker: String, stop: &CancellationToken) -> Result<Scheduler, Failure> {
+async fn start_jobs(
+    settings: &Settings,
+    settler: &Settler,
+    worker: String,
+    stop: &CancellationToken,
+) -> Result<Scheduler, Failure> {
     let calls = usize::try_from(settings.booking.recovery_calls)?;
     let release = scheduled::release_job(settler.clone(), calls, worker.clone(), stop.clone());
-    let cleanup = scheduled::cleanup_job(settler.keys().clone(), settings.keys.key_retention, worker.clone(), stop.clone());
-    let webhooks = scheduled::webhook_job(settler.keys().db().clone(), settler.metrics().clone(), worker, stop.clone());
+    let cleanup = scheduled::cleanup_job(
+        settler.keys().clone(),
+        settings.keys.key_retention,
+        worker.clone(),
+        stop.clone(),
+    );
+    let webhooks = scheduled::webhook_job(
+        settler.keys().db().clone(),
+        settler.metrics().clone(),
+        worker,
+        stop.clone(),
+    );
     Ok(scheduled::start(&settings.schedule, release, cleanup, webhooks).await?)
 }
 
@@ -227,14 +309,16 @@ fn item_to_try(booking: &BookingArgs) -> String {
     let file = booking.octo_items.as_ref().filter(|_| booking.protocol() == Protocol::Octo);
     let items = file.and_then(|file| Items::read(file).ok());
     let mapped = booking.rest.mapping().and_then(|mapping| mapping.item_codes().next());
-    let code = items.as_ref().and_then(|items| items.codes().next()).or(mapped).unwrap_or("ROOM-101");
+    let code =
+        items.as_ref().and_then(|items| items.codes().next()).or(mapped).unwrap_or("ROOM-101");
     serde_json::Value::from(code).to_string().replace('\'', r"'\''")
 }
 
 fn try_it(address: SocketAddr, open: bool, item: &str) -> String {
     let authorization = if open { "" } else { "-H 'Authorization: Bearer TOKEN' " };
     format!(
-        "curl -i http://{address}/reservations {authorization}-H 'Content-Type: application/json' -H 'Idempotency-Key: \"{}\"' \
+        "curl -i http://{address}/reservations {authorization}-H 'Content-Type: application/json' \
+         -H 'Idempotency-Key: \"{}\"' \
          -d '{{\"item_code\":{item},\"quantity\":1,\"reserved_by\":\"taro\"}}'",
         uuid::Uuid::new_v4()
     )

@@ -37,7 +37,8 @@ pub struct Service {
     pub waiting: KeyWaiters,
     pub responses: ResponseCache,
     /// Keys that are probably stored. A claim reads them before it tries to insert them.
-    /// The digests are plain bytes, as those of tokens are, because moka is compiled again for each type.
+    /// The digests are plain bytes, as those of tokens are, because moka is compiled again for each
+    /// type.
     pub known: Cache<[u8; 32], ()>,
     pub metrics: Metrics,
     pub exposition: Exposition,
@@ -64,11 +65,24 @@ pub struct Service {
 impl Service {
     /// `open`: the server runs without tokens.
     #[must_use]
-    pub fn new(settler: Settler, open: bool, http: &HttpArgs, storage_timeout: Duration, patience: Patience) -> Self {
-        let recent_keys = || Cache::builder().max_capacity(100_000).time_to_live(Duration::from_secs(300)).build();
+    pub fn new(
+        settler: Settler,
+        open: bool,
+        http: &HttpArgs,
+        storage_timeout: Duration,
+        patience: Patience,
+    ) -> Self {
+        let recent_keys = || {
+            Cache::builder().max_capacity(100_000).time_to_live(Duration::from_secs(300)).build()
+        };
         Self {
             keys: settler.keys().clone(),
-            authenticator: Authenticator::new(open, settler.keys().db().clone(), storage_timeout, settler.tasks().clone()),
+            authenticator: Authenticator::new(
+                open,
+                settler.keys().db().clone(),
+                storage_timeout,
+                settler.tasks().clone(),
+            ),
             waiting: KeyWaiters::default(),
             responses: ResponseCache::new(http.answer_cache.0),
             known: recent_keys(),
@@ -94,7 +108,10 @@ impl Service {
     /// # Errors
     /// `internal`, if the request did not pass the routes of `server/app.rs`.
     pub fn of(request: &Request) -> Result<Arc<Self>, Problem> {
-        request.data::<Arc<Self>>().cloned().ok_or_else(|| Problem::new(Code::Internal, "The service is not set up."))
+        request
+            .data::<Arc<Self>>()
+            .cloned()
+            .ok_or_else(|| Problem::new(Code::Internal, "The service is not set up."))
     }
 
     #[must_use]
@@ -113,7 +130,8 @@ impl Service {
         storage::run(self.storage_timeout, operation).await
     }
 
-    /// Finds a key, even if it has expired. The read belongs to its batch, so a caller may stop waiting for it at any time.
+    /// Finds a key, even if it has expired. The read belongs to its batch, so a caller may stop
+    /// waiting for it at any time.
     ///
     /// # Errors
     /// As [`Service::storage`].
@@ -122,8 +140,16 @@ impl Service {
         found.map_err(|_elapsed| storage_unavailable())?.map_err(|error| storage_problem(&error))
     }
 
-    /// Remembers a final response, so that its replays need no database. `read_at` and `expires_in_ms` as in [`ResponseCache::insert`].
-    pub fn remember(&self, key: KeyDigest, fingerprint: Fingerprint, content: Content, read_at: BootInstant, expires_in_ms: i64) {
+    /// Remembers a final response, so that its replays need no database. `read_at` and
+    /// `expires_in_ms` as in [`ResponseCache::insert`].
+    pub fn remember(
+        &self,
+        key: KeyDigest,
+        fingerprint: Fingerprint,
+        content: Content,
+        read_at: BootInstant,
+        expires_in_ms: i64,
+    ) {
         self.known.insert(*key.as_bytes(), ());
         self.responses.insert(key, fingerprint, content, read_at, expires_in_ms);
     }
@@ -131,8 +157,11 @@ impl Service {
     /// Called once the attempt of a request has ended.
     pub fn attempt_ended(&self, record: &Record, outcome: &Outcome, claim_sent_at: BootInstant) {
         match outcome {
-            // No response to an order comes from memory. After a refusal, a corrected body counts as a new request.
-            Outcome::Completed(_) if record.digest.order(&record.account, &record.request).is_some() => {
+            // No response to an order comes from memory. After a refusal, a corrected body counts
+            // as a new request.
+            Outcome::Completed(_)
+                if record.digest.order(&record.account, &record.request).is_some() =>
+            {
                 self.known.insert(*record.digest.as_bytes(), ());
                 self.admitted.invalidate(record.digest.as_bytes());
             }
@@ -140,10 +169,19 @@ impl Service {
                 let content = Content::new(response, &self.public_base);
                 // The retention begins with the completion, which is later than the claim.
                 let expires_in_ms = millis(self.settler.settings().retention);
-                self.remember(record.digest, record.fingerprint, content, claim_sent_at, expires_in_ms);
+                self.remember(
+                    record.digest,
+                    record.fingerprint,
+                    content,
+                    claim_sent_at,
+                    expires_in_ms,
+                );
             }
             Outcome::Unclaimed(_) => self.admitted.invalidate(record.digest.as_bytes()),
-            Outcome::CancellationRefused(_) | Outcome::Released | Outcome::Pending | Outcome::LeaseLost => {}
+            Outcome::CancellationRefused(_)
+            | Outcome::Released
+            | Outcome::Pending
+            | Outcome::LeaseLost => {}
         }
         self.waiting.settled(&record.digest);
     }
@@ -160,7 +198,8 @@ impl Service {
         self.storage(async move { health.check_writable().await }).await
     }
 
-    /// Logs why the database does not answer, at most every ten seconds. Callers learn only that it does not.
+    /// Logs why the database does not answer, at most every ten seconds. Callers learn only that it
+    /// does not.
     pub fn log_storage_fault(&self) {
         let db = self.db().clone();
         if self.storage_faults.pass("no answer", BootInstant::now()).is_some() {
@@ -180,7 +219,8 @@ impl Service {
         let Some(limiter) = &self.rate_limiter else { return Ok(()) };
         let admission = self.admitted.try_get_with(*key.as_bytes(), || {
             limiter.count(account, Instant::now()).map_err(|wait| {
-                let detail = "Rate limit for new keys exceeded. Nothing was done. Replays do not count.";
+                let detail =
+                    "Rate limit for new keys exceeded. Nothing was done. Replays do not count.";
                 Problem::new(Code::TooManyRequests, detail).retry_after_s(wait.as_secs() + 1)
             })
         });

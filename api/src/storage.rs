@@ -6,7 +6,8 @@ use entity::database::StoreError;
 
 use crate::problem::{Code, Problem};
 
-/// Runs a database operation in its own task, because a statement must not be cancelled half-way, and waits for it at most `limit`.
+/// Runs a database operation in its own task, because a statement must not be cancelled half-way,
+/// and waits for it at most `limit`.
 ///
 /// # Errors
 /// `storage-unavailable`, or `internal` if a row cannot be read.
@@ -27,7 +28,8 @@ pub async fn run<T: Send + 'static>(
     }
 }
 
-/// The problem for a caller whose database operation failed. Logs the error, so nobody else needs to.
+/// The problem for a caller whose database operation failed. Logs the error, so nobody else needs
+/// to.
 pub fn storage_problem(error: &StoreError) -> Problem {
     match error {
         StoreError::Unavailable(_) => {
@@ -42,6 +44,9 @@ pub fn storage_problem(error: &StoreError) -> Problem {
 }
 
 pub fn storage_unavailable() -> Problem {
-    Problem::new(Code::StorageUnavailable, "The service cannot reach its storage. Send the same request again.")
-        .retry_after_s(rand::random_range(1..=3))
+    Problem::new(
+        Code::StorageUnavailable,
+        "The service cannot reach its storage. Send the same request again.",
+    )
+    .retry_after_s(rand::random_range(1..=3))
 }

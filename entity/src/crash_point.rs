@@ -1,8 +1,9 @@
-//! Crash points: places where a debug build can abort or panic, so that tests can check what a crash leaves behind. A
-//! release build has none.
+//! Crash points: places where a debug build can abort or panic, so that tests can check what a
+//! crash leaves behind. A release build has none.
 //!
-//! Every SQL statement and every call to the booking system passes one before and one after. New statements and calls
-//! get theirs automatically, because the shared code in `database` and `jobs::booking` reaches them.
+//! Every SQL statement and every call to the booking system passes one before and one after. New
+//! statements and calls get theirs automatically, because the shared code in `database` and
+//! `jobs::booking` reaches them.
 //!
 //! - `CRASH_AT=PLACE:before` or `CRASH_AT=PLACE:after` aborts the process there.
 //! - `PANIC_AT` takes the same values and panics instead.
@@ -25,7 +26,8 @@ pub fn reach(place: &str, moment: Moment) {
 
     static CRASH_AT: LazyLock<Option<String>> = LazyLock::new(|| std::env::var("CRASH_AT").ok());
     static PANIC_AT: LazyLock<Option<String>> = LazyLock::new(|| std::env::var("PANIC_AT").ok());
-    static SEEN: LazyLock<Option<String>> = LazyLock::new(|| std::env::var("CRASH_POINTS_SEEN").ok());
+    static SEEN: LazyLock<Option<String>> =
+        LazyLock::new(|| std::env::var("CRASH_POINTS_SEEN").ok());
     if CRASH_AT.is_none() && PANIC_AT.is_none() && SEEN.is_none() {
         return;
     }
@@ -37,8 +39,8 @@ pub fn reach(place: &str, moment: Moment) {
     if let Some(path) = SEEN.as_deref()
         && let Ok(mut file) = std::fs::OpenOptions::new().append(true).create(true).open(path)
     {
-        // One write per line, so that the lines of several tasks do not mix. An error is ignored here: the test notices
-        // if a line is missing.
+        // One write per line, so that the lines of several tasks do not mix. An error is ignored
+        // here: the test notices if a line is missing.
         let _ = file.write_all(format!("{here}\n").as_bytes());
     }
     if CRASH_AT.as_deref() == Some(here.as_str()) {

@@ -1,15 +1,18 @@
-//! The optional members of a reservation that are not part of [`Details`](crate::tables::reservation::Details).
+//! The optional members of a reservation that are not part of
+//! [`Details`](crate::tables::reservation::Details).
 //!
-//! Adapters construct and destructure `Details`, so a new field there would break them. New members come here instead.
+//! Adapters construct and destructure `Details`, so a new field there would break them. New members
+//! come here instead.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The caller gives them with the creation, and no change alters them. All of them count as personal data.
+/// The caller gives them with the creation, and no change alters them. All of them count as
+/// personal data.
 ///
-/// They share one column as JSON, so a new member needs no migration. This struct grows: code outside this workspace reads its fields, and
-/// constructs it with `..Extras::default()`.
+/// They share one column as JSON, so a new member needs no migration. This struct grows: code
+/// outside this workspace reads its fields, and constructs it with `..Extras::default()`.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Extras {
     /// It has at least one member.

@@ -1,7 +1,9 @@
 //! The tables, and every change to the state of an idempotency key.
 //!
-//! [`tables`] has the sea-orm entities and the statements that read them or add rows. [`key`] describes an idempotency key:
-//! its scope, its states, its stored record. [`lifecycle`] moves a key from one state to the next; each move is one guarded SQL statement.
+//! [`tables`] has the sea-orm entities and the statements that read them or add rows. [`key`]
+//! describes an idempotency key:
+//! its scope, its states, its stored record. [`lifecycle`] moves a key from one state to the next;
+//! each move is one guarded SQL statement.
 //!
 //! This crate knows SQL and the database's clock. It does not know HTTP or the booking system.
 
@@ -16,6 +18,6 @@ pub mod timestamp;
 // The paths of earlier releases.
 #[doc(hidden)]
 pub use tables::{
-    api_token, api_token_use, attempt_journal, booking_reference, daily_count, idempotency_key, job_run, operator_action, reservation,
-    webhook,
+    api_token, api_token_use, attempt_journal, booking_reference, daily_count, idempotency_key,
+    job_run, operator_action, reservation, webhook,
 };

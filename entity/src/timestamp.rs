@@ -12,12 +12,14 @@ pub struct Timestamp(i64);
 pub struct NotATimestamp;
 
 impl Timestamp {
-    /// Reads RFC 3339 with any offset. Digits after the microseconds are ignored (contract, section 3).
+    /// Reads RFC 3339 with any offset. Digits after the microseconds are ignored (contract, section
+    /// 3).
     ///
     /// # Errors
     /// [`NotATimestamp`], also for a time outside the years 0000..9999 in UTC.
     pub fn parse(text: &str) -> Result<Self, NotATimestamp> {
-        // chrono also accepts a space instead of the `T`. RFC 3339 allows that only if both sides have agreed on it.
+        // chrono also accepts a space instead of the `T`. RFC 3339 allows that only if both sides
+        // have agreed on it.
         if !matches!(text.as_bytes().get(10), Some(b'T' | b't')) {
             return Err(NotATimestamp);
         }
@@ -33,7 +35,8 @@ impl Timestamp {
         if (FIRST..=LAST).contains(&micros) { Ok(Self(micros)) } else { Err(NotATimestamp) }
     }
 
-    /// Reads milliseconds since the Unix epoch. A time after the year 9999 becomes the end of that year.
+    /// Reads milliseconds since the Unix epoch. A time after the year 9999 becomes the end of that
+    /// year.
     #[must_use]
     pub fn from_millis(millis: i64) -> Self {
         Self::from_micros(millis.saturating_mul(1000)).unwrap_or(Self(253_402_300_799_999_999))

@@ -1,4 +1,5 @@
-//! The table and the diagram in `docs/state-machine.md` say what `key_state` does, no more and no less.
+//! The table and the diagram in `docs/state-machine.md` say what `key_state` does, no more and no
+//! less.
 #![allow(clippy::expect_used, reason = "a test that cannot go on says so and stops")]
 
 use std::collections::BTreeMap;
@@ -20,8 +21,13 @@ fn name(state: Option<KeyState>) -> String {
 /// What the code does, for all states and events.
 fn moves_of_the_code() -> Moves {
     let states = || std::iter::once(None).chain(KeyState::VARIANTS.iter().copied().map(Some));
-    let pairs = states().flat_map(|from| Event::VARIANTS.iter().copied().map(move |event| (from, event)));
-    pairs.filter_map(|(from, event)| Some(((name(from), event.as_str().to_owned()), name(next(from, event).ok()?)))).collect()
+    let pairs =
+        states().flat_map(|from| Event::VARIANTS.iter().copied().map(move |event| (from, event)));
+    pairs
+        .filter_map(|(from, event)| {
+            Some(((name(from), event.as_str().to_owned()), name(next(from, event).ok()?)))
+        })
+        .collect()
 }
 
 fn page(path: &str) -> String {
@@ -37,7 +43,8 @@ fn add(moves: &mut Moves, from: &str, event: &str, to: &str, line: &str) {
 /// The rows of the table whose head begins with `| state | event | next state |`.
 fn moves_of_the_table(page: &str) -> Moves {
     let mut moves = Moves::new();
-    let rows = page.lines().skip_while(|line| !line.starts_with("| state | event | next state |")).skip(2);
+    let rows =
+        page.lines().skip_while(|line| !line.starts_with("| state | event | next state |")).skip(2);
     for line in rows.take_while(|line| line.starts_with('|')) {
         let cells: Vec<_> = line.split('|').map(|cell| cell.trim().trim_matches('`')).collect();
         let [_, from, event, to, ..] = cells[..] else { panic!("too few cells: {line}") };
@@ -46,15 +53,24 @@ fn moves_of_the_table(page: &str) -> Moves {
     moves
 }
 
-/// The arrows of the page's only state diagram; an arrow may carry several events, with commas between them.
+/// The arrows of the page's only state diagram; an arrow may carry several events, with commas
+/// between them.
 fn moves_of_the_diagram(page: &str) -> Moves {
-    let mut diagrams = page.split("```mermaid\n").skip(1).filter_map(|block| block.strip_prefix("stateDiagram-v2\n"));
-    let diagram = diagrams.next().and_then(|block| block.split("```").next()).expect("the page has a state diagram");
+    let mut diagrams = page
+        .split("```mermaid\n")
+        .skip(1)
+        .filter_map(|block| block.strip_prefix("stateDiagram-v2\n"));
+    let diagram = diagrams
+        .next()
+        .and_then(|block| block.split("```").next())
+        .expect("the page has a state diagram");
     assert!(diagrams.next().is_none(), "the page has more than one state diagram");
     let mut moves = Moves::new();
-    let state = |text: &str| if text.trim() == "[*]" { NONE.to_owned() } else { text.trim().to_owned() };
+    let state =
+        |text: &str| if text.trim() == "[*]" { NONE.to_owned() } else { text.trim().to_owned() };
     for line in diagram.lines().filter(|line| line.contains("-->")) {
-        let (arrow, events) = line.split_once(':').unwrap_or_else(|| panic!("an arrow without an event: {line}"));
+        let (arrow, events) =
+            line.split_once(':').unwrap_or_else(|| panic!("an arrow without an event: {line}"));
         let (from, to) = arrow.split_once("-->").unwrap_or_else(|| panic!("not an arrow: {line}"));
         for event in events.split(',') {
             add(&mut moves, &state(from), event.trim(), &state(to), line);
@@ -65,13 +81,22 @@ fn moves_of_the_diagram(page: &str) -> Moves {
 
 /// What differs, one line each.
 fn differences(source: &str, said: &Moves, done: &Moves) -> Vec<String> {
-    let show = |moves: &Moves, key| moves.get(key).map_or("not possible", String::as_str).to_owned();
+    let show =
+        |moves: &Moves, key| moves.get(key).map_or("not possible", String::as_str).to_owned();
     let mut keys: Vec<_> = said.keys().chain(done.keys()).collect();
     keys.sort();
     keys.dedup();
     keys.into_iter()
         .filter(|key| said.get(*key) != done.get(*key))
-        .map(|key| format!("{source}: {}, {}: says {}, the code does {}", key.0, key.1, show(said, key), show(done, key)))
+        .map(|key| {
+            format!(
+                "{source}: {}, {}: says {}, the code does {}",
+                key.0,
+                key.1,
+                show(said, key),
+                show(done, key)
+            )
+        })
         .collect()
 }
 
@@ -79,19 +104,31 @@ fn differences(source: &str, said: &Moves, done: &Moves) -> Vec<String> {
 fn the_pages_say_what_the_code_does() {
     let done = moves_of_the_code();
     let machine = page("docs/state-machine.md");
-    let mut faults = differences("table of docs/state-machine.md", &moves_of_the_table(&machine), &done);
-    faults.extend(differences("diagram of docs/state-machine.md", &moves_of_the_diagram(&machine), &done));
+    let mut faults =
+        differences("table of docs/state-machine.md", &moves_of_the_table(&machine), &done);
+    faults.extend(differences(
+        "diagram of docs/state-machine.md",
+        &moves_of_the_diagram(&machine),
+        &done,
+    ));
     assert!(faults.is_empty(), "\n  {}", faults.join("\n  "));
 }
 
 #[test]
 fn a_difference_is_seen() {
     let done = moves_of_the_code();
-    let diagram = "```mermaid\nstateDiagram-v2\n    [*] --> in_progress: claim, renew\n    completed --> released: expire\n```\n";
+    let diagram = "```mermaid\nstateDiagram-v2\n    [*] --> in_progress: claim, \
+         renew\n    completed --> released: expire\n```\n";
     let faults = differences("page", &moves_of_the_diagram(diagram), &done);
     let known = |fault: &str| faults.iter().any(|f| f == fault);
-    assert!(known("page: (none), renew: says in_progress, the code does not possible"), "{faults:?}");
+    assert!(
+        known("page: (none), renew: says in_progress, the code does not possible"),
+        "{faults:?}"
+    );
     assert!(known("page: completed, expire: says released, the code does (none)"), "{faults:?}");
-    assert!(known("page: in_progress, unclaim: says not possible, the code does (none)"), "{faults:?}");
+    assert!(
+        known("page: in_progress, unclaim: says not possible, the code does (none)"),
+        "{faults:?}"
+    );
     assert!(!faults.iter().any(|fault| fault.starts_with("page: (none), claim")), "{faults:?}");
 }

@@ -1,4 +1,5 @@
-//! The settings that `api` and `jobs` share. Each is both a flag and an environment variable, and is checked at the start.
+//! The settings that `api` and `jobs` share. Each is both a flag and an environment variable, and
+//! is checked at the start.
 
 use std::error::Error;
 use std::path::PathBuf;
@@ -26,20 +27,49 @@ use crate::scheduled::scheduler::check_schedule;
 #[command(next_help_heading = "Database")]
 pub struct DatabaseArgs {
     /// `sqlite://FILE?mode=rwc` or `postgres://USER@HOST/NAME`
-    #[arg(long, env, value_name = "URL", default_value = "sqlite://data/reservations.db?mode=rwc", hide_env_values = true, global = true)]
+    #[arg(
+        long,
+        env,
+        value_name = "URL",
+        default_value = "sqlite://data/reservations.db?mode=rwc",
+        hide_env_values = true,
+        global = true
+    )]
     pub database_url: String,
     /// Connections to the database at most
-    #[arg(long, env, value_name = "NUMBER", default_value_t = 16, value_parser = clap::value_parser!(u32).range(1..=1000), global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "NUMBER",
+            default_value_t = 16,
+            value_parser = clap::value_parser!(u32).range(1..=1000),
+            global = true
+        )
+    ]
     pub database_pool: u32,
     /// How long a request or a command waits for the database
-    #[arg(long, env, value_name = "DURATION", default_value = "5s", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "5s",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub database_acquire_timeout: Duration,
 }
 
 impl DatabaseArgs {
     #[must_use]
     pub fn settings(&self) -> DatabaseSettings {
-        DatabaseSettings { url: self.database_url.clone(), pool: self.database_pool, acquire_timeout: self.database_acquire_timeout }
+        DatabaseSettings {
+            url: self.database_url.clone(),
+            pool: self.database_pool,
+            acquire_timeout: self.database_acquire_timeout,
+        }
     }
 }
 
@@ -47,51 +77,169 @@ impl DatabaseArgs {
 #[command(next_help_heading = "Booking system")]
 pub struct BookingArgs {
     /// Base address of the booking system; without it `api` starts its sandbox
-    #[arg(long, env, value_name = "URL", hide_env_values = true, value_parser = base_address, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "URL",
+            hide_env_values = true,
+            value_parser = base_address,
+            global = true
+        )
+    ]
     pub booking_url: Option<Url>,
     #[command(flatten)]
     pub rest: RestArgs,
     /// Protocol of the booking system [default: http]
-    #[arg(long, env, value_name = "PROTOCOL", value_parser = rest::settings::protocol(), global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "PROTOCOL",
+            value_parser = rest::settings::protocol(),
+            global = true
+        )
+    ]
     pub booking_protocol: Option<Protocol>,
     /// Bearer token for the booking system
-    #[arg(long, env, value_name = "TOKEN", hide_env_values = true, value_parser = bearer_token, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "TOKEN",
+            hide_env_values = true,
+            value_parser = bearer_token,
+            global = true
+        )
+    ]
     pub booking_token: Option<String>,
-    /// Proxy for the calls to BOOKING_URL, such as http://proxy.example:3128; HTTPS_PROXY and the like are ignored
-    #[arg(long, env, value_name = "URL", hide_env_values = true, value_parser = proxy_address, global = true)]
+    /// Proxy for the calls to BOOKING_URL, such as http://proxy.example:3128; HTTPS_PROXY and the
+    /// like are ignored
+    #[
+        arg(
+            long,
+            env,
+            value_name = "URL",
+            hide_env_values = true,
+            value_parser = proxy_address,
+            global = true
+        )
+    ]
     pub booking_proxy: Option<Url>,
     /// Proxy for the calls to webhooks on other machines
-    #[arg(long, env, value_name = "URL", hide_env_values = true, value_parser = proxy_address, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "URL",
+            hide_env_values = true,
+            value_parser = proxy_address,
+            global = true
+        )
+    ]
     pub webhook_proxy: Option<Url>,
     /// Longest duration of a call to the booking system
-    #[arg(long, env, value_name = "DURATION", default_value = "10s", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "10s",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub booking_timeout: Duration,
     /// Longest wait for a connection to the booking system, including TLS
-    #[arg(long, env, value_name = "DURATION", default_value = "2s", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "2s",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub booking_connect_timeout: Duration,
-    /// Calls to the booking system that one process makes at once: auto finds the system's capacity; or a number, or off
+    /// Calls to the booking system that one process makes at once: auto finds the system's
+    /// capacity; or a number, or off
     #[arg(long, env, value_name = "LIMIT", default_value = "auto", global = true)]
     pub booking_concurrency: Concurrency,
     /// Requests that one process sends to the booking system at most, such as 120/m, or off
     #[arg(long, env, value_name = "RATE", default_value = "off", global = true)]
     pub booking_rate: RateOrOff,
     /// Whether the booking system deduplicates by our idempotency key
-    #[arg(long, env, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "BOOL",
+            default_value_t = true,
+            action = clap::ArgAction::Set,
+            global = true
+        )
+    ]
     pub booking_idempotent: bool,
     /// Whether the booking system answers lookups by reference
-    #[arg(long, env, value_name = "BOOL", default_value_t = true, action = clap::ArgAction::Set, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "BOOL",
+            default_value_t = true,
+            action = clap::ArgAction::Set,
+            global = true
+        )
+    ]
     pub booking_lookup: bool,
     /// How long the booking system remembers our key
-    #[arg(long, env, value_name = "DURATION", default_value = "24h", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "24h",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub booking_key_retention: Duration,
     /// How long after BOOKING_TIMEOUT a request may still take effect in the booking system
-    #[arg(long, env, value_name = "DURATION", default_value = "60s", value_parser = duration_or_zero, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "60s",
+            value_parser = duration_or_zero,
+            global = true
+        )
+    ]
     pub absent_after: Duration,
     /// A caller gets a response within this time, and its worker stops sending again
-    #[arg(long, env, value_name = "DURATION", default_value = "25s", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "25s",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub answer_within: Duration,
     /// Keys that the release job of one process works on at once
-    #[arg(long, env, value_name = "NUMBER", default_value_t = 8, value_parser = clap::value_parser!(u32).range(1..=1000), global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "NUMBER",
+            default_value_t = 8,
+            value_parser = clap::value_parser!(u32).range(1..=1000),
+            global = true
+        )
+    ]
     pub recovery_calls: u32,
     /// What the release job does if there is no booking
     #[arg(long, env, value_name = "WHAT", default_value = "release", global = true)]
@@ -100,7 +248,16 @@ pub struct BookingArgs {
     #[arg(long, env, value_name = "FILE", global = true)]
     pub octo_items: Option<PathBuf>,
     /// With BOOKING_PROTOCOL=octo: the header Octo-Capabilities of every request
-    #[arg(long, env, value_name = "LIST", default_value = "", value_parser = header_value, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "LIST",
+            default_value = "",
+            value_parser = header_value,
+            global = true
+        )
+    ]
     pub octo_capabilities: HeaderValue,
     /// With BOOKING_PROTOCOL=octo: the header Octo-Env of every request; by default there is none
     #[arg(long, env, value_name = "ENVIRONMENT", global = true)]
@@ -108,10 +265,13 @@ pub struct BookingArgs {
 }
 
 impl BookingArgs {
-    /// Lets all clients that this process makes from now on use the proxies. The built-in sandbox is never behind one.
+    /// Lets all clients that this process makes from now on use the proxies. The built-in sandbox
+    /// is never behind one.
     pub fn use_proxies(&self) {
         let booking_proxy = self.booking_proxy.as_ref().filter(|_| self.booking_url.is_some());
-        for (used, url) in [(&proxy::BOOKING, booking_proxy), (&proxy::WEBHOOKS, self.webhook_proxy.as_ref())] {
+        for (used, url) in
+            [(&proxy::BOOKING, booking_proxy), (&proxy::WEBHOOKS, self.webhook_proxy.as_ref())]
+        {
             if let Some(url) = url {
                 used.get_or_init(|| url.clone());
             }
@@ -152,13 +312,40 @@ pub enum OnAbsent {
 #[command(next_help_heading = "Keys")]
 pub struct KeyArgs {
     /// How long a worker owns a key; it renews the lease while it is alive
-    #[arg(long, env, value_name = "DURATION", default_value = "30s", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "30s",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub lease: Duration,
     /// How long a response is kept after its completion
-    #[arg(long, env, value_name = "DURATION", default_value = "24h", value_parser = duration, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "24h",
+            value_parser = duration,
+            global = true
+        )
+    ]
     pub key_retention: Duration,
     /// Base address as callers see it, including a sub-path; set it alike in every process
-    #[arg(long, env, value_name = "URL", hide_env_values = true, value_parser = base_address, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "URL",
+            hide_env_values = true,
+            value_parser = base_address,
+            global = true
+        )
+    ]
     pub public_url: Option<Url>,
 }
 
@@ -166,7 +353,10 @@ impl KeyArgs {
     /// `PUBLIC_URL` without its trailing slash, or an empty text.
     #[must_use]
     pub fn public_base(&self) -> String {
-        self.public_url.as_ref().map(|url| url.as_str().trim_end_matches('/').to_owned()).unwrap_or_default()
+        self.public_url
+            .as_ref()
+            .map(|url| url.as_str().trim_end_matches('/').to_owned())
+            .unwrap_or_default()
     }
 }
 
@@ -174,13 +364,40 @@ impl KeyArgs {
 #[command(next_help_heading = "Jobs")]
 pub struct ScheduleArgs {
     /// When stale leases are released: cron with seconds, UTC
-    #[arg(long, env, value_name = "CRON", default_value = "*/5 * * * * *", value_parser = check_schedule, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "CRON",
+            default_value = "*/5 * * * * *",
+            value_parser = check_schedule,
+            global = true
+        )
+    ]
     pub release_schedule: String,
     /// When expired keys are deleted: cron with seconds, UTC
-    #[arg(long, env, value_name = "CRON", default_value = "0 * * * * *", value_parser = check_schedule, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "CRON",
+            default_value = "0 * * * * *",
+            value_parser = check_schedule,
+            global = true
+        )
+    ]
     pub cleanup_schedule: String,
     /// How long running work may take to end after SIGTERM
-    #[arg(long, env, value_name = "DURATION", default_value = "20s", value_parser = duration_or_zero, global = true)]
+    #[
+        arg(
+            long,
+            env,
+            value_name = "DURATION",
+            default_value = "20s",
+            value_parser = duration_or_zero,
+            global = true
+        )
+    ]
     pub shutdown_grace: Duration,
 }
 
@@ -212,22 +429,33 @@ pub fn check(booking: &BookingArgs, keys: &KeyArgs) -> Result<(), String> {
         ));
     }
     if booking.booking_protocol.is_none() && booking.octo_items.is_some() {
-        return Err("OCTO_ITEMS is set, but BOOKING_PROTOCOL is not: set BOOKING_PROTOCOL=octo, or remove OCTO_ITEMS".into());
+        return Err(
+            "OCTO_ITEMS is set, but BOOKING_PROTOCOL is not: set BOOKING_PROTOCOL=octo, or remove \
+             OCTO_ITEMS"
+                .into(),
+        );
     }
     if let Some(mapping) = booking.rest.mapping() {
         return match mapping.deduplicates {
             // The sandbox does not speak what the mapping describes.
             _ if booking.booking_url.is_none() => {
-                Err("BOOKING_URL is not set: name the address of the system that BOOKING_MAPPING describes".into())
+                Err("BOOKING_URL is not set: name the address of the system that BOOKING_MAPPING \
+                     describes"
+                    .into())
             }
             Some(time) if time <= booking.booking_timeout + mapping.absent_after => {
-                Err("`deduplicates` in BOOKING_MAPPING must be more than BOOKING_TIMEOUT + `absent_after`, or false".into())
+                Err("`deduplicates` in BOOKING_MAPPING must be more than BOOKING_TIMEOUT + \
+                     `absent_after`, or false"
+                    .into())
             }
             _ => Ok(()),
         };
     }
     let settles = booking.booking_timeout + booking.absent_after;
-    if booking.protocol() == Protocol::Http && booking.booking_idempotent && booking.booking_key_retention <= settles {
+    if booking.protocol() == Protocol::Http
+        && booking.booking_idempotent
+        && booking.booking_key_retention <= settles
+    {
         return Err(format!(
             "BOOKING_KEY_RETENTION ({}) must be more than BOOKING_TIMEOUT + ABSENT_AFTER ({}); \
              for a booking system that forgets sooner, set BOOKING_IDEMPOTENT=false",
@@ -242,11 +470,25 @@ pub fn check(booking: &BookingArgs, keys: &KeyArgs) -> Result<(), String> {
 ///
 /// # Errors
 /// One line for the user.
-pub fn booking_system(booking: &BookingArgs, url: Url, default_items: Option<&str>) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
+pub fn booking_system(
+    booking: &BookingArgs,
+    url: Url,
+    default_items: Option<&str>,
+) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
     if let Some(mapping) = booking.rest.mapping() {
         // The token may also be a flag.
-        let secret = |name: &str| if name == "BOOKING_TOKEN" { booking.booking_token.clone() } else { std::env::var(name).ok() };
-        return Ok(Arc::new(RestBookingSystem::new(&http_settings(booking, url), Arc::clone(mapping), secret)?));
+        let secret = |name: &str| {
+            if name == "BOOKING_TOKEN" {
+                booking.booking_token.clone()
+            } else {
+                std::env::var(name).ok()
+            }
+        };
+        return Ok(Arc::new(RestBookingSystem::new(
+            &http_settings(booking, url),
+            Arc::clone(mapping),
+            secret,
+        )?));
     }
     match booking.protocol() {
         Protocol::Http => Ok(Arc::new(HttpBookingSystem::new(&http_settings(booking, url))?)),
@@ -258,13 +500,26 @@ pub fn booking_system(booking: &BookingArgs, url: Url, default_items: Option<&st
 ///
 /// # Errors
 /// One line for the user.
-pub fn octo(booking: &BookingArgs, url: Url, default_items: Option<&str>) -> Result<OctoBookingSystem, Box<dyn Error>> {
+pub fn octo(
+    booking: &BookingArgs,
+    url: Url,
+    default_items: Option<&str>,
+) -> Result<OctoBookingSystem, Box<dyn Error>> {
     let items = match (&booking.octo_items, default_items) {
         (Some(path), _) => Items::read(path)?,
         (None, Some(text)) => Items::parse(text)?,
-        (None, None) => return Err("OCTO_ITEMS is not set: name the file that says what each item_code books (docs/octo.md)".into()),
+        (None, None) => {
+            return Err(
+                "OCTO_ITEMS is not set: name the file that says what each item_code books \
+             (docs/octo.md)"
+                    .into(),
+            );
+        }
     };
-    let mut headers = HeaderMap::from_iter([(HeaderName::from_static("octo-capabilities"), booking.octo_capabilities.clone())]);
+    let mut headers = HeaderMap::from_iter([(
+        HeaderName::from_static("octo-capabilities"),
+        booking.octo_capabilities.clone(),
+    )]);
     if let Some(environment) = booking.octo_env {
         let value = if environment == OctoEnvironment::Test { "test" } else { "live" };
         headers.insert("octo-env", HeaderValue::from_static(value));
@@ -272,8 +527,8 @@ pub fn octo(booking: &BookingArgs, url: Url, default_items: Option<&str>) -> Res
     Ok(OctoBookingSystem::new(&http_settings(booking, url), headers, items)?)
 }
 
-/// Checks the settings against the booking system. One that cannot be asked does not keep the service from starting, because stored responses can
-/// be replayed without it.
+/// Checks the settings against the booking system. One that cannot be asked does not keep the
+/// service from starting, because stored responses can be replayed without it.
 ///
 /// # Errors
 /// One line for the user.
@@ -282,7 +537,9 @@ pub async fn check_booking_system(booking: &dyn BookingSystem) -> Result<(), Str
         Ok(()) => Ok(()),
         Err(CheckError::Mistakes(mistakes)) => Err(match mistakes.as_slice() {
             [first] => first.clone(),
-            [first, rest @ ..] => format!("{first} (and {} more: see `api octo check`)", rest.len()),
+            [first, rest @ ..] => {
+                format!("{first} (and {} more: see `api octo check`)", rest.len())
+            }
             [] => "the settings do not fit the booking system".into(),
         }),
         Err(why @ CheckError::Unavailable(_)) => {
@@ -307,7 +564,9 @@ fn capabilities(booking: &BookingArgs) -> Capabilities {
         return Capabilities { idempotent: mapping.deduplicates.is_some(), lookup: true };
     }
     match booking.protocol() {
-        Protocol::Http => Capabilities { idempotent: booking.booking_idempotent, lookup: booking.booking_lookup },
+        Protocol::Http => {
+            Capabilities { idempotent: booking.booking_idempotent, lookup: booking.booking_lookup }
+        }
         Protocol::Octo => Capabilities { idempotent: true, lookup: true },
     }
 }
@@ -315,7 +574,11 @@ fn capabilities(booking: &BookingArgs) -> Capabilities {
 /// A process makes one gate for all its calls.
 #[must_use]
 pub fn gate(booking: &BookingArgs) -> Gate {
-    Gate::new(&GateSettings { concurrency: booking.booking_concurrency, rate: booking.booking_rate.0, timeout: booking.booking_timeout })
+    Gate::new(&GateSettings {
+        concurrency: booking.booking_concurrency,
+        rate: booking.booking_rate.0,
+        timeout: booking.booking_timeout,
+    })
 }
 
 #[must_use]
@@ -325,9 +588,15 @@ pub fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings 
         capabilities: capabilities(booking),
         timing: Timing {
             booking_timeout_ms: millis(booking.booking_timeout),
-            absent_after_ms: millis(mapping.map_or(booking.absent_after, |mapping| mapping.absent_after)),
+            absent_after_ms: millis(
+                mapping.map_or(booking.absent_after, |mapping| mapping.absent_after),
+            ),
             booking_key_retention_ms: match booking.protocol() {
-                Protocol::Http => millis(mapping.and_then(|mapping| mapping.deduplicates).unwrap_or(booking.booking_key_retention)),
+                Protocol::Http => millis(
+                    mapping
+                        .and_then(|mapping| mapping.deduplicates)
+                        .unwrap_or(booking.booking_key_retention),
+                ),
                 // A reference is never used twice.
                 Protocol::Octo => i64::MAX,
             },
@@ -341,30 +610,39 @@ pub fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings 
     }
 }
 
-/// Opens the database and brings its schema up to date. Prints what it waits for, and stops at a signal.
+/// Opens the database and brings its schema up to date. Prints what it waits for, and stops at a
+/// signal.
 ///
 /// # Errors
 /// One line for the user. The schema is as it was before.
-pub async fn open(database: &DatabaseArgs, stop: &mut StopSignal) -> Result<Database, Box<dyn Error>> {
+pub async fn open(
+    database: &DatabaseArgs,
+    stop: &mut StopSignal,
+) -> Result<Database, Box<dyn Error>> {
     let mut start = Start { database_url: &database.database_url, stop };
     let db = start.step("the database", Database::connect(&database.settings())).await?;
     start.step("the migration of its schema", db.migrate()).await?;
     Ok(db)
 }
 
-/// Opens the database for a command that reports or changes what is in it. It creates neither a SQLite file nor the first tables: the command would
-/// find nothing there, and its user would not notice that `DATABASE_URL` is wrong.
+/// Opens the database for a command that reports or changes what is in it. It creates neither a
+/// SQLite file nor the first tables: the command would find nothing there, and its user would not
+/// notice that `DATABASE_URL` is wrong.
 ///
 /// # Errors
 /// As [`open`], and if the database does not exist or is empty.
-pub async fn open_existing(database: &DatabaseArgs, stop: &mut StopSignal) -> Result<Database, Box<dyn Error>> {
+pub async fn open_existing(
+    database: &DatabaseArgs,
+    stop: &mut StopSignal,
+) -> Result<Database, Box<dyn Error>> {
     migration::connect::require_file(&database.database_url)?;
     let mut start = Start { database_url: &database.database_url, stop };
     let db = start.step("the database", Database::connect(&database.settings())).await?;
     let migrate = async {
         if db.is_empty().await {
             return Err(
-                "the database has no tables of this service; set DATABASE_URL as for the server, or run `reservation-ctl migration up`"
+                "the database has no tables of this service; set DATABASE_URL as for the server, \
+                 or run `reservation-ctl migration up`"
                     .into(),
             );
         }
@@ -392,7 +670,8 @@ pub fn account(text: &str) -> Result<String, String> {
 /// # Errors
 /// One line for the user.
 pub fn duration(text: &str) -> Result<Duration, String> {
-    duration_or_zero(text).and_then(|d| if d.as_millis() == 0 { Err("must be at least 1ms".into()) } else { Ok(d) })
+    duration_or_zero(text)
+        .and_then(|d| if d.as_millis() == 0 { Err("must be at least 1ms".into()) } else { Ok(d) })
 }
 
 /// Parses a duration of at most ten years.
@@ -430,15 +709,24 @@ pub(crate) fn base_address(text: &str) -> Result<Url, String> {
 
 /// Parses the address of an HTTP proxy. It may hold user and password.
 fn proxy_address(text: &str) -> Result<Url, String> {
-    let is_proxy = |url: &Url| matches!(url.scheme(), "http" | "https") && url.path() == "/" && url.query().or(url.fragment()).is_none();
-    let rule = "must be an address such as http://proxy.example:3128, with any user and password percent-encoded";
+    let is_proxy = |url: &Url| {
+        matches!(url.scheme(), "http" | "https")
+            && url.path() == "/"
+            && url.query().or(url.fragment()).is_none()
+    };
+    let rule = "must be an address such as http://proxy.example:3128, with any user and password \
+         percent-encoded";
     Url::parse(text).ok().filter(is_proxy).ok_or_else(|| rule.into())
 }
 
 /// The token goes into a header (RFC 6750).
 fn bearer_token(text: &str) -> Result<String, String> {
     let fits = (1..=4096).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_graphic());
-    if fits { Ok(text.to_owned()) } else { Err("a token is 1 to 4096 visible ASCII characters".into()) }
+    if fits {
+        Ok(text.to_owned())
+    } else {
+        Err("a token is 1 to 4096 visible ASCII characters".into())
+    }
 }
 
 fn header_value(text: &str) -> Result<HeaderValue, String> {

@@ -1,4 +1,5 @@
-//! `jobs` runs the scheduled jobs without the API. It also accepts the commands of `reservation-ctl`.
+//! `jobs` runs the scheduled jobs without the API. It also accepts the commands of
+//! `reservation-ctl`.
 
 use std::process::ExitCode;
 

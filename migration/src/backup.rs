@@ -1,7 +1,7 @@
 //! Backup and restore of a SQLite database.
 //!
-//! SQLite keeps its newest commits in a write-ahead log beside the file. So a plain copy of the file lacks them, and a log that stays behind when
-//! the file is replaced damages the new one.
+//! SQLite keeps its newest commits in a write-ahead log beside the file. So a plain copy of the
+//! file lacks them, and a log that stays behind when the file is replaced damages the new one.
 
 use std::fs::{File, Permissions};
 use std::io;
@@ -21,7 +21,10 @@ use crate::sqlite_files::{beside, identity, used_by};
 pub enum BackupError {
     #[error(transparent)]
     Url(#[from] ConnectError),
-    #[error("DATABASE_URL names a PostgreSQL database: use its own tools, such as pg_dump and pg_restore")]
+    #[error(
+        "DATABASE_URL names a PostgreSQL database: use its own tools, such as pg_dump and \
+         pg_restore"
+    )]
     Postgres,
     #[error("there is no database {}; set DATABASE_URL as for the server", .0.display())]
     NoDatabase(PathBuf),
@@ -37,11 +40,13 @@ pub enum BackupError {
     File(PathBuf, #[source] io::Error),
 }
 
-/// What lies beside a database: the write-ahead log, its index, and the journal of a database without such a log.
+/// What lies beside a database: the write-ahead log, its index, and the journal of a database
+/// without such a log.
 const SIDE_FILES: [&str; 3] = ["-wal", "-shm", "-journal"];
 const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Saves the database as it is now in the new file `to`, and checks it. Other processes read and write meanwhile. A crash leaves no file `to`.
+/// Saves the database as it is now in the new file `to`, and checks it. Other processes read and
+/// write meanwhile. A crash leaves no file `to`.
 ///
 /// # Errors
 /// [`BackupError`]; there is no file `to`, or it is as it was.
@@ -57,8 +62,13 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
     let folder = folder(to);
     // Only its owner may read this file, as it holds personal data.
     let part = tempfile::Builder::new().prefix(".backup-").tempfile_in(folder).map_err(at)?;
-    let path = part.path().to_str().ok_or_else(|| at(io::Error::other("its name is not UTF-8")))?.to_owned();
-    // `VACUUM INTO` reads one state of the database. The online backup of SQLite begins again with every write of another process.
+    let path = part
+        .path()
+        .to_str()
+        .ok_or_else(|| at(io::Error::other("its name is not UTF-8")))?
+        .to_owned();
+    // `VACUUM INTO` reads one state of the database. The online backup of SQLite begins again with
+    // every write of another process.
     let copy = async {
         let mut source = open(&database).await?;
         sqlx::query("VACUUM INTO $1").bind(path).execute(&mut source).await?;
@@ -67,7 +77,9 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
     copy.await.map_err(|error| {
         let reason = connect::message(&error);
         if is_failed_write(&error) {
-            at(io::Error::other(format!("it cannot be written ({reason}); is there room for it? The database is unchanged")))
+            at(io::Error::other(format!(
+                "it cannot be written ({reason}); is there room for it? The database is unchanged"
+            )))
         } else {
             BackupError::Damaged(database.clone(), reason)
         }
@@ -78,7 +90,8 @@ pub async fn backup(database_url: &str, to: &Path) -> Result<(), BackupError> {
     sync_folder(folder).map_err(at)
 }
 
-/// Replaces the database by the backup `from`, after a check. Returns where the replaced one is now.
+/// Replaces the database by the backup `from`, after a check. Returns where the replaced one is
+/// now.
 ///
 /// # Errors
 /// [`BackupError`]; the database is as it was.
@@ -99,7 +112,8 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
     std::fs::create_dir_all(folder).map_err(at(folder))?;
 
     // The backup is copied into the same file system, so that one rename puts it in place.
-    let part = tempfile::Builder::new().prefix(".restore-").tempdir_in(folder).map_err(at(folder))?;
+    let part =
+        tempfile::Builder::new().prefix(".restore-").tempdir_in(folder).map_err(at(folder))?;
     let new = part.path().join("new.db");
     // A copy of the files of a database that was running has its newest commits in the log.
     let backup = behind_links(from);
@@ -108,16 +122,23 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
         let (mut source, to) = (File::open(&from).map_err(at(&from))?, beside(&new, suffix));
         // Only the bytes are copied, because a backup may be read-only.
         let copied = tokio::task::spawn_blocking(move || {
-            io::copy(&mut source, &mut File::options().write(true).create_new(true).mode(0o600).open(to)?)
+            io::copy(
+                &mut source,
+                &mut File::options().write(true).create_new(true).mode(0o600).open(to)?,
+            )
         });
         let copied = copied.await;
         copied.map_err(io::Error::other).flatten().map_err(at(folder))?;
     }
-    without_log(&new).await.map_err(|error| BackupError::Damaged(from.to_owned(), connect::message(&error)))?;
+    without_log(&new)
+        .await
+        .map_err(|error| BackupError::Damaged(from.to_owned(), connect::message(&error)))?;
     check(&new).await.map_err(|reason| BackupError::Damaged(from.to_owned(), reason))?;
     let (owner, group, mode) = match std::fs::metadata(&database) {
         Ok(replaced) => (replaced.uid(), replaced.gid(), replaced.mode()),
-        Err(_) => std::fs::metadata(folder).map(|folder| (folder.uid(), folder.gid(), 0o600)).map_err(at(folder))?,
+        Err(_) => std::fs::metadata(folder)
+            .map(|folder| (folder.uid(), folder.gid(), 0o600))
+            .map_err(at(folder))?,
     };
     std::fs::set_permissions(&new, Permissions::from_mode(mode)).map_err(at(&new))?;
     // Only root may give a file away. Everybody else keeps it.
@@ -128,8 +149,12 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
 
     let (_lock, replaced) = if database.exists() {
         let lock = lock(&database).await?;
-        let replaced = (1..).map(|n| beside(&database, &format!(".replaced-{n}"))).find(|file| !file.exists()).unwrap_or_default();
-        // There is a database at every moment: otherwise a server that starts now would make an empty one.
+        let replaced = (1..)
+            .map(|n| beside(&database, &format!(".replaced-{n}")))
+            .find(|file| !file.exists())
+            .unwrap_or_default();
+        // There is a database at every moment: otherwise a server that starts now would make an
+        // empty one.
         if std::fs::hard_link(&database, &replaced).is_err() {
             // This file system has no links. The end of the copy also ends our lock.
             std::fs::copy(&database, &replaced).map_err(at(&replaced))?;
@@ -142,7 +167,10 @@ pub async fn restore(database_url: &str, from: &Path) -> Result<Option<PathBuf>,
     // Only a damaged or a missing database still has these files. They must never meet the new one.
     for suffix in SIDE_FILES.into_iter().filter(|suffix| beside(&database, suffix).exists()) {
         let file = beside(&database, suffix);
-        let aside = replaced.as_ref().map_or_else(|| beside(&database, &format!(".stray{suffix}")), |replaced| beside(replaced, suffix));
+        let aside = replaced.as_ref().map_or_else(
+            || beside(&database, &format!(".stray{suffix}")),
+            |replaced| beside(replaced, suffix),
+        );
         std::fs::rename(&file, aside).map_err(at(&file))?;
     }
     std::fs::rename(&new, &database).map_err(at(&database))?;
@@ -157,17 +185,22 @@ fn sqlite_file(database_url: &str) -> Result<PathBuf, BackupError> {
     }
 }
 
-/// Follows symbolic links, also to a file that is missing. SQLite keeps its log beside that file, and a rename would replace the link itself.
+/// Follows symbolic links, also to a file that is missing. SQLite keeps its log beside that file,
+/// and a rename would replace the link itself.
 fn behind_links(file: &Path) -> PathBuf {
     // As many as Linux follows.
     const MAX_LINKS: usize = 40;
-    let target = |link: &PathBuf| std::fs::read_link(link).ok().map(|target| folder(link).join(target));
+    let target =
+        |link: &PathBuf| std::fs::read_link(link).ok().map(|target| folder(link).join(target));
     std::iter::successors(Some(file.to_owned()), target).take(MAX_LINKS).last().unwrap_or_default()
 }
 
 /// SQLITE_FULL, SQLITE_IOERR_WRITE and SQLITE_IOERR_FSYNC. A backup writes only to its new file.
 fn is_failed_write(error: &sqlx::Error) -> bool {
-    matches!(error.as_database_error().and_then(|error| error.code()).as_deref(), Some("13" | "778" | "1034"))
+    matches!(
+        error.as_database_error().and_then(|error| error.code()).as_deref(),
+        Some("13" | "778" | "1034")
+    )
 }
 
 fn folder(file: &Path) -> &Path {
@@ -179,10 +212,16 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
 }
 
 async fn open(file: &Path) -> Result<SqliteConnection, sqlx::Error> {
-    SqliteConnectOptions::new().filename(file).busy_timeout(LOCK_TIMEOUT).disable_statement_logging().connect().await
+    SqliteConnectOptions::new()
+        .filename(file)
+        .busy_timeout(LOCK_TIMEOUT)
+        .disable_statement_logging()
+        .connect()
+        .await
 }
 
-/// Puts the write-ahead log into the file and removes it. SQLite refuses while another process has the database open.
+/// Puts the write-ahead log into the file and removes it. SQLite refuses while another process has
+/// the database open.
 async fn without_log(file: &Path) -> Result<(), sqlx::Error> {
     let mut database = open(file).await?;
     let done = sqlx::query("PRAGMA journal_mode = DELETE").fetch_one(&mut database).await;
@@ -194,8 +233,10 @@ async fn without_log(file: &Path) -> Result<(), sqlx::Error> {
 async fn check(file: &Path) -> Result<(), String> {
     let checked = async {
         let mut database = open(file).await?;
-        let found: String = sqlx::query("PRAGMA integrity_check(1)").fetch_one(&mut database).await?.try_get(0)?;
-        let tables = "SELECT count(*) FROM sqlite_master WHERE name IN ('seaql_migrations', 'idempotency_key', 'reservation')";
+        let found: String =
+            sqlx::query("PRAGMA integrity_check(1)").fetch_one(&mut database).await?.try_get(0)?;
+        let tables = "SELECT count(*) FROM sqlite_master WHERE name IN ('seaql_migrations', \
+             'idempotency_key', 'reservation')";
         let tables: i64 = sqlx::query(tables).fetch_one(&mut database).await?.try_get(0)?;
         database.close().await?;
         Ok::<_, sqlx::Error>((found, tables))
@@ -208,13 +249,17 @@ async fn check(file: &Path) -> Result<(), String> {
     }
 }
 
-/// Makes sure that nobody has the database open, and keeps everybody out until the returned file is closed. The database is then a single file,
-/// unless it is damaged.
+/// Makes sure that nobody has the database open, and keeps everybody out until the returned file is
+/// closed. The database is then a single file, unless it is damaged.
 async fn lock(database: &Path) -> Result<File, BackupError> {
     if without_log(database).await.is_err_and(|error| connect::is_locked_file(&error)) {
         return Err(in_use(database));
     }
-    let file = File::options().read(true).write(true).open(database).map_err(|error| BackupError::File(database.to_owned(), error))?;
+    let file = File::options()
+        .read(true)
+        .write(true)
+        .open(database)
+        .map_err(|error| BackupError::File(database.to_owned(), error))?;
     keep_others_out(&file, database)?;
     Ok(file)
 }
@@ -226,6 +271,10 @@ fn keep_others_out(file: &File, database: &Path) -> Result<(), BackupError> {
 
 fn in_use(database: &Path) -> BackupError {
     let processes: Vec<_> = used_by(database).iter().map(u32::to_string).collect();
-    let processes = if processes.is_empty() { String::new() } else { format!(" by process {}", processes.join(" and ")) };
+    let processes = if processes.is_empty() {
+        String::new()
+    } else {
+        format!(" by process {}", processes.join(" and "))
+    };
     BackupError::InUse(database.to_owned(), processes)
 }

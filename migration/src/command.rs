@@ -23,7 +23,12 @@ impl MigrationCommand {
     ///
     /// # Errors
     /// One line for the user. The schema is as it was before, or up to date.
-    pub async fn run(&self, database_url: &str, timeout: Duration, stop: &mut StopSignal) -> Result<String, Box<dyn Error>> {
+    pub async fn run(
+        &self,
+        database_url: &str,
+        timeout: Duration,
+        stop: &mut StopSignal,
+    ) -> Result<String, Box<dyn Error>> {
         let mut start = Start { database_url, stop };
         let sessions = Sessions::of(database_url);
         let mut options = connect::options(database_url)?;
@@ -33,6 +38,11 @@ impl MigrationCommand {
             start.step("the migration of its schema", crate::up(&db, sessions)).await?;
         }
         let migrations = start.step("its schema", crate::status(&db, sessions)).await?;
-        Ok(migrations.iter().map(|(name, applied)| format!("{} {name}\n", if *applied { "applied" } else { "pending" })).collect())
+        Ok(migrations
+            .iter()
+            .map(|(name, applied)| {
+                format!("{} {name}\n", if *applied { "applied" } else { "pending" })
+            })
+            .collect())
     }
 }

@@ -1,5 +1,5 @@
-//! Opens a database. The service and the migration tool both use this module, because two programs that open a new
-//! SQLite file with different options lock each other out.
+//! Opens a database. The service and the migration tool both use this module, because two programs
+//! that open a new SQLite file with different options lock each other out.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -16,28 +16,42 @@ pub use crate::sqlite_files::{Identity as FileIdentity, identity};
 use crate::sqlite_files::{OpenedFile, unusable};
 use crate::{postgres_url, server};
 
-/// Why a database was not opened. The messages never contain the URL, because it may contain a password.
+/// Why a database was not opened. The messages never contain the URL, because it may contain a
+/// password.
 #[derive(Debug, thiserror::Error)]
 pub enum ConnectError {
     #[error("DATABASE_URL must begin with sqlite:// or postgres://")]
     Scheme,
     #[error("DATABASE_URL cannot be read: {0}")]
     Url(String),
-    /// Each connection would have a database of its own, so keys would be lost and requests could book twice.
-    #[error("DATABASE_URL names an in-memory SQLite database, which would lose its keys; use a file")]
+    /// Each connection would have a database of its own, so keys would be lost and requests could
+    /// book twice.
+    #[error(
+        "DATABASE_URL names an in-memory SQLite database, which would lose its keys; use a file"
+    )]
     InMemory,
     #[error("DATABASE_URL opens the database read-only, so it cannot store keys; use mode=rwc")]
     ReadOnly,
-    #[error("there is no database {file}; to create it, add ?mode=rwc to DATABASE_URL", file = .0.display())]
+    #[
+        error(
+            "there is no database {file}; to create it, add ?mode=rwc to DATABASE_URL",
+            file = .0.display()
+        )
+    ]
     NoFile(PathBuf),
     #[error("cannot create the folder {folder}: {1}", folder = .0.display())]
     Folder(PathBuf, #[source] std::io::Error),
-    /// With another encoding, a request with an unusual character could be booked and then not be stored.
-    #[error("the encoding of the database is {0}, but it must be UTF8 (CREATE DATABASE ... ENCODING 'UTF8' TEMPLATE template0)")]
+    /// With another encoding, a request with an unusual character could be booked and then not be
+    /// stored.
+    #[error(
+        "the encoding of the database is {0}, but it must be UTF8 (CREATE DATABASE ... ENCODING \
+         'UTF8' TEMPLATE template0)"
+    )]
     Encoding(String),
     /// Our prepared statements could meet statements of other clients with the same names.
     #[error(
-        "DATABASE_URL leads to a connection pooler in transaction mode: add statement-cache-capacity=0 to its parameters, \
+        "DATABASE_URL leads to a connection pooler in transaction mode: add \
+         statement-cache-capacity=0 to its parameters, \
          or use the pooler's session mode (PgBouncer: pool_mode = session)"
     )]
     TransactionMode,
@@ -54,12 +68,13 @@ pub enum ConnectError {
     },
 }
 
-/// Size in bytes to which SQLite truncates its write-ahead log when it starts the log again. A long read lets the log
-/// grow, and without this limit it would keep that size. Without long reads, a checkpoint every 1000 pages of 4 KiB
-/// keeps it about this large.
+/// Size in bytes to which SQLite truncates its write-ahead log when it starts the log again. A long
+/// read lets the log grow, and without this limit it would keep that size. Without long reads, a
+/// checkpoint every 1000 pages of 4 KiB keeps it about this large.
 const WRITE_AHEAD_LIMIT: &str = "4194304";
 
-/// Longest time for each check of a PostgreSQL server at the start. It takes milliseconds, or `lock_timeout` if somebody has locked a table.
+/// Longest time for each check of a PostgreSQL server at the start. It takes milliseconds, or
+/// `lock_timeout` if somebody has locked a table.
 pub(crate) const CHECK_WITHIN: Duration = Duration::from_secs(10);
 
 /// The database that a URL names.
@@ -73,7 +88,9 @@ pub(crate) enum Place {
 #[must_use]
 pub fn missing_file(url: &str) -> Option<PathBuf> {
     match Place::of(url) {
-        Ok(Place::Sqlite(file)) if !file.exists() => Some(std::path::absolute(&file).unwrap_or(file)),
+        Ok(Place::Sqlite(file)) if !file.exists() => {
+            Some(std::path::absolute(&file).unwrap_or(file))
+        }
         Ok(_) | Err(_) => None,
     }
 }
@@ -83,10 +100,15 @@ pub fn missing_file(url: &str) -> Option<PathBuf> {
 /// # Errors
 /// The URL is wrong. The message says how, and contains no password.
 pub fn options(url: &str) -> Result<ConnectOptions, ConnectError> {
-    Ok(ConnectOptions::new(if is_postgres(url) { postgres_url::for_sqlx(url).map_err(ConnectError::Url)? } else { url.into() }))
+    Ok(ConnectOptions::new(if is_postgres(url) {
+        postgres_url::for_sqlx(url).map_err(ConnectError::Url)?
+    } else {
+        url.into()
+    }))
 }
 
-/// Returns the options of one connection to PostgreSQL. Each call reads the password file (`PGPASSFILE`) anew.
+/// Returns the options of one connection to PostgreSQL. Each call reads the password file
+/// (`PGPASSFILE`) anew.
 ///
 /// # Errors
 /// As [`options`].
@@ -99,15 +121,20 @@ pub fn postgres_options(url: &str) -> Result<PgConnectOptions, ConnectError> {
 /// # Errors
 /// One line for the user, if the file does not exist.
 pub fn require_file(url: &str) -> Result<(), String> {
-    missing_file(url).map_or(Ok(()), |file| Err(format!("there is no database {}; set DATABASE_URL as for the server", file.display())))
+    missing_file(url).map_or(Ok(()), |file| {
+        Err(format!("there is no database {}; set DATABASE_URL as for the server", file.display()))
+    })
 }
 
-/// Opens a pool. It waits up to `timeout` if the server does not listen yet, and for as long as another process has
-/// locked a SQLite file.
+/// Opens a pool. It waits up to `timeout` if the server does not listen yet, and for as long as
+/// another process has locked a SQLite file.
 ///
 /// # Errors
 /// [`ConnectError`]; no connection stays open.
-pub async fn open(mut options: ConnectOptions, timeout: Duration) -> Result<DatabaseConnection, ConnectError> {
+pub async fn open(
+    mut options: ConnectOptions,
+    timeout: Duration,
+) -> Result<DatabaseConnection, ConnectError> {
     let url = &options.get_url().to_owned();
     let place = Place::of(url)?;
     options.acquire_timeout(timeout).connect_timeout(timeout).sqlx_logging(false);
@@ -119,7 +146,8 @@ pub async fn open(mut options: ConnectOptions, timeout: Duration) -> Result<Data
         }
         if let Some(folder) = file.parent() {
             // `mode=rwc` creates the file, but not its folder.
-            std::fs::create_dir_all(folder).map_err(|error| ConnectError::Folder(folder.to_owned(), error))?;
+            std::fs::create_dir_all(folder)
+                .map_err(|error| ConnectError::Folder(folder.to_owned(), error))?;
         }
         if let Some((file, reason)) = unusable(file) {
             return Err(ConnectError::Unreachable { place: file.display().to_string(), reason });
@@ -130,18 +158,21 @@ pub async fn open(mut options: ConnectOptions, timeout: Duration) -> Result<Data
         options.map_sqlx_sqlite_opts(move |o| {
             o.pragma("journal_mode", "WAL")
                 .pragma("synchronous", "FULL")
-                // On macOS, the data is on the disk only with these two. Elsewhere they change nothing.
+                // On macOS, the data is on the disk only with these two. Elsewhere they change
+                // nothing.
                 .pragma("fullfsync", "ON")
                 .pragma("checkpoint_fullfsync", "ON")
                 .pragma("foreign_keys", "ON")
                 .pragma("journal_size_limit", WRITE_AHEAD_LIMIT)
                 .busy_timeout(timeout)
         });
-        // Two kinds of connections are closed and replaced here. When the disk is full, SQLite ends a transaction by
-        // itself; sqlx does not notice, and would treat every later transaction as part of one that never commits. And
-        // if the file was moved or replaced, an old connection would write to a file that nobody reads.
+        // Two kinds of connections are closed and replaced here. When the disk is full, SQLite ends
+        // a transaction by itself; sqlx does not notice, and would treat every later transaction as
+        // part of one that never commits. And if the file was moved or replaced, an old connection
+        // would write to a file that nobody reads.
         options.map_sqlx_sqlite_before_acquire(move |connection, session| {
-            let usable = !connection.is_in_transaction() && opened.is_current(identity(&file), session.age);
+            let usable =
+                !connection.is_in_transaction() && opened.is_current(identity(&file), session.age);
             Box::pin(async move { Ok(usable) })
         });
     }
@@ -150,18 +181,29 @@ pub async fn open(mut options: ConnectOptions, timeout: Duration) -> Result<Data
         .with_max_delay(Duration::from_millis(200))
         .with_jitter()
         .without_max_times();
-    // Only SQLite reports these errors. `busy_timeout` does not apply while another process switches a new file to a
-    // write-ahead log.
-    let is_locked = |error: &DbErr| matches!(place, Place::Sqlite(_)) && (is_busy(error) || is_timeout(error) || is_replaced(error));
-    let connection = match (|| Database::connect(options.clone())).retry(backoff).when(is_locked).await {
-        Ok(connection) => connection,
-        Err(error) => return Err(place.unreachable(&error).await),
+    // Only SQLite reports these errors. `busy_timeout` does not apply while another process
+    // switches a new file to a write-ahead log.
+    let is_locked = |error: &DbErr| {
+        matches!(place, Place::Sqlite(_))
+            && (is_busy(error) || is_timeout(error) || is_replaced(error))
     };
+    let connection =
+        match (|| Database::connect(options.clone())).retry(backoff).when(is_locked).await {
+            Ok(connection) => connection,
+            Err(error) => return Err(place.unreachable(&error).await),
+        };
     if let Place::Postgres(options) = &place {
-        let check = server::check(options, Sessions::of(url), backoff.with_total_delay(Some(timeout)));
+        let check =
+            server::check(options, Sessions::of(url), backoff.with_total_delay(Some(timeout)));
         // The network may forget this connection too, and the start would wait forever.
-        let silent = || ConnectError::Unreachable { place: server::address(options), reason: "it does not respond".into() };
-        if let Err(error) = tokio::time::timeout(timeout + CHECK_WITHIN, check).await.unwrap_or_else(|_elapsed| Err(silent())) {
+        let silent = || ConnectError::Unreachable {
+            place: server::address(options),
+            reason: "it does not respond".into(),
+        };
+        if let Err(error) = tokio::time::timeout(timeout + CHECK_WITHIN, check)
+            .await
+            .unwrap_or_else(|_elapsed| Err(silent()))
+        {
             let _ = connection.close().await;
             return Err(error);
         }
@@ -192,9 +234,12 @@ impl Place {
         if url.contains("mode=ro") || url.contains("immutable=") {
             return Err(ConnectError::ReadOnly);
         }
-        let options = url.parse::<SqliteConnectOptions>().map_err(|error| unreadable(url, &error))?;
+        let options =
+            url.parse::<SqliteConnectOptions>().map_err(|error| unreadable(url, &error))?;
         let file = options.get_filename();
-        if file.file_name().is_none() || url.split('?').next().is_some_and(|path| path.ends_with('/')) {
+        if file.file_name().is_none()
+            || url.split('?').next().is_some_and(|path| path.ends_with('/'))
+        {
             return Err(ConnectError::Url("it does not name a file".into()));
         }
         Ok(Self::Sqlite(file.to_owned()))
@@ -203,7 +248,10 @@ impl Place {
     /// The pool reports only a timeout. For PostgreSQL, one more attempt finds out the reason.
     async fn unreachable(&self, error: &DbErr) -> ConnectError {
         match self {
-            Self::Sqlite(file) => ConnectError::Unreachable { place: file.display().to_string(), reason: reason(error) },
+            Self::Sqlite(file) => ConnectError::Unreachable {
+                place: file.display().to_string(),
+                reason: reason(error),
+            },
             Self::Postgres(options) => {
                 let place = server::address(options);
                 let tried = tokio::time::timeout(Duration::from_secs(2), options.connect()).await;
@@ -230,10 +278,13 @@ fn is_postgres(url: &str) -> bool {
     url.starts_with("postgres://") || url.starts_with("postgresql://")
 }
 
-/// Uses the message of sqlx only if it repeats no part of the URL, because that part may be a password.
+/// Uses the message of sqlx only if it repeats no part of the URL, because that part may be a
+/// password.
 fn unreadable(url: &str, error: &sqlx::Error) -> ConnectError {
     let message = message(error);
-    let repeats = url.split([':', '/', '@', '?', '&', '=']).any(|part| part.len() > 2 && message.contains(part));
+    let repeats = url
+        .split([':', '/', '@', '?', '&', '='])
+        .any(|part| part.len() > 2 && message.contains(part));
     ConnectError::Url(if repeats { "a part of it is unknown".into() } else { message })
 }
 
@@ -255,7 +306,8 @@ pub(crate) fn is_busy(error: &DbErr) -> bool {
 /// SQLITE_BUSY and its extended codes. PostgreSQL's codes are longer.
 pub(crate) fn is_locked_file(error: &sqlx::Error) -> bool {
     const BUSY: i32 = 5;
-    let code = error.as_database_error().and_then(|error| error.code()).filter(|code| code.len() < 5);
+    let code =
+        error.as_database_error().and_then(|error| error.code()).filter(|code| code.len() < 5);
     code.and_then(|code| code.parse::<i32>().ok()).is_some_and(|code| code & 0xff == BUSY)
 }
 
@@ -294,18 +346,31 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let [file, new] = ["x.db", "new.db"].map(|name| folder.path().join(name));
         let create = async |file: &PathBuf, table: &str| {
-            let mut database = SqliteConnectOptions::new().filename(file).create_if_missing(true).connect().await.unwrap();
-            sqlx::raw_sql(sqlx::AssertSqlSafe(format!("CREATE TABLE {table} (x)"))).execute(&mut database).await.unwrap();
+            let mut database = SqliteConnectOptions::new()
+                .filename(file)
+                .create_if_missing(true)
+                .connect()
+                .await
+                .unwrap();
+            sqlx::raw_sql(sqlx::AssertSqlSafe(format!("CREATE TABLE {table} (x)")))
+                .execute(&mut database)
+                .await
+                .unwrap();
             database
         };
         let mut old = create(&file, "old").await;
         create(&new, "new").await.close().await.unwrap();
         sqlx::raw_sql("BEGIN EXCLUSIVE").execute(&mut old).await.unwrap();
         let is_opened = || {
-            let open = std::fs::read_dir("/proc/self/fd").unwrap().filter_map(|entry| std::fs::read_link(entry.ok()?.path()).ok());
+            let open = std::fs::read_dir("/proc/self/fd")
+                .unwrap()
+                .filter_map(|entry| std::fs::read_link(entry.ok()?.path()).ok());
             open.filter(|opened| *opened == file).count() > 1
         };
-        let opening = open(ConnectOptions::new(format!("sqlite://{}", file.display())), Duration::from_secs(60));
+        let opening = open(
+            ConnectOptions::new(format!("sqlite://{}", file.display())),
+            Duration::from_secs(60),
+        );
         let replace = async {
             while !is_opened() {
                 tokio::task::yield_now().await;
@@ -319,10 +384,19 @@ mod tests {
 
     #[test]
     fn addresses_as_providers_print_them_are_read() {
-        let options = postgres_options("postgresql://a%3Fb:c%23d@[::1]:6432/x?connect_timeout=10&channel_binding=prefer").unwrap();
-        assert_eq!((options.get_username(), options.get_host(), options.get_port()), ("a?b", "::1", 6432));
+        let options = postgres_options(
+            "postgresql://a%3Fb:c%23d@[::1]:6432/x?connect_timeout=10&channel_binding=prefer",
+        )
+        .unwrap();
+        assert_eq!(
+            (options.get_username(), options.get_host(), options.get_port()),
+            ("a?b", "::1", 6432)
+        );
         assert_eq!(server::address(&options), "[::1]:6432");
-        assert_eq!(postgres_options("postgres://localhost/x?user=app@server").unwrap().get_username(), "app@server");
+        assert_eq!(
+            postgres_options("postgres://localhost/x?user=app@server").unwrap().get_username(),
+            "app@server"
+        );
     }
 
     #[test]
@@ -341,10 +415,19 @@ mod tests {
             ("postgres://user:1/s3cret@localhost", "/ as %2F"),
             ("postgres://user:a@s3cret/b@localhost/x", "/ as %2F"),
             ("postgres://user@localhost/x?password=a&s3cret", "& as %26"),
-            ("postgres://user:s3cret@localhost/x?channel_binding=require", "remove channel_binding and set sslmode=verify-full"),
-            ("postgres://user:s3cret@localhost/x?sslmode=require&sslrootcert=system", "needs sslmode=verify-full"),
+            (
+                "postgres://user:s3cret@localhost/x?channel_binding=require",
+                "remove channel_binding and set sslmode=verify-full",
+            ),
+            (
+                "postgres://user:s3cret@localhost/x?sslmode=require&sslrootcert=system",
+                "needs sslmode=verify-full",
+            ),
             ("postgres://user@one:5432,two:5432/x", "cannot be read"),
-            ("postgres://user@localhost/x?target_session_attrs=read-write", "target_session_attrs is unknown"),
+            (
+                "postgres://user@localhost/x?target_session_attrs=read-write",
+                "target_session_attrs is unknown",
+            ),
             ("sqlite::memory:", "in-memory"),
             ("sqlite://x.db?mode=memory", "in-memory"),
             ("sqlite://x.db?mode=ro", "read-only"),
@@ -357,6 +440,10 @@ mod tests {
             assert!(!error.contains("s3cret"), "{url}: {error}");
         }
         assert!(Place::of("sqlite://data/reservations.db?mode=rwc").is_ok());
-        assert!(Place::of("postgresql:///x?host=/run/postgresql&options=-c%20search_path%3Dy&options[geqo]=off").is_ok());
+        assert!(
+            Place::of(
+                "postgresql:///x?host=/run/postgresql&options=-c%20search_path%3Dy&options[geqo]=off"
+            ).is_ok()
+        );
     }
 }

@@ -1,8 +1,10 @@
 //! The schema, one file per migration. Never change the SQL of a migration that was released.
 //!
-//! Any number of processes may call [`up`] at once. All pending migrations run in one transaction, which begins as a
-//! writer (SQLite) or takes an advisory lock (PostgreSQL). The other processes wait for it and then find nothing to do.
-//! On PostgreSQL, a role that may not change the schema can start the service if the schema is complete.
+//! Any number of processes may call [`up`] at once. All pending migrations run in one transaction,
+//! which begins as a writer (SQLite) or takes an advisory lock (PostgreSQL). The other processes
+//! wait for it and then find nothing to do.
+//! On PostgreSQL, a role that may not change the schema can start the service if the schema is
+//! complete.
 
 use backon::{ConstantBuilder, Retryable as _};
 use sea_orm_migration::prelude::*;
@@ -31,11 +33,13 @@ pub use program::{arguments, terminal};
 /// An arbitrary number. Every process of this service must use the same one.
 const ADVISORY_LOCK: i64 = 0x7265_7365_7276_6501;
 
-/// Locks the tables that grow against a vacuum. Requests do not queue behind this lock, so it may wait longer than `deadlock_timeout`, after which
-/// PostgreSQL cancels an autovacuum. The stronger locks of a migration wait only briefly, and would fail until the vacuum is over.
+/// Locks the tables that grow against a vacuum. Requests do not queue behind this lock, so it may
+/// wait longer than `deadlock_timeout`, after which PostgreSQL cancels an autovacuum. The stronger
+/// locks of a migration wait only briefly, and would fail until the vacuum is over.
 const KEEP_VACUUM_AWAY: &str = "DO $$ DECLARE name text; BEGIN
     FOR name IN SELECT tablename FROM pg_tables WHERE schemaname = current_schema() AND tablename IN
-        ('attempt_journal', 'booking_reference', 'idempotency_key', 'reservation', 'webhook_event') ORDER BY tablename
+        ('attempt_journal', 'booking_reference', 'idempotency_key', 'reservation', \
+          'webhook_event') ORDER BY tablename
     LOOP
         EXECUTE format('LOCK TABLE %I IN SHARE UPDATE EXCLUSIVE MODE', name);
     END LOOP;
@@ -60,38 +64,51 @@ pub enum MigrateError {
     )]
     MayNotChange(String),
     /// The schema is complete.
-    #[error("the database role may not use the tables ({0}): it needs SELECT, INSERT, UPDATE and DELETE on all of them")]
+    #[error(
+        "the database role may not use the tables ({0}): it needs SELECT, INSERT, UPDATE and \
+         DELETE on all of them"
+    )]
     MayNotUse(String),
     #[error("the schema cannot be brought up to date: {0}")]
     Database(#[from] DbErr),
 }
 
-/// Applies all pending migrations. A crash leaves the schema unchanged. It waits as long as somebody else has locked the
-/// database, but each try only briefly, because requests queue behind a migration that waits for a lock.
+/// Applies all pending migrations. A crash leaves the schema unchanged. It waits as long as
+/// somebody else has locked the database, but each try only briefly, because requests queue behind
+/// a migration that waits for a lock.
 ///
 /// # Errors
 /// [`MigrateError`]; the schema is unchanged.
 pub async fn up(db: &DatabaseConnection, sessions: Sessions) -> Result<(), MigrateError> {
-    let meets_a_lock = |error: &MigrateError| matches!(error, MigrateError::Database(error) if is_locked(error));
+    let meets_a_lock =
+        |error: &MigrateError| matches!(error, MigrateError::Database(error) if is_locked(error));
     (|| try_up(db, sessions)).retry(UNTIL_FREE).when(meets_a_lock).await
 }
 
-const UNTIL_FREE: ConstantBuilder = ConstantBuilder::new().with_delay(Duration::from_millis(250)).without_max_times();
+const UNTIL_FREE: ConstantBuilder =
+    ConstantBuilder::new().with_delay(Duration::from_millis(250)).without_max_times();
 
 async fn try_up(db: &DatabaseConnection, sessions: Sessions) -> Result<(), MigrateError> {
     let ready = match db.get_database_backend() {
         // The network may forget this connection, and the start would wait forever.
-        DatabaseBackend::Postgres => timeout(CHECK_WITHIN, is_ready(db, sessions)).await.unwrap_or_else(|_elapsed| Err(silent()))?,
+        DatabaseBackend::Postgres => timeout(CHECK_WITHIN, is_ready(db, sessions))
+            .await
+            .unwrap_or_else(|_elapsed| Err(silent()))?,
         _ => is_ready(db, sessions).await?,
     };
-    if ready { Ok(()) } else { apply(db, sessions, None).await.map_err(|error| may_not_change(db, error)) }
+    if ready {
+        Ok(())
+    } else {
+        apply(db, sessions, None).await.map_err(|error| may_not_change(db, error))
+    }
 }
 
 fn silent() -> MigrateError {
     DbErr::Conn(RuntimeErr::Internal("the server does not respond".into())).into()
 }
 
-/// Whether the schema is complete and this role may use it. A complete schema is repaired if a restore has left out a trigger.
+/// Whether the schema is complete and this role may use it. A complete schema is repaired if a
+/// restore has left out a trigger.
 async fn is_ready(db: &DatabaseConnection, sessions: Sessions) -> Result<bool, MigrateError> {
     let tx = sessions.begin(db).await?;
     if db.get_database_backend() == DatabaseBackend::Postgres {
@@ -100,14 +117,17 @@ async fn is_ready(db: &DatabaseConnection, sessions: Sessions) -> Result<bool, M
     }
     let complete = is_complete(&tx).await?;
     if complete {
-        can_write(&tx, "UPDATE idempotency_key SET attempt = attempt WHERE false").await.map_err(|error| may_not_use(db, error))?;
+        can_write(&tx, "UPDATE idempotency_key SET attempt = attempt WHERE false")
+            .await
+            .map_err(|error| may_not_use(db, error))?;
         event_trigger::repair(&tx).await.map_err(|error| may_not_use(db, error))?;
     }
     tx.commit().await?;
     Ok(complete)
 }
 
-/// Applies the oldest `steps` pending migrations. Tests use it to get the schema of an earlier release.
+/// Applies the oldest `steps` pending migrations. Tests use it to get the schema of an earlier
+/// release.
 ///
 /// # Errors
 /// The error of the database; the schema is unchanged.
@@ -117,16 +137,27 @@ pub async fn up_to(db: &DatabaseConnection, steps: u32) -> Result<(), DbErr> {
 
 /// Whether a statement waited for a lock longer than `lock_timeout` or `busy_timeout` allows.
 fn is_locked(error: &DbErr) -> bool {
-    connect::is_busy(error) || connect::cause(error).and_then(|error| error.as_database_error()?.code()).as_deref() == Some("55P03")
+    connect::is_busy(error)
+        || connect::cause(error).and_then(|error| error.as_database_error()?.code()).as_deref()
+            == Some("55P03")
 }
 
-async fn apply(db: &DatabaseConnection, sessions: Sessions, steps: Option<u32>) -> Result<(), DbErr> {
+async fn apply(
+    db: &DatabaseConnection,
+    sessions: Sessions,
+    steps: Option<u32>,
+) -> Result<(), DbErr> {
     let tx = sessions.begin(db).await?;
     if db.get_database_backend() == DatabaseBackend::Postgres {
         // A machine may vanish in the middle of this. Then the locks are free again after a minute.
         tx.execute_unprepared("SET LOCAL idle_in_transaction_session_timeout = '60s'").await?;
         let lock = "SELECT pg_advisory_xact_lock($1)";
-        tx.execute_raw(Statement::from_sql_and_values(DatabaseBackend::Postgres, lock, [ADVISORY_LOCK.into()])).await?;
+        tx.execute_raw(Statement::from_sql_and_values(
+            DatabaseBackend::Postgres,
+            lock,
+            [ADVISORY_LOCK.into()],
+        ))
+        .await?;
         tx.execute_unprepared(KEEP_VACUUM_AWAY).await?;
     }
     Migrator::up(&tx, steps).await?;
@@ -142,11 +173,12 @@ async fn can_write(db: &impl ConnectionTrait, statement: &str) -> Result<(), DbE
     db.execute_unprepared(statement).await.map(|_| ())
 }
 
-/// Whether every migration of this release is applied. This needs neither the lock nor any right except to read.
+/// Whether every migration of this release is applied. This needs neither the lock nor any right
+/// except to read.
 /// Migrations that another process is applying are not visible yet.
 ///
-/// The schema may have migrations of the next release too. They remove nothing that this release needs, so that it can
-/// start again in the middle of an upgrade, or after it to go back.
+/// The schema may have migrations of the next release too. They remove nothing that this release
+/// needs, so that it can start again in the middle of an upgrade, or after it to go back.
 async fn is_complete(db: &impl ConnectionTrait) -> Result<bool, MigrateError> {
     let applied = applied(db).await.map_err(|error| may_not_use(db, error))?;
     Ok(Migrator::migrations().iter().all(|migration| applied.contains(migration.name())))
@@ -158,13 +190,20 @@ async fn applied(db: &impl ConnectionTrait) -> Result<BTreeSet<String>, DbErr> {
     let ask = async |sql: &str| db.query_all_raw(Statement::from_string(backend, sql)).await;
     let table = match backend {
         // Another application may have such a table in a later schema of the search path.
-        DatabaseBackend::Postgres => "SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = 'seaql_migrations'",
+        DatabaseBackend::Postgres => {
+            "SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = \
+             'seaql_migrations'"
+        }
         _ => "SELECT 1 FROM sqlite_master WHERE name = 'seaql_migrations'",
     };
     if ask(table).await?.is_empty() {
         return Ok(BTreeSet::new());
     }
-    ask("SELECT version FROM seaql_migrations").await?.iter().map(|row| row.try_get("", "version")).collect()
+    ask("SELECT version FROM seaql_migrations")
+        .await?
+        .iter()
+        .map(|row| row.try_get("", "version"))
+        .collect()
 }
 
 fn may_not_change(db: &impl ConnectionTrait, error: DbErr) -> MigrateError {
@@ -180,19 +219,24 @@ fn may_not_use(db: &impl ConnectionTrait, error: DbErr) -> MigrateError {
     permission_error(db, &error).map_or(MigrateError::Database(error), MigrateError::MayNotUse)
 }
 
-/// Returns the message if the role lacks a right. PostgreSQL sends 3F000 if the role may see no schema at all.
+/// Returns the message if the role lacks a right. PostgreSQL sends 3F000 if the role may see no
+/// schema at all.
 fn permission_error(db: &impl ConnectionTrait, error: &DbErr) -> Option<String> {
     let error = connect::cause(error)?.as_database_error()?;
     let lacks_right = matches!(error.code().as_deref(), Some("42501" | "3F000"));
-    (lacks_right && db.get_database_backend() == DatabaseBackend::Postgres).then(|| error.message().to_owned())
+    (lacks_right && db.get_database_backend() == DatabaseBackend::Postgres)
+        .then(|| error.message().to_owned())
 }
 
-/// Returns the name of every migration, oldest first, and whether it is applied. Migrations of a newer release are
-/// among them if they are applied.
+/// Returns the name of every migration, oldest first, and whether it is applied. Migrations of a
+/// newer release are among them if they are applied.
 ///
 /// # Errors
 /// The error of the database.
-pub async fn status(db: &DatabaseConnection, sessions: Sessions) -> Result<Vec<(String, bool)>, DbErr> {
+pub async fn status(
+    db: &DatabaseConnection,
+    sessions: Sessions,
+) -> Result<Vec<(String, bool)>, DbErr> {
     let tx = (|| sessions.begin(db)).retry(UNTIL_FREE).when(is_locked).await?;
     let applied = applied(&tx).await?;
     tx.rollback().await?;
@@ -200,7 +244,8 @@ pub async fn status(db: &DatabaseConnection, sessions: Sessions) -> Result<Vec<(
     Ok(applied.union(&own).map(|name| (name.clone(), applied.contains(name))).collect())
 }
 
-/// Whether no release has ever used this database. It is false if the database cannot be asked: [`up`] says why.
+/// Whether no release has ever used this database. It is false if the database cannot be asked:
+/// [`up`] says why.
 pub async fn is_empty(db: &DatabaseConnection, sessions: Sessions) -> bool {
     let status = match db.get_database_backend() {
         DatabaseBackend::Postgres => timeout(CHECK_WITHIN, status(db, sessions)).await.ok(),
@@ -209,9 +254,10 @@ pub async fn is_empty(db: &DatabaseConnection, sessions: Sessions) -> bool {
     matches!(status, Some(Ok(migrations)) if migrations.iter().all(|(_, applied)| !applied))
 }
 
-/// Runs the same DDL on both databases. `{bytes}`, `{int}` and `{serial}` stand for types that have different names
-/// there, `{bytewise}` compares text by its bytes, and `{table_end}` makes SQLite enforce the types. After `{serial}`, `{never_reused}` keeps SQLite
-/// from giving the number of a deleted row to a new one.
+/// Runs the same DDL on both databases. `{bytes}`, `{int}` and `{serial}` stand for types that have
+/// different names there, `{bytewise}` compares text by its bytes, and `{table_end}` makes SQLite
+/// enforce the types. After `{serial}`, `{never_reused}` keeps SQLite from giving the number of a
+/// deleted row to a new one.
 async fn run(manager: &SchemaManager<'_>, ddl: &[&str]) -> Result<(), DbErr> {
     let names = match manager.get_database_backend() {
         DatabaseBackend::Postgres => [
@@ -232,7 +278,8 @@ async fn run(manager: &SchemaManager<'_>, ddl: &[&str]) -> Result<(), DbErr> {
         ],
     };
     for statement in ddl {
-        let sql = names.iter().fold((*statement).to_owned(), |sql, (name, here)| sql.replace(name, here));
+        let sql =
+            names.iter().fold((*statement).to_owned(), |sql, (name, here)| sql.replace(name, here));
         manager.get_connection().execute_unprepared(&sql).await?;
     }
     Ok(())

@@ -13,10 +13,24 @@ use std::time::Duration;
 #[command(version)]
 struct Arguments {
     /// Database to migrate: `sqlite://FILE?mode=rwc` or `postgres://USER@HOST/NAME`
-    #[arg(long, env = "DATABASE_URL", default_value = "sqlite://data/reservations.db?mode=rwc", hide_env_values = true, global = true)]
+    #[arg(
+        long,
+        env = "DATABASE_URL",
+        default_value = "sqlite://data/reservations.db?mode=rwc",
+        hide_env_values = true,
+        global = true
+    )]
     database_url: String,
     /// Longest time to wait for the database
-    #[arg(long, env = "DATABASE_ACQUIRE_TIMEOUT", default_value = "5s", value_parser = humantime::parse_duration, global = true)]
+    #[
+        arg(
+            long,
+            env = "DATABASE_ACQUIRE_TIMEOUT",
+            default_value = "5s",
+            value_parser = humantime::parse_duration,
+            global = true
+        )
+    ]
     database_acquire_timeout: Duration,
     #[command(subcommand)]
     command: MigrationCommand,
@@ -42,6 +56,11 @@ async fn parse_and_run() -> ExitCode {
 
 async fn run(arguments: Arguments) -> Result<(), Box<dyn Error>> {
     let mut stop = StopSignal::receive()?;
-    show(&arguments.command.run(&arguments.database_url, arguments.database_acquire_timeout, &mut stop).await?);
+    show(
+        &arguments
+            .command
+            .run(&arguments.database_url, arguments.database_acquire_timeout, &mut stop)
+            .await?,
+    );
     Ok(())
 }

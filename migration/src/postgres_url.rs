@@ -4,7 +4,8 @@
 
 use std::path::PathBuf;
 
-/// sqlx reads these parameters. It would ignore any other and log its value, which may be a misspelled password.
+/// sqlx reads these parameters. It would ignore any other and log its value, which may be a
+/// misspelled password.
 const OF_SQLX: [&str; 18] = [
     "application_name",
     "dbname",
@@ -30,28 +31,41 @@ const ONLY_OF_LIBPQ: [&str; 2] = ["channel_binding", "connect_timeout"];
 const SSL_MODE: [&str; 2] = ["sslmode", "ssl-mode"];
 const ROOT_CERTIFICATE: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 
-const ESCAPE: &str = "in a password or a name, write ? as %3F, # as %23, / as %2F, @ as %40 and & as %26";
+const ESCAPE: &str =
+    "in a password or a name, write ? as %3F, # as %23, / as %2F, @ as %40 and & as %26";
 
 /// Returns the URL for sqlx, or what is wrong with it.
 pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     let (base, query) = url.split_once('?').unwrap_or((url, ""));
-    let (authority, path) = base.split_once("://").map(|(_, rest)| rest.split_once('/').unwrap_or((rest, ""))).unwrap_or_default();
-    let mut parameters: Vec<(&str, &str)> =
-        query.split('&').filter(|pair| !pair.is_empty()).map(|pair| pair.split_once('=').unwrap_or((pair, ""))).collect();
-    // An unescaped character in a password ends the authority early, so the `@` before the host comes later.
-    if url.contains('#') || (path.contains('@') && (path.contains('/') || !authority.contains('@'))) {
+    let (authority, path) = base
+        .split_once("://")
+        .map(|(_, rest)| rest.split_once('/').unwrap_or((rest, "")))
+        .unwrap_or_default();
+    let mut parameters: Vec<(&str, &str)> = query
+        .split('&')
+        .filter(|pair| !pair.is_empty())
+        .map(|pair| pair.split_once('=').unwrap_or((pair, "")))
+        .collect();
+    // An unescaped character in a password ends the authority early, so the `@` before the host
+    // comes later.
+    if url.contains('#') || (path.contains('@') && (path.contains('/') || !authority.contains('@')))
+    {
         return Err(ESCAPE.into());
     }
     if let Some(at) = parameters.iter().position(|(name, _)| !is_known(name)) {
-        let may_be_secret = query.contains('@') || parameters[..at].iter().any(|(name, _)| *name == "password");
+        let may_be_secret =
+            query.contains('@') || parameters[..at].iter().any(|(name, _)| *name == "password");
         return Err(if may_be_secret {
             format!("one of its parameters is unknown; {ESCAPE}")
         } else {
             format!("its parameter {} is unknown", parameters[at].0)
         });
     }
-    if value(&parameters, &["channel_binding"]).is_some_and(|wanted| !matches!(wanted, "prefer" | "disable")) {
-        return Err("channel binding is not supported: remove channel_binding and set sslmode=verify-full, which also proves \
+    if value(&parameters, &["channel_binding"])
+        .is_some_and(|wanted| !matches!(wanted, "prefer" | "disable"))
+    {
+        return Err("channel binding is not supported: remove channel_binding and set \
+             sslmode=verify-full, which also proves \
              that the server is the right one"
             .into());
     }
@@ -63,21 +77,30 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         parameters.insert(0, ("host", address));
     }
 
-    let setting = |names: &[&str], variable| value(&parameters, names).map(str::to_owned).or_else(|| environment(variable));
+    let setting = |names: &[&str], variable| {
+        value(&parameters, names).map(str::to_owned).or_else(|| environment(variable))
+    };
     let roots = match setting(&ROOT_CERTIFICATE, "PGSSLROOTCERT").as_deref() {
         Some("system") if setting(&SSL_MODE, "PGSSLMODE").as_deref() != Some("disable") => {
-            // As in libpq: anybody can get a certificate from a public authority, so only the name in it proves something.
+            // As in libpq: anybody can get a certificate from a public authority, so only the name
+            // in it proves something.
             if setting(&SSL_MODE, "PGSSLMODE").is_some_and(|mode| mode != "verify-full") {
                 return Err("sslrootcert=system needs sslmode=verify-full".into());
             }
             parameters.push(("sslmode", "verify-full"));
-            let file = environment("SSL_CERT_FILE").map(PathBuf::from).or_else(|| openssl_probe::probe().cert_file);
-            Some(file.ok_or("sslrootcert=system, but this machine has no file of certificates: name one in SSL_CERT_FILE")?)
+            let file = environment("SSL_CERT_FILE")
+                .map(PathBuf::from)
+                .or_else(|| openssl_probe::probe().cert_file);
+            Some(file.ok_or(
+                "sslrootcert=system, but this machine has no file of certificates: name one in \
+                     SSL_CERT_FILE",
+            )?)
         }
         Some(_) => None,
         None => environment("SSL_CERT_FILE").map(PathBuf::from),
     };
-    let roots: Option<String> = roots.map(|file| form_urlencoded::byte_serialize(file.as_os_str().as_encoded_bytes()).collect());
+    let roots: Option<String> = roots
+        .map(|file| form_urlencoded::byte_serialize(file.as_os_str().as_encoded_bytes()).collect());
     if let Some(file) = &roots {
         parameters.retain(|(name, _)| !ROOT_CERTIFICATE.contains(name));
         parameters.push(("sslrootcert", file));

@@ -1,4 +1,5 @@
-//! Checks at the start of a program whether a PostgreSQL server, or the connection pooler in front of it, is suitable.
+//! Checks at the start of a program whether a PostgreSQL server, or the connection pooler in front
+//! of it, is suitable.
 
 use std::collections::HashSet;
 
@@ -12,13 +13,24 @@ use crate::session::Sessions;
 /// The migrations use `CREATE OR REPLACE TRIGGER`.
 const OLDEST_VERSION: i32 = 14;
 
-/// The major version, the encoding, the schema in which new tables are made, and the schema in which our statements would find their tables.
-const DESCRIBE: &str = "SELECT current_setting('server_version_num')::int / 10000, current_setting('server_encoding'), current_schema()::text, \
-     (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace WHERE pg_class.oid = to_regclass('idempotency_key') \
-      AND EXISTS (SELECT FROM pg_class AS own WHERE own.relnamespace = pg_namespace.oid AND own.relname = 'seaql_migrations'))";
+/// The major version, the encoding, the schema in which new tables are made, and the schema in
+/// which our statements would find their tables.
+const DESCRIBE: &str = "SELECT current_setting('server_version_num')::int / 10000, \
+     current_setting('server_encoding'), current_schema()::text, \
+     (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace \
+     WHERE pg_class.oid = to_regclass('idempotency_key') \
+      AND EXISTS (SELECT FROM pg_class AS own WHERE own.relnamespace = pg_namespace.oid AND \
+      own.relname = 'seaql_migrations'))";
 
-pub(crate) async fn check(options: &PgConnectOptions, sessions: Sessions, backoff: ExponentialBuilder) -> Result<(), ConnectError> {
-    let unreachable = |error: sqlx::Error| ConnectError::Unreachable { place: address(options), reason: message(&error) };
+pub(crate) async fn check(
+    options: &PgConnectOptions,
+    sessions: Sessions,
+    backoff: ExponentialBuilder,
+) -> Result<(), ConnectError> {
+    let unreachable = |error: sqlx::Error| ConnectError::Unreachable {
+        place: address(options),
+        reason: message(&error),
+    };
     // All connections may be in use for a moment.
     let mut one = (|| options.connect()).retry(backoff).await.map_err(unreachable)?;
     let problem = find_problem(&mut one, options, sessions).await;
@@ -31,28 +43,41 @@ pub(crate) fn address(options: &PgConnectOptions) -> String {
     if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
-/// Uses no prepared statements, because behind a pooler the next statement may run in another session.
-async fn find_problem(one: &mut PgConnection, options: &PgConnectOptions, sessions: Sessions) -> Result<Option<ConnectError>, sqlx::Error> {
-    let unsuitable = |reason| Ok(Some(ConnectError::Unreachable { place: address(options), reason }));
+/// Uses no prepared statements, because behind a pooler the next statement may run in another
+/// session.
+async fn find_problem(
+    one: &mut PgConnection,
+    options: &PgConnectOptions,
+    sessions: Sessions,
+) -> Result<Option<ConnectError>, sqlx::Error> {
+    let unsuitable =
+        |reason| Ok(Some(ConnectError::Unreachable { place: address(options), reason }));
     let server = sqlx::raw_sql(DESCRIBE).fetch_one(&mut *one).await?;
     let (version, encoding): (i32, String) = (server.try_get(0)?, server.try_get(1)?);
     if version < OLDEST_VERSION {
-        return unsuitable(format!("it runs PostgreSQL {version}, but this service needs {OLDEST_VERSION} or later"));
+        return unsuitable(format!(
+            "it runs PostgreSQL {version}, but this service needs {OLDEST_VERSION} or later"
+        ));
     }
     if encoding != "UTF8" {
         return Ok(Some(ConnectError::Encoding(encoding)));
     }
-    // Those tables may be another deployment's, or ours from before somebody made the first schema. New, empty ones would book every key again.
-    if let (Some(first), Some(found)) = (server.try_get::<Option<String>, _>(2)?, server.try_get::<Option<String>, _>(3)?)
+    // Those tables may be another deployment's, or ours from before somebody made the first schema.
+    // New, empty ones would book every key again.
+    if let (Some(first), Some(found)) =
+        (server.try_get::<Option<String>, _>(2)?, server.try_get::<Option<String>, _>(3)?)
         && first != found
     {
         return unsuitable(format!(
-            "the search path begins with the schema {first}, but the tables of this service are in {found}: \
+            "the search path begins with the schema {first}, but the tables of this service are in \
+             {found}: \
              set search_path to {found} to use them, or to {first} alone to begin with empty ones"
         ));
     }
     match sqlx::raw_sql("BEGIN").execute(&mut *one).await {
-        Err(error) if message(&error).contains("statement pooling") => return Ok(Some(ConnectError::StatementMode)),
+        Err(error) if message(&error).contains("statement pooling") => {
+            return Ok(Some(ConnectError::StatementMode));
+        }
         begun => begun?,
     };
     sqlx::raw_sql("ROLLBACK").execute(&mut *one).await?;
@@ -62,14 +87,23 @@ async fn find_problem(one: &mut PgConnection, options: &PgConnectOptions, sessio
     Ok(None)
 }
 
-/// Whether two connections use the same session of the server. A pooler reuses the session that it got back last, so
-/// the first try usually shows it. If the transaction of another client comes between, a later try does.
-async fn is_shared(one: &mut PgConnection, options: &PgConnectOptions) -> Result<bool, sqlx::Error> {
+/// Whether two connections use the same session of the server. A pooler reuses the session that it
+/// got back last, so the first try usually shows it. If the transaction of another client comes
+/// between, a later try does.
+async fn is_shared(
+    one: &mut PgConnection,
+    options: &PgConnectOptions,
+) -> Result<bool, sqlx::Error> {
     const TRIES: usize = 8;
     const TOO_MANY_CONNECTIONS: &str = "53300";
     let mut other = match options.connect().await {
-        // PostgreSQL itself counts the second connection, so it would have had a session of its own.
-        Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(TOO_MANY_CONNECTIONS) => return Ok(false),
+        // PostgreSQL itself counts the second connection, so it would have had a session of its
+        // own.
+        Err(sqlx::Error::Database(error))
+            if error.code().as_deref() == Some(TOO_MANY_CONNECTIONS) =>
+        {
+            return Ok(false);
+        }
         connected => connected?,
     };
     let mut seen = HashSet::new();
@@ -77,7 +111,8 @@ async fn is_shared(one: &mut PgConnection, options: &PgConnectOptions) -> Result
     for _ in 0..TRIES {
         seen.insert(session(one).await?);
         sqlx::raw_sql("BEGIN").execute(&mut other).await?;
-        // Without a pooler, `one` keeps its session, so a second session in `seen` also shows that a pooler is there.
+        // Without a pooler, `one` keeps its session, so a second session in `seen` also shows that
+        // a pooler is there.
         shared = seen.contains(&session(&mut other).await?) || seen.len() > 1;
         sqlx::raw_sql("ROLLBACK").execute(&mut other).await?;
         if shared {

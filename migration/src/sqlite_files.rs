@@ -45,12 +45,13 @@ impl OpenedFile {
     }
 }
 
-/// Finds a file that keeps SQLite from working, and the reason: a database that we may only read, or a file beside it
-/// that SQLite cannot use, or that it would overwrite although it belongs to another program. SQLite's own errors do
-/// not name such a file.
+/// Finds a file that keeps SQLite from working, and the reason: a database that we may only read,
+/// or a file beside it that SQLite cannot use, or that it would overwrite although it belongs to
+/// another program. SQLite's own errors do not name such a file.
 pub(crate) fn unusable(database: &Path) -> Option<(PathBuf, String)> {
     // The database is checked first, because SQLite gives the files beside it the same permissions.
-    if refused(database, Access::READ_OK).is_none() && refused(database, Access::WRITE_OK).is_some() {
+    if refused(database, Access::READ_OK).is_none() && refused(database, Access::WRITE_OK).is_some()
+    {
         return Some((database.to_owned(), "it is read-only for this user".into()));
     }
     ["-wal", "-shm", "-journal"].iter().find_map(|suffix| {
@@ -69,7 +70,8 @@ pub(crate) fn unusable(database: &Path) -> Option<(PathBuf, String)> {
     })
 }
 
-/// The reason why we may not use a file. One that is gone by now is no obstacle: another process deletes its journal after each commit.
+/// The reason why we may not use a file. One that is gone by now is no obstacle: another process
+/// deletes its journal after each commit.
 fn refused(file: &Path, wanted: Access) -> Option<io::Error> {
     access(file, wanted).err().filter(|error| *error != Errno::NOENT).map(io::Error::from)
 }
@@ -80,15 +82,17 @@ pub(crate) fn beside(database: &Path, suffix: &str) -> PathBuf {
     name.into()
 }
 
-/// Checks the first bytes (sqlite.org/fileformat2.html, section 4.1). After a power failure they may be zero. Never
-/// open the other files this way: closing one of them would release the locks that this process holds on it.
+/// Checks the first bytes (sqlite.org/fileformat2.html, section 4.1). After a power failure they
+/// may be zero. Never open the other files this way: closing one of them would release the locks
+/// that this process holds on it.
 fn is_write_ahead_log(file: &Path) -> bool {
     let mut magic = [0; 4];
     let read = File::open(file).and_then(|mut file| file.read_exact(&mut magic));
     read.is_err() || matches!(u32::from_be_bytes(magic), 0 | 0x377f_0682 | 0x377f_0683)
 }
 
-/// Returns the ids of other processes that hold a write lock on the database. Only Linux has this information.
+/// Returns the ids of other processes that hold a write lock on the database. Only Linux has this
+/// information.
 pub(crate) fn locked_by(database: &Path) -> Vec<u32> {
     holders(database, &["WRITE"])
 }
@@ -99,21 +103,31 @@ pub(crate) fn used_by(database: &Path) -> Vec<u32> {
 }
 
 fn holders(database: &Path, locks: &[&str]) -> Vec<u32> {
-    let files: Vec<_> = [database.to_owned(), beside(database, "-shm")].iter().filter_map(|file| identity(file)).collect();
+    let files: Vec<_> = [database.to_owned(), beside(database, "-shm")]
+        .iter()
+        .filter_map(|file| identity(file))
+        .collect();
     let lines = std::fs::read_to_string("/proc/locks").unwrap_or_default();
-    let mut holders: Vec<_> = lines.lines().filter_map(|line| holder(line, &files, locks)).filter(|id| *id != std::process::id()).collect();
+    let mut holders: Vec<_> = lines
+        .lines()
+        .filter_map(|line| holder(line, &files, locks))
+        .filter(|id| *id != std::process::id())
+        .collect();
     holders.sort_unstable();
     holders.dedup();
     holders
 }
 
-/// Reads a line such as `1: POSIX  ADVISORY  WRITE 1234 fd:01:131090 120 120`, and returns the process if it has one of
-/// these locks on one of these files. Lines of waiting processes have an arrow after the first number, so they do not match.
+/// Reads a line such as `1: POSIX  ADVISORY  WRITE 1234 fd:01:131090 120 120`, and returns the
+/// process if it has one of these locks on one of these files. Lines of waiting processes have an
+/// arrow after the first number, so they do not match.
 fn holder(line: &str, files: &[Identity], locks: &[&str]) -> Option<u32> {
     let mut words = line.split_whitespace().skip(1);
-    let (_kind, _mode, access, process, file) = (words.next()?, words.next()?, words.next()?, words.next()?, words.next()?);
+    let (_kind, _mode, access, process, file) =
+        (words.next()?, words.next()?, words.next()?, words.next()?, words.next()?);
     let inode: u64 = file.rsplit(':').next()?.parse().ok()?;
-    (locks.contains(&access) && files.iter().any(|(_, own)| *own == inode)).then(|| process.parse().ok())?
+    (locks.contains(&access) && files.iter().any(|(_, own)| *own == inode))
+        .then(|| process.parse().ok())?
 }
 
 #[cfg(test)]
@@ -134,7 +148,8 @@ mod tests {
         assert!(!opened.is_current(Some((1, 2)), Duration::from_secs(3600)));
     }
 
-    /// Another process that creates the database still has a journal beside it, and deletes it at any moment.
+    /// Another process that creates the database still has a journal beside it, and deletes it at
+    /// any moment.
     #[test]
     fn a_journal_that_vanishes_during_the_check_is_no_obstacle() {
         let folder = tempfile::tempdir().unwrap();
@@ -153,9 +168,21 @@ mod tests {
     #[test]
     fn only_a_write_lock_on_the_database_names_its_process() {
         let files = [(64769, 131_090)];
-        assert_eq!(holder("1: POSIX  ADVISORY  WRITE 1234 fd:01:131090 120 120", &files, &["WRITE"]), Some(1234));
-        assert_eq!(holder("1: POSIX  ADVISORY  READ 1234 fd:01:131090 120 120", &files, &["WRITE"]), None);
-        assert_eq!(holder("2: POSIX  ADVISORY  WRITE 1234 fd:01:131091 120 120", &files, &["WRITE"]), None);
-        assert_eq!(holder("1: -> POSIX  ADVISORY  WRITE 99 fd:01:131090 120 120", &files, &["WRITE"]), None);
+        assert_eq!(
+            holder("1: POSIX  ADVISORY  WRITE 1234 fd:01:131090 120 120", &files, &["WRITE"]),
+            Some(1234)
+        );
+        assert_eq!(
+            holder("1: POSIX  ADVISORY  READ 1234 fd:01:131090 120 120", &files, &["WRITE"]),
+            None
+        );
+        assert_eq!(
+            holder("2: POSIX  ADVISORY  WRITE 1234 fd:01:131091 120 120", &files, &["WRITE"]),
+            None
+        );
+        assert_eq!(
+            holder("1: -> POSIX  ADVISORY  WRITE 99 fd:01:131090 120 120", &files, &["WRITE"]),
+            None
+        );
     }
 }

@@ -1,5 +1,5 @@
-//! A program waits for its database at the start. A signal can stop it at any time. If a step takes long, the program says what it is
-//! waiting for, and which process or session blocks it.
+//! A program waits for its database at the start. A signal can stop it at any time. If a step takes
+//! long, the program says what it is waiting for, and which process or session blocks it.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -36,7 +36,8 @@ impl Start<'_> {
     /// Does one step of the start. `awaited` tells the user what the program is waiting for.
     ///
     /// # Errors
-    /// [`Stopped`], or the error of the step. In both cases the database rolls back what the step began.
+    /// [`Stopped`], or the error of the step. In both cases the database rolls back what the step
+    /// began.
     pub async fn step<T, E: Into<Box<dyn Error>>>(
         &mut self,
         awaited: &str,
@@ -57,7 +58,9 @@ async fn report_waiting(database_url: &str, awaited: &str) -> std::convert::Infa
     tokio::time::sleep(FIRST_REPORT_AFTER).await;
     loop {
         match find_blocker(database_url).await {
-            Some(blocker) => terminal::print_error(format_args!("still waiting for {awaited}: {blocker}")),
+            Some(blocker) => {
+                terminal::print_error(format_args!("still waiting for {awaited}: {blocker}"))
+            }
             None => terminal::print_error(format_args!("still waiting for {awaited}")),
         }
         tokio::time::sleep(NEXT_REPORT_AFTER).await;
@@ -78,7 +81,10 @@ pub async fn find_blocker(database_url: &str) -> Option<String> {
                     let _ = timeout(QUERY_TIMEOUT, session.close()).await;
                     match holders {
                         Err(_elapsed) => Some(format!("{address} does not respond")),
-                        Ok(holders) => holders.ok().filter(|holders| !holders.is_empty()).map(|holders| holders.join("; ")),
+                        Ok(holders) => holders
+                            .ok()
+                            .filter(|holders| !holders.is_empty())
+                            .map(|holders| holders.join("; ")),
                     }
                 }
             }
@@ -88,31 +94,47 @@ pub async fn find_blocker(database_url: &str) -> Option<String> {
 
 fn sqlite_blocker(file: &Path) -> Option<String> {
     let holders: Vec<_> = locked_by(file).into_iter().map(|id| format!("process {id}")).collect();
-    (!holders.is_empty()).then(|| format!("{} is locked by {}", file.display(), holders.join(" and ")))
+    (!holders.is_empty())
+        .then(|| format!("{} is locked by {}", file.display(), holders.join(" and ")))
 }
 
-/// Describes the sessions that hold a lock which another session of this database is waiting for, and that are not
-/// waiting themselves. It ignores row locks, because a start never waits for one.
+/// Describes the sessions that hold a lock which another session of this database is waiting for,
+/// and that are not waiting themselves. It ignores row locks, because a start never waits for one.
 async fn lock_holders(session: &mut sqlx::PgConnection) -> Result<Vec<String>, sqlx::Error> {
     let (high, low) = (ADVISORY_LOCK >> 32, ADVISORY_LOCK & 0xffff_ffff);
     let ask = format!(
-        "SELECT DISTINCT CASE waits.locktype WHEN 'relation' THEN 'the table ' || waits.relation::regclass ELSE 'the migration lock' END, \
-         holder.pid, coalesce(nullif(holder.application_name, ''), '-'), coalesce(holder.usename, '-'), \
-         coalesce(nullif(holder.state, ''), 'not shown'), coalesce(extract(epoch FROM now() - holder.xact_start)::bigint, 0) \
-         FROM pg_locks AS waits CROSS JOIN LATERAL unnest(pg_blocking_pids(waits.pid)) AS blocker (pid) \
+        "SELECT DISTINCT CASE waits.locktype WHEN 'relation' THEN 'the table ' || \
+         waits.relation::regclass ELSE 'the migration lock' END, \
+         holder.pid, coalesce(nullif(holder.application_name, ''), '-'), coalesce(holder.usename, \
+         '-'), \
+         coalesce(nullif(holder.state, ''), 'not shown'), coalesce(extract(epoch FROM now() - \
+         holder.xact_start)::bigint, 0) \
+         FROM pg_locks AS waits CROSS JOIN LATERAL unnest(pg_blocking_pids(waits.pid)) AS blocker \
+         (pid) \
          JOIN pg_stat_activity AS holder ON holder.pid = blocker.pid \
-         WHERE NOT waits.granted AND waits.database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
-         AND (waits.locktype = 'relation' OR waits.locktype = 'advisory' AND waits.classid::bigint = {high} AND waits.objid::bigint = {low}) \
-         AND NOT EXISTS (SELECT 1 FROM pg_locks AS other WHERE other.pid = holder.pid AND NOT other.granted)"
+         WHERE NOT waits.granted AND waits.database = (SELECT oid FROM pg_database WHERE datname = \
+         current_database()) \
+         AND (waits.locktype = 'relation' OR waits.locktype = 'advisory' AND waits.classid::bigint \
+         = {high} AND waits.objid::bigint = {low}) \
+         AND NOT EXISTS (SELECT 1 FROM pg_locks AS other WHERE other.pid = holder.pid AND NOT \
+         other.granted)"
     );
     let mut holders = BTreeSet::new();
     for _ in 0..QUERY_ATTEMPTS {
-        // This is not a prepared statement, because a pooler may run each statement in another session.
+        // This is not a prepared statement, because a pooler may run each statement in another
+        // session.
         for row in sqlx::raw_sql(sqlx::AssertSqlSafe(ask.clone())).fetch_all(&mut *session).await? {
-            let (held, id, application): (String, i32, String) = (row.try_get(0)?, row.try_get(1)?, row.try_get(2)?);
-            let (role, state, seconds): (String, String, i64) = (row.try_get(3)?, row.try_get(4)?, row.try_get(5)?);
-            let since = humantime::format_duration(Duration::from_secs(u64::try_from(seconds).unwrap_or(0)));
-            holders.insert(format!("{held} is held by session {id} ({application}, role {role}, {state}, in a transaction for {since})"));
+            let (held, id, application): (String, i32, String) =
+                (row.try_get(0)?, row.try_get(1)?, row.try_get(2)?);
+            let (role, state, seconds): (String, String, i64) =
+                (row.try_get(3)?, row.try_get(4)?, row.try_get(5)?);
+            let since = humantime::format_duration(Duration::from_secs(
+                u64::try_from(seconds).unwrap_or(0),
+            ));
+            holders.insert(format!(
+                "{held} is held by session {id} ({application}, role {role}, {state}, in a \
+                     transaction for {since})"
+            ));
         }
         if !holders.is_empty() {
             break;

@@ -20,7 +20,13 @@ pub struct Arguments {
     #[arg(long, default_value = "50", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub rate: u64,
     /// Seconds of live requests without a backlog, both before and after it
-    #[arg(long, default_value = "8", value_parser = |text: &str| text.parse().map(Duration::from_secs))]
+    #[
+        arg(
+            long,
+            default_value = "8",
+            value_parser = |text: &str| text.parse().map(Duration::from_secs)
+        )
+    ]
     pub quiet: Duration,
     #[arg(long, default_value = "both", value_parser = ["sqlite", "postgres", "both"])]
     database: String,
@@ -34,6 +40,8 @@ pub struct Arguments {
 
 impl Arguments {
     pub fn databases(&self) -> impl Iterator<Item = Engine> {
-        [Engine::Sqlite, Engine::Postgres].into_iter().filter(|engine| self.database == engine.name() || self.database == "both")
+        [Engine::Sqlite, Engine::Postgres]
+            .into_iter()
+            .filter(|engine| self.database == engine.name() || self.database == "both")
     }
 }

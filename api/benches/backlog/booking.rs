@@ -31,7 +31,10 @@ pub struct Booking {
 impl Booking {
     pub async fn start() -> Self {
         let booking = Self::default();
-        Self { url: format!("http://127.0.0.1:{}", mock::serve(&booking, Self::serve).await), ..booking }
+        Self {
+            url: format!("http://127.0.0.1:{}", mock::serve(&booking, Self::serve).await),
+            ..booking
+        }
     }
 
     /// While it is down, it responds to everything with 503, but still makes every second booking.
@@ -44,7 +47,8 @@ impl Booking {
         self.inner.peak.store(0, Ordering::SeqCst);
     }
 
-    /// The highest number of concurrent lookups. Only the recovery makes lookups here, not the live requests.
+    /// The highest number of concurrent lookups. Only the recovery makes lookups here, not the live
+    /// requests.
     pub fn peak(&self) -> usize {
         self.inner.peak.load(Ordering::SeqCst)
     }
@@ -52,7 +56,11 @@ impl Booking {
     async fn serve(self, mut wire: Wire) {
         while let Ok(request) = wire.read(Unframed::Empty).await {
             let (status, body) = self.respond(&request).await;
-            if wire.write(&response(status, "application/json", &[], body.as_bytes())).await.is_err() {
+            if wire
+                .write(&response(status, "application/json", &[], body.as_bytes()))
+                .await
+                .is_err()
+            {
                 return;
             }
         }
@@ -64,7 +72,11 @@ impl Booking {
         if request.start_line.starts_with("POST ") {
             let number = inner.posts.fetch_add(1, Ordering::SeqCst);
             let body = String::from_utf8_lossy(&request.body);
-            let reference = body.split("\"reference\":\"").nth(1).and_then(|rest| rest.split('"').next()).expect("a reference");
+            let reference = body
+                .split("\"reference\":\"")
+                .nth(1)
+                .and_then(|rest| rest.split('"').next())
+                .expect("a reference");
             if !down || number.is_multiple_of(2) {
                 inner.booked.lock().expect("no panic").insert(reference.to_owned());
             }

@@ -1,5 +1,5 @@
-//! Measures how fast several processes delete many expired keys. One of them is killed halfway. It also measures the
-//! largest batch, deadlocks, and the effect on live requests.
+//! Measures how fast several processes delete many expired keys. One of them is killed halfway. It
+//! also measures the largest batch, deadlocks, and the effect on live requests.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -14,8 +14,10 @@ const LIMIT: Duration = Duration::from_secs(1800);
 /// The number of processes that delete at the same time.
 const PROCESSES: usize = 3;
 
-pub const HEAD: &str = "| database | expired keys | deleted in s | per second | largest batch | deadlocks | errors in logs | \
-     live p50 ms: without, with | live p99 ms: without, with | ratio of p99 | live not 201 |\n|---|---:|---:|---:|---:|---:|---:|---|---|---:|---:|";
+pub const HEAD: &str = "| database | expired keys | deleted in s | per second | largest batch | \
+     deadlocks | errors in logs | \
+     live p50 ms: without, with | live p99 ms: without, with | ratio of p99 | live not 201 \
+     |\n|---|---:|---:|---:|---:|---:|---:|---|---|---:|---:|";
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let booking = Booking::start().await;
@@ -25,7 +27,8 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     store.add_expired(arguments.expired).await;
     let quiet = live::run(api.port, arguments.rate, arguments.quiet).await;
     let live = Live::start(api.port, arguments.rate);
-    let mut processes: Vec<_> = (0..PROCESSES).map(|_| setup.jobs(&[("CLEANUP_SCHEDULE", "* * * * * *")])).collect();
+    let mut processes: Vec<_> =
+        (0..PROCESSES).map(|_| setup.jobs(&[("CLEANUP_SCHEDULE", "* * * * * *")])).collect();
     let (started, total) = (Instant::now(), store.expired().await);
     let mut left = total;
     while left > 0 {
@@ -42,7 +45,8 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let batches = store.batches().await;
     let or_none = |number: Option<i64>| number.map_or_else(|| "-".to_owned(), |n| n.to_string());
     println!(
-        "| {} | {total} | {took:.1} | {:.0} | {} | {} | {} | {:.1}, {:.1} | {:.1}, {:.1} | {:.2} | {} of {} |",
+        "| {} | {total} | {took:.1} | {:.0} | {} | {} | {} | {:.1}, {:.1} | {:.1}, {:.1} | {:.2} | \
+         {} of {} |",
         store.engine.name(),
         total as f64 / took,
         or_none(batches.map(|(largest, _)| largest)),

@@ -1,5 +1,5 @@
-//! Measures how fast lapsed leases are cleared after an outage of the booking system in which the workers died. It also
-//! measures the concurrent lookups and the effect on live requests.
+//! Measures how fast lapsed leases are cleared after an outage of the booking system in which the
+//! workers died. It also measures the concurrent lookups and the effect on live requests.
 
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -16,8 +16,10 @@ const CALLERS: usize = 100;
 /// The benchmark fails if clearing takes longer.
 const LIMIT: Duration = Duration::from_secs(900);
 
-pub const HEAD: &str = "| database | lapsed leases | cleared in s | per second | completed, released | peak concurrent lookups (allowed) | \
-     live p50 ms: without, with | live p99 ms: without, with | ratio of p99 | live not 201 |\n|---|---:|---:|---:|---|---|---|---|---:|---:|";
+pub const HEAD: &str = "| database | lapsed leases | cleared in s | per second | completed, \
+     released | peak concurrent lookups (allowed) | \
+     live p50 ms: without, with | live p99 ms: without, with | ratio of p99 | live not 201 \
+     |\n|---|---:|---:|---:|---|---|---|---|---:|---:|";
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let booking = Booking::start().await;
@@ -39,16 +41,24 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let live = Live::start(api.port, arguments.rate);
     let started = Instant::now();
     while store.unsettled(until_ms).await > 0 {
-        assert!(started.elapsed() < LIMIT, "{} lapsed leases are left after {LIMIT:?}", store.unsettled(until_ms).await);
+        assert!(
+            started.elapsed() < LIMIT,
+            "{} lapsed leases are left after {LIMIT:?}",
+            store.unsettled(until_ms).await
+        );
         tokio::time::sleep(Duration::from_millis(250)).await;
     }
     let took = started.elapsed().as_secs_f64();
     let meanwhile = live.stop().await;
-    let [completed, released] = [store.of_state("completed", until_ms).await - others, store.of_state("released", until_ms).await];
+    let [completed, released] = [
+        store.of_state("completed", until_ms).await - others,
+        store.of_state("released", until_ms).await,
+    ];
     let (peak, allowed) = (booking.peak(), 2 * recovery_calls(arguments));
     let quiet = before.and(live::run(api.port, arguments.rate, arguments.quiet).await);
     println!(
-        "| {} | {leases} | {took:.1} | {:.0} | {}, {} | {peak} ({allowed}) | {:.1}, {:.1} | {:.1}, {:.1} | {:.2} | {} of {} |",
+        "| {} | {leases} | {took:.1} | {:.0} | {}, {} | {peak} ({allowed}) | {:.1}, {:.1} | {:.1}, \
+         {:.1} | {:.2} | {} of {} |",
         store.engine.name(),
         leases as f64 / took,
         completed,
@@ -75,7 +85,8 @@ async fn start_both(setup: &Setup<'_>) -> (Process, Process) {
     (api, setup.jobs(&[]))
 }
 
-/// Sends requests while the booking system is down and then kills the server. This leaves keys with an unknown outcome.
+/// Sends requests while the booking system is down and then kills the server. This leaves keys with
+/// an unknown outcome.
 async fn create_backlog(setup: &Setup<'_>, booking: &Booking, leases: usize) {
     booking.set_down(true);
     let short = [
@@ -94,7 +105,10 @@ async fn create_backlog(setup: &Setup<'_>, booking: &Booking, leases: usize) {
             let mut wire = Wire::connect(port).await.expect("a connection to the server");
             for number in (caller..leases).step_by(CALLERS) {
                 let status = live::exchange(&mut wire, &format!("left-{number:016x}")).await;
-                assert_eq!(status, 503, "a request got a final response although the booking system is down");
+                assert_eq!(
+                    status, 503,
+                    "a request got a final response although the booking system is down"
+                );
             }
         })
     });

@@ -69,12 +69,17 @@ async fn send(port: u16, rate: u64, stopped: Arc<AtomicBool>) -> Figures {
     let mut due = tokio::time::interval(Duration::from_micros(1_000_000 / rate));
     let mut running = tokio::task::JoinSet::new();
     while !stopped.load(Ordering::SeqCst) {
-        // The latency counts from the planned start, so it includes the time that a request waits for its turn.
+        // The latency counts from the planned start, so it includes the time that a request waits
+        // for its turn.
         let at = due.tick().await.into_std();
         let idle = Arc::clone(&idle);
         running.spawn(async move {
             // The server may close a connection that is idle for longer.
-            let connection = idle.lock().await.pop().filter(|(_, since)| since.elapsed() < Duration::from_secs(2));
+            let connection = idle
+                .lock()
+                .await
+                .pop()
+                .filter(|(_, since)| since.elapsed() < Duration::from_secs(2));
             let mut wire = match connection {
                 Some((wire, _)) => wire,
                 None => Wire::connect(port).await.expect("a connection to the server"),

@@ -1,9 +1,14 @@
-//! Measures how fast a large backlog is cleared, and what it costs live requests. One backlog is lapsed leases after an
-//! outage of the booking system, the other is expired keys. Each run also measures live requests without the backlog,
-//! so the ratio is comparable between machines.
+//! Measures how fast a large backlog is cleared, and what it costs live requests. One backlog is
+//! lapsed leases after an outage of the booking system, the other is expired keys. Each run also
+//! measures live requests without the backlog, so the ratio is comparable between machines.
 //!
 //! `make backlog` runs it. `docs/benchmarks.md` explains the tables.
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, reason = "a benchmark that cannot continue reports why and stops")]
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::print_stdout,
+    reason = "a benchmark that cannot continue reports why and stops"
+)]
 
 mod arguments;
 mod booking;
@@ -28,17 +33,24 @@ enum Part {
 
 fn main() {
     let arguments = Arguments::parse();
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
+    let runtime =
+        tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("a runtime");
     runtime.block_on(run(&arguments));
 }
 
 async fn run(arguments: &Arguments) {
     let cores = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
-    println!("{} live requests per second, {cores} processors shared by everything", arguments.rate);
+    println!(
+        "{} live requests per second, {cores} processors shared by everything",
+        arguments.rate
+    );
     for (name, value) in &arguments.settings {
         println!("{name}={value}");
     }
-    for (part, head, rows) in [(Part::Leases, leases::HEAD, arguments.leases), (Part::Expired, expired::HEAD, arguments.expired)] {
+    for (part, head, rows) in [
+        (Part::Leases, leases::HEAD, arguments.leases),
+        (Part::Expired, expired::HEAD, arguments.expired),
+    ] {
         if rows == 0 {
             continue;
         }

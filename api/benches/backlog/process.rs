@@ -22,15 +22,25 @@ pub struct Setup<'a> {
 
 impl<'a> Setup<'a> {
     pub fn new(folder: &'a Path, store: &Store, booking: &Booking, arguments: &Arguments) -> Self {
-        let addresses = [("DATABASE_URL".to_owned(), store.url(None)), ("BOOKING_URL".to_owned(), booking.url.clone())];
-        Self { folder, settings: addresses.into_iter().chain(arguments.settings.iter().cloned()).collect() }
+        let addresses = [
+            ("DATABASE_URL".to_owned(), store.url(None)),
+            ("BOOKING_URL".to_owned(), booking.url.clone()),
+        ];
+        Self {
+            folder,
+            settings: addresses.into_iter().chain(arguments.settings.iter().cloned()).collect(),
+        }
     }
 
     /// Starts the server and waits until it accepts connections.
     pub async fn api(&self, settings: &[(&str, &str)]) -> Process {
         let process = self.start("api", settings);
         while tokio::net::TcpStream::connect(("127.0.0.1", process.port)).await.is_err() {
-            assert!(!process.process.has_exited(), "the server does not listen: {}", process.process.log());
+            assert!(
+                !process.process.has_exited(),
+                "the server does not listen: {}",
+                process.process.log()
+            );
             tokio::time::sleep(std::time::Duration::from_millis(50)).await;
         }
         process
@@ -47,7 +57,8 @@ impl<'a> Setup<'a> {
         if name == "api" {
             settings.insert("LISTEN".into(), format!("127.0.0.1:{port}"));
         }
-        let program = Program::new(process::binary(name), settings, self.folder, &format!("{name}-{port}"));
+        let program =
+            Program::new(process::binary(name), settings, self.folder, &format!("{name}-{port}"));
         Process { port, process: process::Process::start(program) }
     }
 }
@@ -61,6 +72,10 @@ impl Process {
     /// The number of log lines about errors.
     pub fn errors(&self) -> usize {
         let log = self.process.log();
-        log.lines().filter(|line| line.contains(" ERROR ") || line.contains("deadlock") || line.contains("locked")).count()
+        log.lines()
+            .filter(|line| {
+                line.contains(" ERROR ") || line.contains("deadlock") || line.contains("locked")
+            })
+            .count()
     }
 }

@@ -24,7 +24,11 @@ impl Store {
     /// The number of unsettled keys that were created until `until_ms`.
     pub async fn unsettled(&self, until_ms: i64) -> i64 {
         let states = "state IN ('in_progress', 'outcome_unknown')";
-        self.number(&format!("SELECT count(*) AS n FROM idempotency_key WHERE {states} AND created_at_ms <= {until_ms}")).await
+        self.number(&format!(
+            "SELECT count(*) AS n FROM idempotency_key WHERE {states} AND created_at_ms <= \
+                 {until_ms}"
+        ))
+        .await
     }
 
     /// The creation time of the newest key.
@@ -34,7 +38,11 @@ impl Store {
 
     /// The number of keys in this state that were created until `until_ms`.
     pub async fn of_state(&self, state: &str, until_ms: i64) -> i64 {
-        self.number(&format!("SELECT count(*) AS n FROM idempotency_key WHERE state = '{state}' AND created_at_ms <= {until_ms}")).await
+        self.number(&format!(
+            "SELECT count(*) AS n FROM idempotency_key WHERE state = '{state}' AND \
+                 created_at_ms <= {until_ms}"
+        ))
+        .await
     }
 
     /// The number of keys that expired long ago.
@@ -51,12 +59,19 @@ impl Store {
         }
     }
 
-    /// The largest number of keys that one statement deleted, and the number of deadlocks so far. `None` on SQLite.
+    /// The largest number of keys that one statement deleted, and the number of deadlocks so far.
+    /// `None` on SQLite.
     pub async fn batches(&self) -> Option<(i64, i64)> {
         if self.engine == Engine::Sqlite {
             return None;
         }
         let largest = self.number("SELECT coalesce(max(n), 0) AS n FROM batch").await;
-        Some((largest, self.number("SELECT deadlocks AS n FROM pg_stat_database WHERE datname = current_database()").await))
+        Some((
+            largest,
+            self.number(
+                "SELECT deadlocks AS n FROM pg_stat_database WHERE datname = current_database()",
+            )
+            .await,
+        ))
     }
 }

@@ -10,20 +10,50 @@ use crate::common::process::pair;
 use crate::rush;
 use crate::workload::Workload;
 
-/// Requests per second, latency, processor time and memory of `api`, next to limits measured in the same run
+/// Requests per second, latency, processor time and memory of `api`, next to limits measured in the
+/// same run
 #[derive(Debug, Parser)]
 #[command(override_usage = "make bench BENCH=\"[OPTIONS]\"")]
 pub struct Arguments {
-    #[arg(long, value_enum, value_delimiter = ',', default_values = ["fresh", "ensure", "hot", "random", "conflict", "mixed"])]
+    #[
+        arg(
+            long,
+            value_enum,
+            value_delimiter = ',',
+            default_values = ["fresh", "ensure", "hot", "random", "conflict", "mixed"]
+        )
+    ]
     pub workload: Vec<Workload>,
     /// Callers at once
-    #[arg(long, value_name = "N", value_delimiter = ',', default_values = ["1", "16", "64", "256"], value_parser = connections)]
+    #[
+        arg(
+            long,
+            value_name = "N",
+            value_delimiter = ',',
+            default_values = ["1", "16", "64", "256"],
+            value_parser = connections
+        )
+    ]
     pub connections: Vec<usize>,
     /// `sqlite` or `postgres`
-    #[arg(long, value_delimiter = ',', default_values = ["sqlite", "postgres"], value_parser = engine)]
+    #[
+        arg(
+            long,
+            value_delimiter = ',',
+            default_values = ["sqlite", "postgres"],
+            value_parser = engine
+        )
+    ]
     pub database: Vec<Engine>,
     /// Each cell is measured once per round
-    #[arg(long, value_name = "N", default_value = "5", value_parser = clap::value_parser!(u64).range(1..))]
+    #[
+        arg(
+            long,
+            value_name = "N",
+            default_value = "5",
+            value_parser = clap::value_parser!(u64).range(1..)
+        )
+    ]
     pub rounds: u64,
     /// Length of one measurement
     #[arg(long, value_name = "SECONDS", default_value = "2", value_parser = seconds)]
@@ -31,8 +61,13 @@ pub struct Arguments {
     /// Load before each measurement that is not counted
     #[arg(long, value_name = "SECONDS", default_value = "0.5", value_parser = seconds)]
     pub warm_up: Duration,
-    /// Completed keys in each database; `random` replays all of them. Several numbers compare databases of these sizes
-    #[arg(long, value_name = "N", value_delimiter = ',', default_values = ["100000"], value_parser = clap::value_parser!(u64).range(1..=1 << 32))]
+    /// Completed keys in each database; `random` replays all of them. Several numbers compare
+    /// databases of these sizes
+    #[
+        arg(
+            long, value_name = "N", value_delimiter = ',', default_values = ["100000"], value_parser = clap::value_parser!(u64).range(1..=1 << 32)
+        )
+    ]
     pub keys: Vec<u64>,
     /// Each of these keys also has a reservation with a `client_reference`
     #[arg(long)]
@@ -40,26 +75,55 @@ pub struct Arguments {
     /// Measure each server once more with traces, which are sent to a collector
     #[arg(long)]
     pub traces: bool,
-    /// Measure new keys once more with BOOKING_PROTOCOL=rest, and compare that with our own protocol
+    /// Measure new keys once more with BOOKING_PROTOCOL=rest, and compare that with our own
+    /// protocol
     #[arg(long)]
     pub mapped: bool,
-    /// Another build of `api` instead of the one in this folder; repeat it to compare several side by side
+    /// Another build of `api` instead of the one in this folder; repeat it to compare several side
+    /// by side
     #[arg(long, value_name = "NAME=PATH", value_parser = pair)]
     pub server: Vec<(String, String)>,
     /// A setting of the server, such as DATABASE_POOL=32
     #[arg(long, value_name = "NAME=VALUE", value_parser = pair)]
     pub set: Vec<(String, String)>,
     /// Measure instead what callers notice of bodies that arrive slowly or never end
-    #[arg(long, value_name = "SECONDS", num_args = 0..=1, require_equals = true, default_missing_value = "20", value_parser = seconds)]
+    #[
+        arg(
+            long,
+            value_name = "SECONDS",
+            num_args = 0..=1,
+            require_equals = true,
+            default_missing_value = "20",
+            value_parser = seconds
+        )
+    ]
     pub slow_senders: Option<Duration>,
     /// Measure instead how this many callers wait for a slow booking system
-    #[arg(long, value_name = "CALLERS", num_args = 0..=1, require_equals = true, default_missing_value = "2000")]
+    #[
+        arg(
+            long,
+            value_name = "CALLERS",
+            num_args = 0..=1,
+            require_equals = true,
+            default_missing_value = "2000"
+        )
+    ]
     pub waiting: Option<usize>,
-    /// Measure instead bookings per second before and after the network forgets all connections to PostgreSQL
+    /// Measure instead bookings per second before and after the network forgets all connections to
+    /// PostgreSQL
     #[arg(long)]
     pub forgotten_connections: bool,
     /// Measure instead a rush on a booking system with limits: all cases, or those named
-    #[arg(long, value_enum, value_name = "CASES", num_args = 0.., require_equals = true, value_delimiter = ',')]
+    #[
+        arg(
+            long,
+            value_enum,
+            value_name = "CASES",
+            num_args = 0..,
+            require_equals = true,
+            value_delimiter = ','
+        )
+    ]
     pub rush: Option<Vec<rush::Name>>,
     /// Run the cases of a rush at the same time, for one server and database after the other
     #[arg(long, requires = "rush")]
@@ -113,7 +177,15 @@ impl Arguments {
             return arguments;
         }
         let (seconds, warm_up) = (Duration::from_millis(200), Duration::from_millis(50));
-        Self { connections: vec![8], rounds: 1, seconds, warm_up, keys: vec![2500], reservations: arguments.server.is_empty(), ..arguments }
+        Self {
+            connections: vec![8],
+            rounds: 1,
+            seconds,
+            warm_up,
+            keys: vec![2500],
+            reservations: arguments.server.is_empty(),
+            ..arguments
+        }
     }
 
     /// Paths are relative to the repository, where `make` runs.
@@ -122,21 +194,30 @@ impl Arguments {
             return vec![Build { name: "api".into(), program: env!("CARGO_BIN_EXE_api").into() }];
         }
         let repository = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
-        self.server.iter().map(|(name, path)| Build { name: name.clone(), program: repository.join(path) }).collect()
+        self.server
+            .iter()
+            .map(|(name, path)| Build { name: name.clone(), program: repository.join(path) })
+            .collect()
     }
 }
 
 fn engine(text: &str) -> Result<Engine, String> {
-    let engine = [Engine::Sqlite, Engine::Postgres].into_iter().find(|engine| engine.name() == text);
+    let engine =
+        [Engine::Sqlite, Engine::Postgres].into_iter().find(|engine| engine.name() == text);
     engine.ok_or_else(|| "sqlite or postgres".into())
 }
 
 fn seconds(text: &str) -> Result<Duration, String> {
     let seconds = text.parse().ok().and_then(|seconds| Duration::try_from_secs_f64(seconds).ok());
-    seconds.filter(|seconds| !seconds.is_zero()).ok_or_else(|| "a number of seconds, such as 2 or 0.5".into())
+    seconds
+        .filter(|seconds| !seconds.is_zero())
+        .ok_or_else(|| "a number of seconds, such as 2 or 0.5".into())
 }
 
 fn connections(text: &str) -> Result<usize, String> {
     // `pgbench` opens as many sessions, and a PostgreSQL server has a few hundred.
-    text.parse().ok().filter(|n| (1..=256).contains(n)).ok_or_else(|| "a number from 1 to 256".into())
+    text.parse()
+        .ok()
+        .filter(|n| (1..=256).contains(n))
+        .ok_or_else(|| "a number from 1 to 256".into())
 }

@@ -1,4 +1,5 @@
-//! The booking system of this benchmark: it confirms every booking at once, so that its own work is not what is measured.
+//! The booking system of this benchmark: it confirms every booking at once, so that its own work is
+//! not what is measured.
 
 use std::time::Duration;
 
@@ -14,7 +15,8 @@ pub const SLOW_TAKES: Duration = Duration::from_secs(1);
 
 const BOOKED: &[u8] =
     b"HTTP/1.1 201 Created\r\nContent-Type: application/json\r\nContent-Length: 38\r\n\r\n{\"booking_id\":\"BK-8e03978e40d543e8bc\"}";
-const ABSENT: &[u8] = b"HTTP/1.1 404 Not Found\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}";
+const ABSENT: &[u8] =
+    b"HTTP/1.1 404 Not Found\r\nContent-Type: application/json\r\nContent-Length: 2\r\n\r\n{}";
 
 pub async fn serve() -> Outcome<()> {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
@@ -31,7 +33,9 @@ async fn answer(mut stream: TcpStream) -> std::io::Result<()> {
     let mut buffer = Vec::with_capacity(4096);
     loop {
         while let Some(length) = message_length(&buffer) {
-            let is_for = |item: &str| buffer[..length].windows(item.len()).any(|text| text == item.as_bytes());
+            let is_for = |item: &str| {
+                buffer[..length].windows(item.len()).any(|text| text == item.as_bytes())
+            };
             let (is_held, is_slow) = (is_for(HELD_ITEM), is_for(SLOW_ITEM));
             let is_lookup = buffer.starts_with(b"GET ");
             buffer.drain(..length);

@@ -1,4 +1,5 @@
-//! A connection of the load generator. It competes with the server for processors, so a request is built once and only its key changes.
+//! A connection of the load generator. It competes with the server for processors, so a request is
+//! built once and only its key changes.
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -7,7 +8,8 @@ use crate::Outcome;
 use crate::http::{header, message_length};
 use crate::workload::Expected;
 
-/// The booking system of this benchmark never answers for this item, so a key that books it stays in progress.
+/// The booking system of this benchmark never answers for this item, so a key that books it stays
+/// in progress.
 pub const HELD_ITEM: &str = "HELD-101";
 /// The booking system takes a second for this item.
 pub const SLOW_ITEM: &str = "SLOW-101";
@@ -31,7 +33,13 @@ impl Connection {
         let stream = TcpStream::connect(("127.0.0.1", port)).await?;
         stream.set_nodelay(true)?;
         let (request, held_request) = (Request::new(ITEM, ""), Request::new(HELD_ITEM, ""));
-        Ok(Self { stream, received: Vec::with_capacity(4096), request, held_request, order: Request::order() })
+        Ok(Self {
+            stream,
+            received: Vec::with_capacity(4096),
+            request,
+            held_request,
+            order: Request::order(),
+        })
     }
 
     /// Claims a key for a booking that never ends.
@@ -92,13 +100,22 @@ impl Request {
         let before = "POST /reservations HTTP/1.1\r\nHost: 127.0.0.1\r\nIdempotency-Key: \"";
         let key = key_text(0);
         let length = body.len();
-        let after = format!("\"\r\nContent-Type: application/json\r\n{headers}Content-Length: {length}\r\n\r\n{body}");
-        Self { bytes: [before, &key, &after].concat().into_bytes(), digits_at: before.len() + key.len() - 16 }
+        let after = format!(
+            "\"\r\nContent-Type: application/json\r\n{headers}Content-Length: \
+             {length}\r\n\r\n{body}"
+        );
+        Self {
+            bytes: [before, &key, &after].concat().into_bytes(),
+            digits_at: before.len() + key.len() - 16,
+        }
     }
 
     /// The key is the number of the order.
     fn order() -> Self {
-        let body = format!(r#"{{"item_code":"{ITEM}","quantity":1,"reserved_by":"taro","client_reference":"{}"}}"#, key_text(0));
+        let body = format!(
+            r#"{{"item_code":"{ITEM}","quantity":1,"reserved_by":"taro","client_reference":"{}"}}"#,
+            key_text(0)
+        );
         let head = "POST /reservations/ensure HTTP/1.1\r\nHost: 127.0.0.1\r\nContent-Type: application/json";
         let bytes = format!("{head}\r\nContent-Length: {}\r\n\r\n{body}", body.len()).into_bytes();
         Self { digits_at: bytes.len() - r#""}"#.len() - 16, bytes }

@@ -37,16 +37,23 @@ impl Database {
         }
     }
 
-    /// Completes `count` keys. A request to the server makes the first one, the others are copies of its row.
+    /// Completes `count` keys. A request to the server makes the first one, the others are copies
+    /// of its row.
     pub async fn prepare_keys(&self, port: u16, count: u64) -> Outcome<()> {
         Connection::open(port).await?.exchange(0, Expected::Created).await?;
         let connection = connect(&self.url).await?;
         let columns = match self.engine {
             Engine::Sqlite => "SELECT name FROM pragma_table_info('idempotency_key')",
-            Engine::Postgres => "SELECT column_name::text FROM information_schema.columns WHERE table_name = 'idempotency_key'",
+            Engine::Postgres => {
+                "SELECT column_name::text FROM information_schema.columns WHERE table_name = \
+                 'idempotency_key'"
+            }
         };
-        let columns = connection.query_all_raw(Statement::from_string(connection.get_database_backend(), columns)).await?;
-        let columns: Vec<String> = columns.iter().map(|row| row.try_get_by_index(0)).collect::<Result<_, _>>()?;
+        let columns = connection
+            .query_all_raw(Statement::from_string(connection.get_database_backend(), columns))
+            .await?;
+        let columns: Vec<String> =
+            columns.iter().map(|row| row.try_get_by_index(0)).collect::<Result<_, _>>()?;
         let values = columns.iter().map(|column| match column.as_str() {
             "digest" => "copy.digest",
             "reference" | "reservation_id" => "copy.reference",
@@ -62,7 +69,8 @@ impl Database {
         for first in (1..count).step_by(rows as usize) {
             let copies = self.copies(first..count.min(first + rows))?;
             let copy = format!(
-                "WITH copy (digest, reference) AS ({copies}), original AS (SELECT * FROM idempotency_key WHERE digest = {original}) \
+                "WITH copy (digest, reference) AS ({copies}), original AS (SELECT * FROM \
+                 idempotency_key WHERE digest = {original}) \
                  INSERT INTO idempotency_key ({columns}) SELECT {values} FROM copy, original"
             );
             connection.execute_unprepared(&copy).await?;
@@ -77,8 +85,10 @@ impl Database {
     pub async fn prepare_reservations(&self) -> Outcome<()> {
         let connection = connect(&self.url).await?;
         let insert = "INSERT INTO reservation \
-             (id, account, status, item_code, quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference) \
-             SELECT reference, account, 'confirmed', 'ROOM-101', 1, 'taro', reference, created_at_ms, created_at_ms, substr(reference, 5) \
+             (id, account, status, item_code, quantity, reserved_by, booking_id, created_at_ms, \
+             updated_at_ms, client_reference) \
+             SELECT reference, account, 'confirmed', 'ROOM-101', 1, 'taro', reference, \
+             created_at_ms, created_at_ms, substr(reference, 5) \
              FROM idempotency_key WHERE reference NOT LIKE '%-%' ORDER BY reference";
         connection.execute_unprepared(insert).await?;
         if self.engine == Engine::Postgres {
@@ -87,11 +97,15 @@ impl Database {
         Ok(connection.close().await?)
     }
 
-    /// A server refuses a database that was used with another protocol. Here both make the same bookings.
+    /// A server refuses a database that was used with another protocol. Here both make the same
+    /// bookings.
     pub async fn switch_to(&self, mapping: Option<&Mapping>) -> Outcome<()> {
         let connection = connect(&self.url).await?;
-        let noted = mapping.map_or_else(|| "NULL".into(), |mapping| format!("'{}'", mapping.sample_reference()));
-        connection.execute_unprepared(&format!("UPDATE booking_system SET mapping = {noted}")).await?;
+        let noted = mapping
+            .map_or_else(|| "NULL".into(), |mapping| format!("'{}'", mapping.sample_reference()));
+        connection
+            .execute_unprepared(&format!("UPDATE booking_system SET mapping = {noted}"))
+            .await?;
         Ok(connection.close().await?)
     }
 
@@ -106,7 +120,8 @@ impl Database {
             }
             hashed.extend((key_text(0).len() as u64).to_be_bytes());
             return Ok(format!(
-                "SELECT sha256('\\x{}'::bytea || convert_to(lpad(to_hex(n), 32, '0'), 'UTF8')), lpad(to_hex(n), 36, '0') \
+                "SELECT sha256('\\x{}'::bytea || convert_to(lpad(to_hex(n), 32, '0'), 'UTF8')), \
+                 lpad(to_hex(n), 36, '0') \
                  FROM generate_series({}::bigint, {}) AS n ORDER BY 1",
                 hex::encode(hashed),
                 keys.start,
@@ -166,7 +181,12 @@ pub async fn describe_postgres(url: &str) -> Outcome<String> {
     let connection = connect(url).await?;
     let mut settings = Vec::new();
     for name in ["server_version", "fsync", "synchronous_commit", "full_page_writes"] {
-        let row = connection.query_one_raw(Statement::from_string(connection.get_database_backend(), format!("SHOW {name}"))).await?;
+        let row = connection
+            .query_one_raw(Statement::from_string(
+                connection.get_database_backend(),
+                format!("SHOW {name}"),
+            ))
+            .await?;
         let value: String = row.ok_or("no such setting")?.try_get_by_index(0)?;
         settings.push(format!("{name}={value}"));
     }

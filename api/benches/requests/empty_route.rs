@@ -14,6 +14,13 @@ pub async fn serve() -> Outcome<()> {
     let listener = TcpListener::bind(("127.0.0.1", 0)).await?;
     announce(listener.local_addr()?);
     let routes = Route::new().at("/reservations", post(empty));
-    listener::serve(listener, routes, listener::Limits::default(), CancellationToken::new(), std::time::Duration::ZERO).await;
+    listener::serve(
+        listener,
+        routes,
+        listener::Limits::default(),
+        CancellationToken::new(),
+        std::time::Duration::ZERO,
+    )
+    .await;
     Ok(())
 }

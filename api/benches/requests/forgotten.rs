@@ -1,4 +1,5 @@
-//! Measures bookings per second while the network forgets every open connection to PostgreSQL. New connections work.
+//! Measures bookings per second while the network forgets every open connection to PostgreSQL. New
+//! connections work.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -21,19 +22,28 @@ const FORGOTTEN_AT: usize = 5;
 const PAUSE: Duration = Duration::from_millis(100);
 
 pub async fn run(servers: &Servers) -> Outcome<()> {
-    println!("{CALLERS} callers; after {FORGOTTEN_AT} s the network forgets all connections to PostgreSQL\n");
+    println!(
+        "{CALLERS} callers; after {FORGOTTEN_AT} s the network forgets all connections to \
+         PostgreSQL\n"
+    );
     println!("| server | bookings in each second |\n|---|---|");
     for server in servers.all.iter().filter(|server| server.database.engine == Engine::Postgres) {
         let booked = measure(servers, server).await?;
-        println!("| {} | {} |", server.name, booked.iter().map(u64::to_string).collect::<Vec<_>>().join(" "));
+        println!(
+            "| {} | {} |",
+            server.name,
+            booked.iter().map(u64::to_string).collect::<Vec<_>>().join(" ")
+        );
     }
     Ok(())
 }
 
 async fn measure(servers: &Servers, server: &Server) -> Outcome<Vec<u64>> {
     let network = Proxy::to(server.database.address()).await;
-    let process = servers.start(server, &[("DATABASE_URL", &server.database.url_through(network.port()))])?;
-    let booked: Arc<Vec<AtomicU64>> = Arc::new((0..SECONDS).map(|_| AtomicU64::default()).collect());
+    let process =
+        servers.start(server, &[("DATABASE_URL", &server.database.url_through(network.port()))])?;
+    let booked: Arc<Vec<AtomicU64>> =
+        Arc::new((0..SECONDS).map(|_| AtomicU64::default()).collect());
     let (began, mut callers) = (Instant::now(), JoinSet::new());
     for _ in 0..CALLERS {
         callers.spawn(call(process.port, began, Arc::clone(&booked)));

@@ -15,9 +15,12 @@ use crate::server::Servers;
 const SCRAPES: usize = 5;
 
 /// Returns the `name` and the size in `bytes` of the table and of each index.
-const POSTGRES_PARTS: &str = "SELECT relname::text AS name, pg_relation_size(oid) AS bytes FROM pg_class \
-     WHERE relname LIKE 'idempotency_key%' AND relkind IN ('r', 'i') ORDER BY relkind DESC, bytes DESC";
-const SQLITE_PARTS: &str = "SELECT 'the whole file' AS name, page_count * page_size AS bytes FROM pragma_page_count, pragma_page_size";
+const POSTGRES_PARTS: &str = "SELECT relname::text AS name, pg_relation_size(oid) AS bytes FROM \
+     pg_class \
+     WHERE relname LIKE 'idempotency_key%' AND relkind IN ('r', 'i') ORDER BY relkind DESC, bytes \
+     DESC";
+const SQLITE_PARTS: &str = "SELECT 'the whole file' AS name, page_count * page_size AS bytes FROM \
+     pragma_page_count, pragma_page_size";
 
 pub async fn print(servers: &Servers) -> Outcome<()> {
     println!("\n| database | server | a scrape, ms | bytes per key |\n|---|---|---:|---|");
@@ -29,12 +32,28 @@ pub async fn print(servers: &Servers) -> Outcome<()> {
         }
         scrapes.sort_unstable();
         let connection = connect(&server.database.url).await?;
-        let ask = async |sql: &str| connection.query_all_raw(Statement::from_string(connection.get_database_backend(), sql)).await;
-        let keys: i64 = ask("SELECT count(*) AS n FROM idempotency_key").await?[0].try_get("", "n")?;
+        let ask = async |sql: &str| {
+            connection
+                .query_all_raw(Statement::from_string(connection.get_database_backend(), sql))
+                .await
+        };
+        let keys: i64 =
+            ask("SELECT count(*) AS n FROM idempotency_key").await?[0].try_get("", "n")?;
         let mut parts = Vec::new();
-        for part in ask(if server.database.engine == Engine::Postgres { POSTGRES_PARTS } else { SQLITE_PARTS }).await? {
-            let (name, bytes): (String, i64) = (part.try_get("", "name")?, part.try_get("", "bytes")?);
-            parts.push(format!("{} {:.0}", name.trim_start_matches("idempotency_key_"), bytes as f64 / keys as f64));
+        for part in ask(if server.database.engine == Engine::Postgres {
+            POSTGRES_PARTS
+        } else {
+            SQLITE_PARTS
+        })
+        .await?
+        {
+            let (name, bytes): (String, i64) =
+                (part.try_get("", "name")?, part.try_get("", "bytes")?);
+            parts.push(format!(
+                "{} {:.0}",
+                name.trim_start_matches("idempotency_key_"),
+                bytes as f64 / keys as f64
+            ));
         }
         connection.close().await?;
         let (engine, ms) = (server.database.product(), scrapes[SCRAPES / 2].as_secs_f64() * 1e3);

@@ -1,5 +1,6 @@
-//! Limits: how fast the database, HTTP and the booking system are without the service. They are measured in the same run, because a ratio
-//! to them says more about another machine than requests per second.
+//! Limits: how fast the database, HTTP and the booking system are without the service. They are
+//! measured in the same run, because a ratio to them says more about another machine than requests
+//! per second.
 
 use crate::Outcome;
 use crate::arguments::Arguments;
@@ -26,8 +27,14 @@ pub enum Limit {
 }
 
 impl Limit {
-    pub const ALL: [Self; 6] =
-        [Self::PostgresFresh, Self::PostgresPlain, Self::PostgresReplay, Self::SqliteFresh, Self::EmptyRoute, Self::BookingSystem];
+    pub const ALL: [Self; 6] = [
+        Self::PostgresFresh,
+        Self::PostgresPlain,
+        Self::PostgresReplay,
+        Self::SqliteFresh,
+        Self::EmptyRoute,
+        Self::BookingSystem,
+    ];
 
     pub const fn name(self) -> &'static str {
         match self {
@@ -44,7 +51,9 @@ impl Limit {
     pub const fn of_database(engine: Engine, workload: Workload) -> Option<Self> {
         match (engine, workload) {
             (Engine::Postgres, Workload::Fresh) => Some(Self::PostgresFresh),
-            (Engine::Postgres, Workload::Hot | Workload::Random | Workload::Conflict) => Some(Self::PostgresReplay),
+            (Engine::Postgres, Workload::Hot | Workload::Random | Workload::Conflict) => {
+                Some(Self::PostgresReplay)
+            }
             (Engine::Sqlite, Workload::Fresh) => Some(Self::SqliteFresh),
             _ => None,
         }
@@ -68,20 +77,33 @@ pub struct Limits {
 
 impl Limits {
     pub async fn prepare(arguments: &Arguments, servers: &Servers) -> Outcome<Self> {
-        let pgbench = if arguments.database.contains(&Engine::Postgres) { Pgbench::prepare().await? } else { None };
-        Ok(Self { pgbench, empty_route: Process::start(helper("empty-route", servers.folder.path())?)? })
+        let pgbench = if arguments.database.contains(&Engine::Postgres) {
+            Pgbench::prepare().await?
+        } else {
+            None
+        };
+        Ok(Self {
+            pgbench,
+            empty_route: Process::start(helper("empty-route", servers.folder.path())?)?,
+        })
     }
 
     pub async fn measure(&self, limit: Limit, load: &Load, servers: &Servers) -> Outcome<Figures> {
         let pgbench = |script| match &self.pgbench {
-            Some(pgbench) => pgbench.run(script, load.connections, load.length).map(Figures::of_rate),
+            Some(pgbench) => {
+                pgbench.run(script, load.connections, load.length).map(Figures::of_rate)
+            }
             None => Ok(Figures::of_rate(f64::NAN)),
         };
         match limit {
             Limit::PostgresFresh => pgbench("fresh.sql"),
             Limit::PostgresPlain => pgbench("plain.sql"),
             Limit::PostgresReplay => pgbench("replay.sql"),
-            Limit::SqliteFresh => sqlite::commit_pairs_per_second(servers.folder.path(), load.length).await.map(Figures::of_rate),
+            Limit::SqliteFresh => {
+                sqlite::commit_pairs_per_second(servers.folder.path(), load.length)
+                    .await
+                    .map(Figures::of_rate)
+            }
             Limit::EmptyRoute => load.run(&self.empty_route).await,
             Limit::BookingSystem => load.run(&servers.booking).await,
         }

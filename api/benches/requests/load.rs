@@ -1,4 +1,5 @@
-//! Runs the load of one cell on one thread. Each connection stays open and has one request under way at any time.
+//! Runs the load of one cell on one thread. Each connection stays open and has one request under
+//! way at any time.
 
 use std::time::{Duration, Instant};
 
@@ -36,15 +37,27 @@ pub struct Figures {
 
 impl Figures {
     pub const fn of_rate(per_second: f64) -> Self {
-        Self { per_second, p50_ms: f64::NAN, p99_ms: f64::NAN, cpu_us: f64::NAN, peak_mib: f64::NAN, load_share: f64::NAN }
+        Self {
+            per_second,
+            p50_ms: f64::NAN,
+            p99_ms: f64::NAN,
+            cpu_us: f64::NAN,
+            peak_mib: f64::NAN,
+            load_share: f64::NAN,
+        }
     }
 }
 
 impl Load {
     pub async fn run(&self, process: &Process) -> Outcome<Figures> {
-        match tokio::time::timeout(self.warm_up + self.length + PATIENCE, self.measure(process)).await {
+        match tokio::time::timeout(self.warm_up + self.length + PATIENCE, self.measure(process))
+            .await
+        {
             Ok(figures) => figures,
-            Err(_elapsed) => Err(format!("a request was still without a response {PATIENCE:?} after the end").into()),
+            Err(_elapsed) => {
+                Err(format!("a request was still without a response {PATIENCE:?} after the end")
+                    .into())
+            }
         }
     }
 
@@ -58,7 +71,12 @@ impl Load {
         let mut callers = JoinSet::new();
         for number in 1..=self.connections as u64 {
             let random = number.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-            let choice = Choice { workload: self.workload, prepared_keys: self.prepared_keys, held_key, random };
+            let choice = Choice {
+                workload: self.workload,
+                prepared_keys: self.prepared_keys,
+                held_key,
+                random,
+            };
             callers.spawn(call(process.port, choice, begin, end));
         }
         let pid = process.pid();
@@ -75,7 +93,11 @@ impl Load {
         let (server_cpu, load_cpu) = cpu.await?;
         latencies.sort_unstable();
         let count = latencies.len() as f64;
-        let at = |share: f64| latencies.get((count * share) as usize).map_or(f64::NAN, |latency| latency.as_secs_f64() * 1e3);
+        let at = |share: f64| {
+            latencies
+                .get((count * share) as usize)
+                .map_or(f64::NAN, |latency| latency.as_secs_f64() * 1e3)
+        };
         let cores = std::thread::available_parallelism()?.get() as f64;
         Ok(Figures {
             per_second: count / self.length.as_secs_f64(),
@@ -89,7 +111,12 @@ impl Load {
 }
 
 /// Latencies of the requests of one caller that were answered in time.
-async fn call(port: u16, mut choice: Choice, begin: Instant, end: Instant) -> Outcome<Vec<Duration>> {
+async fn call(
+    port: u16,
+    mut choice: Choice,
+    begin: Instant,
+    end: Instant,
+) -> Outcome<Vec<Duration>> {
     let mut connection = Connection::open(port).await?;
     let mut latencies = Vec::new();
     let mut sent = Instant::now();

@@ -1,8 +1,15 @@
-//! Requests per second, latency, processor time and memory of `api` on both databases, next to limits measured in the same run.
+//! Requests per second, latency, processor time and memory of `api` on both databases, next to
+//! limits measured in the same run.
 //!
-//! `make bench` runs it; `docs/benchmarks.md` explains its tables. One machine runs load, server, database and booking system, so only
-//! ratios within one run mean something.
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stdout, clippy::print_stderr, reason = "a benchmark talks to a terminal")]
+//! `make bench` runs it; `docs/benchmarks.md` explains its tables. One machine runs load, server,
+//! database and booking system, so only ratios within one run mean something.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::print_stdout,
+    clippy::print_stderr,
+    reason = "a benchmark talks to a terminal"
+)]
 
 mod arguments;
 mod booking;
@@ -55,12 +62,17 @@ fn main() -> ExitCode {
 }
 
 fn run(arguments: &Arguments) -> Outcome<()> {
-    // The empty route gets as many threads as `api`. Load and booking system use one each and leave the rest to the server.
+    // The empty route gets as many threads as `api`. Load and booking system use one each and leave
+    // the rest to the server.
     if let Some(Role::EmptyRoute) = arguments.role {
         return Builder::new_multi_thread().enable_all().build()?.block_on(empty_route::serve());
     }
     // A server waits at its start for the network that this program plays.
-    let mut runtime = if arguments.forgotten_connections { Builder::new_multi_thread() } else { Builder::new_current_thread() };
+    let mut runtime = if arguments.forgotten_connections {
+        Builder::new_multi_thread()
+    } else {
+        Builder::new_current_thread()
+    };
     runtime.enable_all().build()?.block_on(async {
         if let Some(Role::BookingSystem) = arguments.role {
             return booking::serve().await;

@@ -1,4 +1,5 @@
-//! Measures what it costs to record the metrics of a request. A load cannot show so little, so this runs the same calls alone.
+//! Measures what it costs to record the metrics of a request. A load cannot show so little, so this
+//! runs the same calls alone.
 
 use std::hint::black_box;
 use std::time::{Duration, Instant};
@@ -9,7 +10,11 @@ use entity::key::Operation;
 const REQUESTS: u32 = 100_000;
 
 pub fn print() {
-    let (http, work, database) = (api::metrics::Metrics::default(), jobs::process::metrics::Metrics::default(), Statistics::default());
+    let (http, work, database) = (
+        api::metrics::Metrics::default(),
+        jobs::process::metrics::Metrics::default(),
+        Statistics::default(),
+    );
     let took = Duration::from_millis(5);
     let replay = || {
         http.replays_from_memory.inc();

@@ -1,4 +1,5 @@
-//! `pgbench` with fixed statements: what PostgreSQL alone can do on this machine, without HTTP and without a booking system.
+//! `pgbench` with fixed statements: what PostgreSQL alone can do on this machine, without HTTP and
+//! without a booking system.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -26,7 +27,9 @@ impl Pgbench {
             println!("pgbench was not found, so nothing is compared with PostgreSQL alone.");
             return Ok(None);
         };
-        let Some(database) = Database::create(Engine::Postgres, Path::new("")).await else { return Ok(None) };
+        let Some(database) = Database::create(Engine::Postgres, Path::new("")).await else {
+            return Ok(None);
+        };
         let connection = connect(&database.url).await?;
         connection.execute_unprepared(include_str!("pgbench/tables.sql")).await?;
         connection.execute_unprepared("VACUUM ANALYZE").await?;
@@ -51,10 +54,16 @@ impl Pgbench {
             .output()?;
         let text = String::from_utf8_lossy(&output.stdout);
         let complaint = String::from_utf8_lossy(&output.stderr);
-        let rate = text.lines().find_map(|line| line.strip_prefix("tps = ")?.split(' ').next()?.parse().ok());
+        let rate = text
+            .lines()
+            .find_map(|line| line.strip_prefix("tps = ")?.split(' ').next()?.parse().ok());
         match rate {
             Some(rate) if output.status.success() && !complaint.contains("ERROR") => Ok(rate),
-            _ => Err(complaint.lines().find(|line| line.contains("ERROR")).unwrap_or("no transaction ended in time").into()),
+            _ => Err(complaint
+                .lines()
+                .find(|line| line.contains("ERROR"))
+                .unwrap_or("no transaction ended in time")
+                .into()),
         }
     }
 
@@ -65,7 +74,11 @@ impl Pgbench {
 
 /// Debian keeps it out of PATH, beside the server's programs.
 fn find_program() -> Option<PathBuf> {
-    let beside = std::fs::read_dir("/usr/lib/postgresql").into_iter().flatten().flatten().map(|version| version.path().join("bin"));
+    let beside = std::fs::read_dir("/usr/lib/postgresql")
+        .into_iter()
+        .flatten()
+        .flatten()
+        .map(|version| version.path().join("bin"));
     let mut folders: Vec<_> = beside.collect();
     folders.sort();
     folders.reverse();

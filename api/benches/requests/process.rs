@@ -19,7 +19,10 @@ pub fn program(path: PathBuf, settings: BTreeMap<String, String>, folder: &Path)
 
 /// This program in another role.
 pub fn helper(role: &str, folder: &Path) -> Outcome<Program> {
-    Ok(Program { arguments: vec![role.into()], ..program(std::env::current_exe()?, BTreeMap::new(), folder) })
+    Ok(Program {
+        arguments: vec![role.into()],
+        ..program(std::env::current_exe()?, BTreeMap::new(), folder)
+    })
 }
 
 impl Process {
@@ -30,8 +33,15 @@ impl Process {
         while !process.has_exited() && !process.output().contains('\n') {
             std::thread::sleep(Duration::from_millis(10));
         }
-        let port = process.output().lines().next().and_then(|line| line.rsplit_once(':')?.1.parse().ok());
-        let port = port.ok_or_else(|| format!("{} does not listen: {}", process.program().path.display(), process.log().trim()))?;
+        let port =
+            process.output().lines().next().and_then(|line| line.rsplit_once(':')?.1.parse().ok());
+        let port = port.ok_or_else(|| {
+            format!(
+                "{} does not listen: {}",
+                process.program().path.display(),
+                process.log().trim()
+            )
+        })?;
         Ok(Self { port, process })
     }
 
@@ -59,7 +69,9 @@ pub fn cpu_seconds(pid: u32) -> f64 {
     const TICKS_PER_SECOND: f64 = 100.0;
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The program's name may contain spaces, so fields are counted from the bracket after it.
-    let mut fields = stat.rsplit_once(')').map_or("", |(_, fields)| fields).split_whitespace().skip(11);
-    let mut ticks = || fields.next().and_then(|field| field.parse::<f64>().ok()).unwrap_or(f64::NAN);
+    let mut fields =
+        stat.rsplit_once(')').map_or("", |(_, fields)| fields).split_whitespace().skip(11);
+    let mut ticks =
+        || fields.next().and_then(|field| field.parse::<f64>().ok()).unwrap_or(f64::NAN);
     (ticks() + ticks()) / TICKS_PER_SECOND
 }

@@ -85,10 +85,16 @@ async fn measure(arguments: &Arguments, servers: &Servers, limits: &Limits) -> O
                         Variant::Usual => &[],
                         Variant::Uncached => &[("ANSWER_CACHE", "off")],
                         Variant::Traced => &[("OTEL_EXPORTER_OTLP_ENDPOINT", &*collector)],
-                        Variant::Mapped => &[("BOOKING_PROTOCOL", "rest"), ("BOOKING_MAPPING", MAPPING), ("BOOKING_TOKEN", "secret")],
+                        Variant::Mapped => &[
+                            ("BOOKING_PROTOCOL", "rest"),
+                            ("BOOKING_MAPPING", MAPPING),
+                            ("BOOKING_TOKEN", "secret"),
+                        ],
                     };
                     if arguments.mapped {
-                        let mapping = (variant == Variant::Mapped).then(|| Mapping::read(MAPPING.as_ref())).transpose()?;
+                        let mapping = (variant == Variant::Mapped)
+                            .then(|| Mapping::read(MAPPING.as_ref()))
+                            .transpose()?;
                         server.database.switch_to(mapping.as_ref()).await?;
                     }
                     load.run(&servers.start(server, settings)?).await
@@ -97,7 +103,12 @@ async fn measure(arguments: &Arguments, servers: &Servers, limits: &Limits) -> O
             cell.figures.push(measured.map_err(|error| format!("{}: {error}", cell.name()))?);
         }
         if !arguments.check {
-            eprintln!("round {} of {} ended after {} s", round + 1, arguments.rounds, began.elapsed().as_secs());
+            eprintln!(
+                "round {} of {} ended after {} s",
+                round + 1,
+                arguments.rounds,
+                began.elapsed().as_secs()
+            );
         }
     }
     if arguments.check {
@@ -110,10 +121,13 @@ async fn measure(arguments: &Arguments, servers: &Servers, limits: &Limits) -> O
     if arguments.keys.len() > 1 { growth::print(servers).await } else { Ok(()) }
 }
 
-/// Builds are neighbours under the same conditions, so that a round measures them shortly after each other.
+/// Builds are neighbours under the same conditions, so that a round measures them shortly after
+/// each other.
 fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<Cell<'a>> {
     let mut cells = Vec::new();
-    let mut add = |subject, workload, connections| cells.push(Cell { subject, workload, connections, figures: Vec::new() });
+    let mut add = |subject, workload, connections| {
+        cells.push(Cell { subject, workload, connections, figures: Vec::new() })
+    };
     for &engine in &arguments.database {
         for &workload in &arguments.workload {
             for &connections in &arguments.connections {
@@ -123,23 +137,37 @@ fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<Cell<'a>> {
                     }
                     add(Subject::Server { server, variant: Variant::Usual }, workload, connections);
                     if arguments.mapped && workload == Workload::Fresh {
-                        add(Subject::Server { server, variant: Variant::Mapped }, workload, connections);
+                        add(
+                            Subject::Server { server, variant: Variant::Mapped },
+                            workload,
+                            connections,
+                        );
                     }
                     if arguments.traces {
-                        add(Subject::Server { server, variant: Variant::Traced }, workload, connections);
+                        add(
+                            Subject::Server { server, variant: Variant::Traced },
+                            workload,
+                            connections,
+                        );
                     }
                     if workload == Workload::Random && server.knows_answer_cache {
-                        add(Subject::Server { server, variant: Variant::Uncached }, workload, connections);
+                        add(
+                            Subject::Server { server, variant: Variant::Uncached },
+                            workload,
+                            connections,
+                        );
                     }
                 }
             }
         }
     }
     for limit in Limit::ALL {
-        let is_needed =
-            arguments.database.iter().any(|&engine| arguments.workload.iter().any(|&workload| limit.concerns(engine, workload)));
+        let is_needed = arguments.database.iter().any(|&engine| {
+            arguments.workload.iter().any(|&workload| limit.concerns(engine, workload))
+        });
         // There is one writer, however many callers wait for it.
-        let connections = if limit == Limit::SqliteFresh { &[1][..] } else { &arguments.connections };
+        let connections =
+            if limit == Limit::SqliteFresh { &[1][..] } else { &arguments.connections };
         for &connections in connections.iter().filter(|_| is_needed) {
             add(Subject::Limit(limit), Workload::Limit, connections);
         }
@@ -147,7 +175,8 @@ fn cells<'a>(arguments: &Arguments, servers: &'a Servers) -> Vec<Cell<'a>> {
     cells
 }
 
-/// Each round begins with another cell and every second round runs backwards, so that no cell always follows the same one.
+/// Each round begins with another cell and every second round runs backwards, so that no cell
+/// always follows the same one.
 fn order(cells: usize, round: usize, rounds: usize) -> Vec<usize> {
     let mut order: Vec<usize> = (0..cells).collect();
     order.rotate_left(cells * round / rounds);
@@ -160,13 +189,16 @@ fn order(cells: usize, round: usize, rounds: usize) -> Vec<usize> {
 impl Cell<'_> {
     /// Whether this is that limit, for so many connections.
     pub fn is_limit(&self, limit: Limit, connections: usize) -> bool {
-        matches!(self.subject, Subject::Limit(own) if own == limit) && (self.connections == connections || limit == Limit::SqliteFresh)
+        matches!(self.subject, Subject::Limit(own) if own == limit)
+            && (self.connections == connections || limit == Limit::SqliteFresh)
     }
 
     /// All but the build; `None` for a limit.
     pub fn conditions(&self) -> Option<(Engine, Workload, usize, Variant)> {
         match self.subject {
-            Subject::Server { server, variant } => Some((server.database.engine, self.workload, self.connections, variant)),
+            Subject::Server { server, variant } => {
+                Some((server.database.engine, self.workload, self.connections, variant))
+            }
             Subject::Limit(_) => None,
         }
     }
@@ -176,7 +208,12 @@ impl Cell<'_> {
         match self.subject {
             Subject::Limit(limit) => format!("{}, connections: {connections}", limit.name()),
             Subject::Server { server, .. } => {
-                format!("{} on {}, {:?}, connections: {connections}", server.name, server.database.product(), self.workload)
+                format!(
+                    "{} on {}, {:?}, connections: {connections}",
+                    server.name,
+                    server.database.product(),
+                    self.workload
+                )
             }
         }
     }

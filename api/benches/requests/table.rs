@@ -11,7 +11,8 @@ use crate::workload::Workload;
 pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
     let cores = std::thread::available_parallelism().map_or(0, std::num::NonZero::get);
     println!(
-        "{} rounds of {} s a cell; {cores} processors shared by load, server, database and booking system",
+        "{} rounds of {} s a cell; {cores} processors shared by load, server, database and booking \
+         system",
         arguments.rounds,
         arguments.seconds.as_secs_f64()
     );
@@ -21,10 +22,24 @@ pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
     println!("\n| limit | connections | per second |\n|---|---:|---:|");
     for cell in cells {
         if let Subject::Limit(limit) = cell.subject {
-            println!("| {} | {} | {} |", limit.name(), cell.connections, spread(cell.figures.iter().map(|f| f.per_second)));
+            println!(
+                "| {} | {} | {} |",
+                limit.name(),
+                cell.connections,
+                spread(cell.figures.iter().map(|f| f.per_second))
+            );
         }
     }
-    let mut head = vec!["database", "requests", "connections", "server", "requests/s", "p50 ms", "p99 ms", "CPU of api, µs per request"];
+    let mut head = vec![
+        "database",
+        "requests",
+        "connections",
+        "server",
+        "requests/s",
+        "p50 ms",
+        "p99 ms",
+        "CPU of api, µs per request",
+    ];
     head.extend([
         "peak memory of api, MiB",
         "load generator, % of CPU",
@@ -44,7 +59,9 @@ pub fn print(arguments: &Arguments, cells: &[Cell<'_>]) {
     println!("\n| {} |\n|---|---|---:|---{}|", head.join(" | "), "|---:".repeat(head.len() - 4));
     for cell in cells {
         if let Some(mut row) = row(cells, cell) {
-            row.extend(first.iter().map(|_| ratio(cell, cells.iter().find(|other| other.conditions() == cell.conditions()))));
+            row.extend(first.iter().map(|_| {
+                ratio(cell, cells.iter().find(|other| other.conditions() == cell.conditions()))
+            }));
             println!("| {} |", row.join(" | "));
         }
     }
@@ -63,15 +80,24 @@ fn row(cells: &[Cell<'_>], cell: &Cell<'_>) -> Option<Vec<String>> {
     let column = |of: fn(&Figures) -> f64| spread(cell.figures.iter().map(of));
     let limit = |limit: Option<Limit>| {
         let limit = limit.filter(|limit| limit.concerns(engine, cell.workload));
-        ratio(cell, limit.and_then(|limit| cells.iter().find(|other| other.is_limit(limit, cell.connections))))
+        ratio(
+            cell,
+            limit.and_then(|limit| {
+                cells.iter().find(|other| other.is_limit(limit, cell.connections))
+            }),
+        )
     };
     let is_fresh = |other: &&Cell<'_>| {
         other.conditions() == Some((engine, Workload::Fresh, cell.connections, variant))
-            && matches!(other.subject, Subject::Server { server: its, .. } if its.name == server.name)
+            && matches!(
+                other.subject, Subject::Server { server: its, .. } if its.name == server.name
+            )
     };
     Some(vec![
         server.database.product().to_owned(),
-        cell.workload.to_possible_value().map_or_else(String::new, |value| value.get_name().to_owned()),
+        cell.workload
+            .to_possible_value()
+            .map_or_else(String::new, |value| value.get_name().to_owned()),
         cell.connections.to_string(),
         format!("{}{}", server.name, variant.label()),
         column(|f| f.per_second),

@@ -1,4 +1,5 @@
-//! Measures how long many callers wait for a slow booking system at once, and how much memory each of them needs.
+//! Measures how long many callers wait for a slow booking system at once, and how much memory each
+//! of them needs.
 
 use std::sync::Arc;
 use std::time::Instant;
@@ -13,16 +14,24 @@ use crate::server::{Server, Servers};
 use crate::workload::{Expected, new_key};
 
 pub async fn run(callers: usize, servers: &Servers) -> Outcome<()> {
-    println!("{callers} callers at once; the booking system takes {SLOW_TAKES:?}; DATABASE_POOL=10\n");
-    println!("| database | server | all answered after, s | KiB per waiting request |\n|---|---|---:|---:|");
+    println!(
+        "{callers} callers at once; the booking system takes {SLOW_TAKES:?}; DATABASE_POOL=10\n"
+    );
+    println!(
+        "| database | server | all answered after, s | KiB per waiting request \
+         |\n|---|---|---:|---:|"
+    );
     for server in &servers.all {
-        measure(callers, servers, server).await.map_err(|error| format!("{}: {error}", server.name))?;
+        measure(callers, servers, server)
+            .await
+            .map_err(|error| format!("{}: {error}", server.name))?;
     }
     Ok(())
 }
 
 async fn measure(callers: usize, servers: &Servers, server: &Server) -> Outcome<()> {
-    let process = servers.start(server, &[("DATABASE_POOL", "10"), ("BOOKING_CONCURRENCY", "off")])?;
+    let process =
+        servers.start(server, &[("DATABASE_POOL", "10"), ("BOOKING_CONCURRENCY", "off")])?;
     // The first requests fill the pools.
     Connection::open(process.port).await?.exchange(new_key(), Expected::Created).await?;
     let before = process.peak_mib();

@@ -26,7 +26,8 @@ pub enum Workload {
 /// Number of keys that `Mixed` replays. Callers retry recent requests, not all of a day.
 const RECENT_KEYS: u64 = 1000;
 
-/// Next unused key. Cells share databases, so one counter serves the whole run. Prepared keys are smaller.
+/// Next unused key. Cells share databases, so one counter serves the whole run. Prepared keys are
+/// smaller.
 static NEXT_KEY: AtomicU64 = AtomicU64::new(1 << 32);
 
 pub fn new_key() -> u64 {

@@ -6,14 +6,19 @@ use serde_json::Value;
 
 use crate::body::pointer;
 
-/// Returns sorted JSON Pointers to the members that differ, or `""` if one of the bodies is not an object.
+/// Returns sorted JSON Pointers to the members that differ, or `""` if one of the bodies is not an
+/// object.
 #[must_use]
 pub fn mismatch(stored: &Value, sent: &Value) -> Vec<String> {
     let (Some(stored), Some(sent)) = (stored.as_object(), sent.as_object()) else {
         return if stored == sent { Vec::new() } else { vec![String::new()] };
     };
     let names: BTreeSet<&String> = stored.keys().chain(sent.keys()).collect();
-    names.into_iter().filter(|name| stored.get(*name) != sent.get(*name)).map(|name| pointer::to_member(name)).collect()
+    names
+        .into_iter()
+        .filter(|name| stored.get(*name) != sent.get(*name))
+        .map(|name| pointer::to_member(name))
+        .collect()
 }
 
 #[cfg(test)]
@@ -29,7 +34,10 @@ mod tests {
             (json!({"quantity": 1, "note": "n", "item_code": "A"}), &[][..]),
             (json!({"quantity": 2, "note": "m", "item_code": "A"}), &["/note", "/quantity"]),
             (json!({"quantity": 1, "item_code": "A"}), &["/note"]),
-            (json!({"quantity": 1, "note": null, "item_code": "A", "ends_at": null}), &["/ends_at", "/note"]),
+            (
+                json!({"quantity": 1, "note": null, "item_code": "A", "ends_at": null}),
+                &["/ends_at", "/note"],
+            ),
             (json!(null), &[""]),
         ] {
             assert_eq!(mismatch(&stored, &sent), want, "{sent}");

@@ -86,7 +86,8 @@ pub async fn receive_file(request: &mut Request) -> Result<(), Problem> {
     Ok(())
 }
 
-/// Receives the body of a request whose handler reads JSON by itself, within the same limits and as strictly.
+/// Receives the body of a request whose handler reads JSON by itself, within the same limits and as
+/// strictly.
 ///
 /// # Errors
 /// As for [`StrictJson`], but without a check of the members.
@@ -110,23 +111,34 @@ mod tests {
     use entity::tables::reservation::Details;
     use poem_openapi::ApiExtractor;
 
-    async fn extract<T: StrictBody>(content_type: Option<&str>, body: &'static str) -> Result<T, poem::Error> {
+    async fn extract<T: StrictBody>(
+        content_type: Option<&str>,
+        body: &'static str,
+    ) -> Result<T, poem::Error> {
         let mut builder = Request::builder();
         if let Some(content_type) = content_type {
             builder = builder.header("content-type", content_type);
         }
         let (request, mut body) = builder.body(body).split();
-        <StrictJson<T> as ApiExtractor>::from_request(&request, &mut body, Default::default()).await.map(|j| j.0)
+        <StrictJson<T> as ApiExtractor>::from_request(&request, &mut body, Default::default())
+            .await
+            .map(|j| j.0)
     }
 
     #[tokio::test]
     async fn a_body_becomes_its_content_or_one_problem() {
         let body = r#"{"item_code":"A","quantity":1,"reserved_by":"b"}"#;
-        let details = extract::<Details>(Some("application/json; charset=UTF-8"), body).await.unwrap();
+        let details =
+            extract::<Details>(Some("application/json; charset=UTF-8"), body).await.unwrap();
         assert_eq!((details.item_code.as_str(), details.quantity), ("A", 1));
-        assert_eq!(extract::<Change>(Some("application/json"), r#"{"note":null}"#).await.unwrap().note, Some(None));
+        assert_eq!(
+            extract::<Change>(Some("application/json"), r#"{"note":null}"#).await.unwrap().note,
+            Some(None)
+        );
 
-        let error = extract::<Details>(Some("application/json"), r#"{"quantity":1.0,"x":1}"#).await.unwrap_err();
+        let error = extract::<Details>(Some("application/json"), r#"{"quantity":1.0,"x":1}"#)
+            .await
+            .unwrap_err();
         let problem = error.downcast_ref::<Problem>().unwrap();
         assert_eq!(problem.code(), Code::RequestInvalid);
         // Errors of the parser and of the validation come in one list.
@@ -134,10 +146,18 @@ mod tests {
         let error = extract::<Details>(Some("application/json"), faulty).await.unwrap_err();
         let response = error.downcast_ref::<Problem>().unwrap().to_response(Language::English, "");
         let problem: Value = response.into_body().into_json().await.unwrap();
-        let pointers: Vec<_> = problem["errors"].as_array().unwrap().iter().map(|e| e["pointer"].as_str().unwrap()).collect();
+        let pointers: Vec<_> = problem["errors"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|e| e["pointer"].as_str().unwrap())
+            .collect();
         assert_eq!(pointers, ["/note", "/reserved_by", "/x", "/item_code", "/quantity"]);
         for content_type in [None, Some("text/plain"), Some("application/problem+json")] {
-            assert_eq!(extract::<Details>(content_type, body).await.unwrap_err().status().as_u16(), 415);
+            assert_eq!(
+                extract::<Details>(content_type, body).await.unwrap_err().status().as_u16(),
+                415
+            );
         }
     }
 }

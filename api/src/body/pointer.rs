@@ -1,7 +1,7 @@
 //! JSON Pointers (RFC 6901) that say where an error is.
 
-/// A pointer repeats member names that the caller chose. This limit keeps a response from growing larger than its
-/// request: a longer pointer is cut off and names an ancestor.
+/// A pointer repeats member names that the caller chose. This limit keeps a response from growing
+/// larger than its request: a longer pointer is cut off and names an ancestor.
 const MAX_LENGTH_BYTES: usize = 256;
 
 /// One step from a JSON value to a value inside it.
@@ -40,7 +40,12 @@ mod tests {
         assert_eq!(to_member("a/b~c"), "/a~1b~0c");
         assert_eq!(to_member(""), "/");
         assert_eq!(to_member(&"x".repeat(256)), "");
-        let path = [Step::Member("a".to_owned()), Step::Element(3), Step::Member("x".repeat(300)), Step::Element(0)];
+        let path = [
+            Step::Member("a".to_owned()),
+            Step::Element(3),
+            Step::Member("x".repeat(300)),
+            Step::Element(0),
+        ];
         assert_eq!(along(&path), "/a/3");
     }
 }

@@ -24,24 +24,36 @@ impl Default for BodyLimits {
     }
 }
 
-/// Reads the whole body into memory. A body that is too large is refused by its `Content-Length`, or at the first byte
-/// beyond the limit. The listener discards the rest.
+/// Reads the whole body into memory. A body that is too large is refused by its `Content-Length`,
+/// or at the first byte beyond the limit. The listener discards the rest.
 ///
 /// # Errors
 /// `body-too-large`, `request-timeout`, or `request-invalid` if the body is incomplete.
-pub(super) async fn read_limited(headers: &HeaderMap, body: Body, limits: BodyLimits) -> Result<Vec<u8>, Problem> {
+pub(super) async fn read_limited(
+    headers: &HeaderMap,
+    body: Body,
+    limits: BodyLimits,
+) -> Result<Vec<u8>, Problem> {
     let BodyLimits { limit_bytes, timeout } = limits;
-    let too_large = || Problem::new(Code::BodyTooLarge, format!("The body is larger than {limit_bytes} bytes. Nothing was done."));
+    let too_large = || {
+        Problem::new(
+            Code::BodyTooLarge,
+            format!("The body is larger than {limit_bytes} bytes. Nothing was done."),
+        )
+    };
     if declared_length(headers).is_some_and(|length| length > limit_bytes as u64) {
         return Err(too_large());
     }
     match tokio::time::timeout(timeout, receive(body.into_bytes_stream(), limit_bytes)).await {
         Ok(Received::Whole(bytes)) => Ok(bytes),
         Ok(Received::TooLarge) => Err(too_large()),
-        Ok(Received::Incomplete) => Err(Problem::invalid(vec![FieldError::new("", "the body is incomplete")])),
-        Err(_elapsed) => {
-            Err(Problem::new(Code::RequestTimeout, format!("The body did not arrive completely within {timeout:?}. Nothing was done.")))
+        Ok(Received::Incomplete) => {
+            Err(Problem::invalid(vec![FieldError::new("", "the body is incomplete")]))
         }
+        Err(_elapsed) => Err(Problem::new(
+            Code::RequestTimeout,
+            format!("The body did not arrive completely within {timeout:?}. Nothing was done."),
+        )),
     }
 }
 
@@ -56,7 +68,10 @@ enum Received {
     Incomplete,
 }
 
-async fn receive<B: AsRef<[u8]>, E>(stream: impl Stream<Item = Result<B, E>>, limit_bytes: usize) -> Received {
+async fn receive<B: AsRef<[u8]>, E>(
+    stream: impl Stream<Item = Result<B, E>>,
+    limit_bytes: usize,
+) -> Received {
     let mut stream = std::pin::pin!(stream);
     let mut bytes = Vec::new();
     while let Some(chunk) = stream.next().await {
@@ -69,17 +84,25 @@ async fn receive<B: AsRef<[u8]>, E>(stream: impl Stream<Item = Result<B, E>>, li
     Received::Whole(bytes)
 }
 
-/// Refuses a repeated `Content-Type`, of which poem checks only the first line, and a compressed body.
+/// Refuses a repeated `Content-Type`, of which poem checks only the first line, and a compressed
+/// body.
 ///
 /// # Errors
 /// `media-type-unsupported`
 pub(super) fn check_headers(headers: &HeaderMap) -> Result<(), Problem> {
     if headers.get_all(header::CONTENT_TYPE).iter().count() > 1 {
-        return Err(Problem::new(Code::MediaTypeUnsupported, "Send the header Content-Type only once. Nothing was done."));
+        return Err(Problem::new(
+            Code::MediaTypeUnsupported,
+            "Send the header Content-Type only once. Nothing was done.",
+        ));
     }
-    let plain = |v: &header::HeaderValue| v.as_bytes().trim_ascii().eq_ignore_ascii_case(b"identity");
+    let plain =
+        |v: &header::HeaderValue| v.as_bytes().trim_ascii().eq_ignore_ascii_case(b"identity");
     if !headers.get_all(header::CONTENT_ENCODING).iter().all(plain) {
-        return Err(Problem::new(Code::MediaTypeUnsupported, "Send the body uncompressed, without Content-Encoding. Nothing was done."));
+        return Err(Problem::new(
+            Code::MediaTypeUnsupported,
+            "Send the body uncompressed, without Content-Encoding. Nothing was done.",
+        ));
     }
     Ok(())
 }
@@ -88,7 +111,9 @@ pub(super) fn check_headers(headers: &HeaderMap) -> Result<(), Problem> {
 pub(crate) fn is_json(content_type: &str) -> bool {
     MediaType::parse(content_type.trim()).is_ok_and(|media_type| {
         media_type.essence() == MediaType::new(names::APPLICATION, names::JSON)
-            && media_type.get_param(names::CHARSET).is_none_or(|charset| charset.unquoted_str().eq_ignore_ascii_case("utf-8"))
+            && media_type
+                .get_param(names::CHARSET)
+                .is_none_or(|charset| charset.unquoted_str().eq_ignore_ascii_case("utf-8"))
     })
 }
 
@@ -135,7 +160,11 @@ mod tests {
         assert!(check_headers(&headers(&[json, ("content-encoding", "gzip")])).is_err());
     }
 
-    async fn read(head: &[(&'static str, &'static str)], body: Body, limit_bytes: usize) -> Result<Vec<u8>, Code> {
+    async fn read(
+        head: &[(&'static str, &'static str)],
+        body: Body,
+        limit_bytes: usize,
+    ) -> Result<Vec<u8>, Code> {
         let limits = BodyLimits { limit_bytes, timeout: Duration::from_millis(50) };
         read_limited(&headers(head), body, limits).await.map_err(|p| p.code())
     }
@@ -151,18 +180,30 @@ mod tests {
         assert_eq!(read(&[], Body::empty(), 4).await, Ok(Vec::new()));
         assert_eq!(read(&[], chunks(&["ab", "cd", "e"]), 4).await, Err(Code::BodyTooLarge));
 
-        let never = || Body::from_bytes_stream(futures_util::stream::pending::<Result<&'static str, std::io::Error>>());
+        let never = || {
+            Body::from_bytes_stream(futures_util::stream::pending::<
+                Result<&'static str, std::io::Error>,
+            >())
+        };
         assert_eq!(read(&[], never(), 4).await, Err(Code::RequestTimeout));
         assert_eq!(read(&[("content-length", "5")], never(), 4).await, Err(Code::BodyTooLarge));
-        assert_eq!(read(&[("content-length", "5"), ("expect", "100-continue")], never(), 4).await, Err(Code::BodyTooLarge));
+        assert_eq!(
+            read(&[("content-length", "5"), ("expect", "100-continue")], never(), 4).await,
+            Err(Code::BodyTooLarge)
+        );
 
-        let broken = Body::from_bytes_stream(futures_util::stream::iter([Ok("ab"), Err(std::io::Error::other("cut"))]));
+        let broken = Body::from_bytes_stream(futures_util::stream::iter([
+            Ok("ab"),
+            Err(std::io::Error::other("cut")),
+        ]));
         assert_eq!(read(&[], broken, 4).await, Err(Code::RequestInvalid));
         // Neither of these bodies ever ends.
         let chunk = || futures_util::stream::iter([Ok::<_, std::io::Error>("abcde")]);
         let stalled = Body::from_bytes_stream(chunk().chain(futures_util::stream::pending()));
         assert_eq!(read(&[], stalled, 4).await, Err(Code::BodyTooLarge));
-        let endless = Body::from_bytes_stream(futures_util::stream::repeat_with(|| Ok::<_, std::io::Error>("abcde")));
+        let endless = Body::from_bytes_stream(futures_util::stream::repeat_with(|| {
+            Ok::<_, std::io::Error>("abcde")
+        }));
         assert_eq!(read(&[], endless, 4).await, Err(Code::BodyTooLarge));
     }
 }

@@ -1,6 +1,8 @@
-//! Strict JSON: exactly one value in UTF-8, without duplicate members, U+0000, lone surrogates or numbers out of range.
+//! Strict JSON: exactly one value in UTF-8, without duplicate members, U+0000, lone surrogates or
+//! numbers out of range.
 //!
-//! `serde_json` rejects invalid JSON, but accepts duplicate members and U+0000. This module rejects them too.
+//! `serde_json` rejects invalid JSON, but accepts duplicate members and U+0000. This module rejects
+//! them too.
 
 use std::fmt;
 
@@ -21,11 +23,12 @@ pub fn parse_strict(bytes: &[u8]) -> Result<Value, Vec<FieldError>> {
     }
 }
 
-/// Returns the value, if the syntax is right, and every error found. The caller can validate the value even if there
-/// are errors, and report all of them at once.
+/// Returns the value, if the syntax is right, and every error found. The caller can validate the
+/// value even if there are errors, and report all of them at once.
 pub(super) fn read(bytes: &[u8]) -> (Option<Value>, Vec<FieldError>) {
     let whole = |detail: &str| (None, vec![FieldError::new("", detail)]);
-    // Some editors and libraries begin a file with a byte-order mark. RFC 8259, section 8.1, lets a reader ignore it.
+    // Some editors and libraries begin a file with a byte-order mark. RFC 8259, section 8.1, lets a
+    // reader ignore it.
     let bytes = bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes);
     let Ok(text) = std::str::from_utf8(bytes) else { return whole("the body is not UTF-8") };
     if text.trim_ascii().is_empty() {
@@ -33,7 +36,8 @@ pub(super) fn read(bytes: &[u8]) -> (Option<Value>, Vec<FieldError>) {
     }
     let mut reader = Reader::default();
     let mut json = serde_json::Deserializer::from_str(text);
-    let result = Seed(&mut reader).deserialize(&mut json).and_then(|value| json.end().map(|()| value));
+    let result =
+        Seed(&mut reader).deserialize(&mut json).and_then(|value| json.end().map(|()| value));
     match result {
         Ok(value) => (Some(value), reader.errors),
         Err(error) => {
@@ -48,7 +52,8 @@ pub(super) fn read(bytes: &[u8]) -> (Option<Value>, Vec<FieldError>) {
 
 #[derive(Default)]
 struct Reader {
-    /// The place that is being read. A syntax error leaves it as it is, so that the error can name the place.
+    /// The place that is being read. A syntax error leaves it as it is, so that the error can name
+    /// the place.
     path: Vec<Step>,
     errors: Vec<FieldError>,
 }
@@ -66,19 +71,26 @@ impl Reader {
         let here = |detail: &str| FieldError::new(pointer::along(&self.path), detail);
         if text.starts_with("number out of range") {
             here("the number is out of range")
-        } else if text.starts_with("lone leading surrogate") || text.starts_with("unexpected end of hex escape") {
+        } else if text.starts_with("lone leading surrogate")
+            || text.starts_with("unexpected end of hex escape")
+        {
             here("the string contains a lone surrogate, which is not a Unicode character")
         } else if text.starts_with("recursion limit exceeded") {
             here("the JSON is nested too deeply")
         } else {
             let problem = match error.classify() {
                 Category::Eof => "the JSON ends too early",
-                Category::Syntax | Category::Data | Category::Io if text.starts_with("trailing characters") => {
+                Category::Syntax | Category::Data | Category::Io
+                    if text.starts_with("trailing characters") =>
+                {
                     "there is text after the JSON value"
                 }
                 Category::Syntax | Category::Data | Category::Io => "not valid JSON",
             };
-            FieldError::new("", format!("line {}, column {}: {problem}", error.line(), error.column()))
+            FieldError::new(
+                "",
+                format!("line {}, column {}: {problem}", error.line(), error.column()),
+            )
         }
     }
 }
@@ -169,7 +181,11 @@ mod tests {
     use proptest::prelude::*;
 
     fn errors(text: impl AsRef<[u8]>) -> Vec<(String, String)> {
-        parse_strict(text.as_ref()).unwrap_err().into_iter().map(|f| (f.pointer, f.detail)).collect()
+        parse_strict(text.as_ref())
+            .unwrap_err()
+            .into_iter()
+            .map(|f| (f.pointer, f.detail))
+            .collect()
     }
 
     #[test]
@@ -187,16 +203,37 @@ mod tests {
             (b"{\"a\":01}", "", "line 1, column 7: not valid JSON"),
             (b"\xef\xbb\xbf\xef\xbb\xbf{}", "", "line 1, column 1: not valid JSON"),
             (b"{\"a\":[0,1e400]}", "/a/1", "the number is out of range"),
-            (br#"{"a":"\ud800"}"#, "/a", "the string contains a lone surrogate, which is not a Unicode character"),
-            (br#"{"a":"\udc00\ud800"}"#, "/a", "the string contains a lone surrogate, which is not a Unicode character"),
-            (br#"{"a":"\ud800\u0041"}"#, "/a", "the string contains a lone surrogate, which is not a Unicode character"),
-            (br#"{"a":{"\udead":1}}"#, "/a", "the string contains a lone surrogate, which is not a Unicode character"),
+            (
+                br#"{"a":"\ud800"}"#,
+                "/a",
+                "the string contains a lone surrogate, which is not a Unicode character",
+            ),
+            (
+                br#"{"a":"\udc00\ud800"}"#,
+                "/a",
+                "the string contains a lone surrogate, which is not a Unicode character",
+            ),
+            (
+                br#"{"a":"\ud800\u0041"}"#,
+                "/a",
+                "the string contains a lone surrogate, which is not a Unicode character",
+            ),
+            (
+                br#"{"a":{"\udead":1}}"#,
+                "/a",
+                "the string contains a lone surrogate, which is not a Unicode character",
+            ),
             (br#"{"a":"x\u0000"}"#, "/a", "the string contains the character U+0000"),
             (br#"{"\u0000":1}"#, "", "the name of a member contains the character U+0000"),
             (br#"{"a/b":1,"a\u002fb":1}"#, "/a~1b", "the member occurs more than once"),
             (br#"{"a":{"b":1,"b":1}}"#, "/a/b", "the member occurs more than once"),
         ] {
-            assert_eq!(errors(text), [(pointer.to_owned(), detail.to_owned())], "{}", String::from_utf8_lossy(text));
+            assert_eq!(
+                errors(text),
+                [(pointer.to_owned(), detail.to_owned())],
+                "{}",
+                String::from_utf8_lossy(text)
+            );
         }
     }
 
@@ -229,7 +266,8 @@ mod tests {
         leaf.prop_recursive(4, 32, 4, |inner| {
             prop_oneof![
                 prop::collection::vec(inner.clone(), 0..4).prop_map(Value::from),
-                prop::collection::btree_map("[^\0]*", inner, 0..4).prop_map(|m| Value::Object(m.into_iter().collect())),
+                prop::collection::btree_map("[^\0]*", inner, 0..4)
+                    .prop_map(|m| Value::Object(m.into_iter().collect())),
             ]
         })
     }

@@ -4,7 +4,8 @@ use poem::endpoint::make_sync;
 use poem::http::header;
 use poem::{Endpoint, IntoEndpoint, Request, Response, Route, get};
 
-const POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self'; style-src 'self'; img-src 'self' data:; base-uri 'none'; \
+const POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self'; style-src 'self'; \
+     img-src 'self' data:; base-uri 'none'; \
      form-action 'none'; frame-ancestors 'none'";
 
 /// Path, media type and text.
@@ -21,7 +22,10 @@ const FILES: [(&str, &str, &str); 8] = [
 
 /// Paths of the page and its files.
 pub fn paths() -> impl Iterator<Item = String> {
-    ["", "/"].into_iter().chain(FILES.iter().map(|(path, ..)| *path)).map(|path| format!("/console{path}"))
+    ["", "/"]
+        .into_iter()
+        .chain(FILES.iter().map(|(path, ..)| *path))
+        .map(|path| format!("/console{path}"))
 }
 
 pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
@@ -35,7 +39,8 @@ pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
 }
 
 fn response(content_type: &str, text: impl Into<poem::Body>) -> Response {
-    let response = Response::builder().content_type(content_type).header(header::CACHE_CONTROL, "no-cache");
+    let response =
+        Response::builder().content_type(content_type).header(header::CACHE_CONTROL, "no-cache");
     response.header(header::CONTENT_SECURITY_POLICY, POLICY).body(text)
 }
 

@@ -1,13 +1,18 @@
-//! Final responses in memory. A response never changes until its key expires, so its replays need no database.
+//! Final responses in memory. A response never changes until its key expires, so its replays need
+//! no database.
 //!
 //! Nothing makes a cached response wrong:
 //!
-//! - The key expires: an entry lives no longer than the key. Its lifetime is counted from before the response was read or stored, by the wall
-//!   clock, which may jump, and by one that never jumps. The first to reach the end decides.
+//! - The key expires: an entry lives no longer than the key. Its lifetime is counted from before
+//!   the response was read or stored, by the wall clock, which may jump, and by one that never
+//!   jumps. The first to reach the end decides.
 //! - Another account sends the same key: the account is part of the digest.
-//! - An operator resolves a key: that is possible only for `outcome_unknown` keys, which are never cached.
-//! - An operator erases a person's data: an entry is read again after a minute, so the old response is gone by then.
-//! - A backup is restored, or the SQLite file is replaced: then all processes must be restarted anyway (`docs/backups.md`).
+//! - An operator resolves a key: that is possible only for `outcome_unknown` keys, which are never
+//!   cached.
+//! - An operator erases a person's data: an entry is read again after a minute, so the old response
+//!   is gone by then.
+//! - A backup is restored, or the SQLite file is replaced: then all processes must be restarted
+//!   anyway (`docs/backups.md`).
 
 use std::time::{Duration, SystemTime};
 
@@ -35,7 +40,10 @@ impl Entry {
     }
 }
 
-#[expect(clippy::disallowed_methods, reason = "it can only end an entry early, never keep it longer")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "it can only end an entry early, never keep it longer"
+)]
 fn wall_clock() -> SystemTime {
     SystemTime::now()
 }
@@ -49,22 +57,38 @@ impl ResponseCache {
     /// `None` switches the cache off.
     #[must_use]
     pub fn new(max_bytes: Option<u64>) -> Self {
-        let weight = |_: &KeyDigest, entry: &Entry| u32::try_from(entry.content.bytes() + OVERHEAD_BYTES).unwrap_or(u32::MAX);
-        Self(max_bytes.map(|bytes| Cache::builder().max_capacity(bytes).weigher(weight).time_to_live(USED_FOR).build()))
+        let weight = |_: &KeyDigest, entry: &Entry| {
+            u32::try_from(entry.content.bytes() + OVERHEAD_BYTES).unwrap_or(u32::MAX)
+        };
+        Self(max_bytes.map(|bytes| {
+            Cache::builder().max_capacity(bytes).weigher(weight).time_to_live(USED_FOR).build()
+        }))
     }
 
-    /// Returns the response to exactly this request. For another request under the same key the database decides.
+    /// Returns the response to exactly this request. For another request under the same key the
+    /// database decides.
     #[must_use]
     pub fn get(&self, key: &KeyDigest, fingerprint: Fingerprint) -> Option<Content> {
         let entry = self.0.as_ref()?.get(key)?;
         (entry.fingerprint == fingerprint && entry.is_live(wall_clock())).then_some(entry.content)
     }
 
-    /// `read_at` is taken before the statement that read or stored the response was sent; the key expires `expires_in_ms` after it.
-    pub fn insert(&self, key: KeyDigest, fingerprint: Fingerprint, content: Content, read_at: BootInstant, expires_in_ms: i64) {
+    /// `read_at` is taken before the statement that read or stored the response was sent; the key
+    /// expires `expires_in_ms` after it.
+    pub fn insert(
+        &self,
+        key: KeyDigest,
+        fingerprint: Fingerprint,
+        content: Content,
+        read_at: BootInstant,
+        expires_in_ms: i64,
+    ) {
         if let Some(cache) = &self.0 {
             let expires = read_at.plus_ms(expires_in_ms);
-            cache.insert(key, Entry { fingerprint, content, expires, expires_at: wall_clock() + expires.left() });
+            cache.insert(
+                key,
+                Entry { fingerprint, content, expires, expires_at: wall_clock() + expires.left() },
+            );
         }
     }
 }
@@ -78,7 +102,13 @@ mod tests {
     const FINGERPRINT: Fingerprint = Fingerprint { version: 1, sha256: [7; 32] };
 
     fn content(body: &[u8]) -> Content {
-        let response = StoredResponse { status: 201, content_type: Some("a/b".into()), location: None, etag: None, body: body.to_vec() };
+        let response = StoredResponse {
+            status: 201,
+            content_type: Some("a/b".into()),
+            location: None,
+            etag: None,
+            body: body.to_vec(),
+        };
         Content::new(&response, "")
     }
 

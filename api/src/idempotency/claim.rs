@@ -1,4 +1,5 @@
-//! Claims the key of a request and starts its work. From the claim on, the work goes on whatever becomes of the request.
+//! Claims the key of a request and starts its work. From the claim on, the work goes on whatever
+//! becomes of the request.
 
 use std::pin::pin;
 use std::sync::Arc;
@@ -43,7 +44,8 @@ pub(super) struct Claimed {
 /// Claims the key. `new`: `None` if only a key that exists may be claimed.
 ///
 /// # Errors
-/// The problem that the caller gets, within `DATABASE_ACQUIRE_TIMEOUT`. This request sends nothing to the booking system.
+/// The problem that the caller gets, within `DATABASE_ACQUIRE_TIMEOUT`. This request sends nothing
+/// to the booking system.
 pub(super) async fn claim(
     service: &Arc<Service>,
     request: &IdempotentRequest,
@@ -63,10 +65,15 @@ pub(super) async fn claim(
     let work = Box::pin(async move {
         // Held until the work ends, even if its caller hangs up before.
         let _memory = memory;
-        if let Some((leased, claim_sent_at)) = take(&service, &Arc::new(key), mode, &mut place, claimed_tx).await {
+        if let Some((leased, claim_sent_at)) =
+            take(&service, &Arc::new(key), mode, &mut place, claimed_tx).await
+        {
             let record = Arc::clone(&leased.record);
             let leased = LeasedKey { before, ..leased };
-            let ended = service.settler.run_with_ticket(leased, claim_sent_at, Trigger::Request, place.ticket.take()).await;
+            let ended = service
+                .settler
+                .run_with_ticket(leased, claim_sent_at, Trigger::Request, place.ticket.take())
+                .await;
             service.attempt_ended(&record, &ended, claim_sent_at);
             // The caller may have hung up.
             let _ = outcome_tx.send(ended);
@@ -78,7 +85,11 @@ pub(super) async fn claim(
     Ok(Claimed { result, read_at, outcome })
 }
 
-fn new_key(service: &Service, request: &IdempotentRequest, precondition: Option<Precondition>) -> NewKey {
+fn new_key(
+    service: &Service,
+    request: &IdempotentRequest,
+    precondition: Option<Precondition>,
+) -> NewKey {
     let reference = Uuid::now_v7().to_string();
     NewKey {
         digest: request.digest,
@@ -95,8 +106,8 @@ fn new_key(service: &Service, request: &IdempotentRequest, precondition: Option<
     }
 }
 
-/// Claims the key, and tells the `caller` the result within `DATABASE_ACQUIRE_TIMEOUT`, whether or not it still listens. Returns the key if its
-/// work may begin.
+/// Claims the key, and tells the `caller` the result within `DATABASE_ACQUIRE_TIMEOUT`, whether or
+/// not it still listens. Returns the key if its work may begin.
 async fn take(
     service: &Service,
     new: &Arc<NewKey>,
@@ -106,18 +117,28 @@ async fn take(
 ) -> Option<(LeasedKey, BootInstant)> {
     let (keys, settings) = (&service.keys, service.settler.settings());
     let refuse_at = Instant::now() + service.storage_timeout;
-    // If this process dies before it has undone a late claim, the release job finds it. Would the job send the booking by itself?
+    // If this process dies before it has undone a late claim, the release job finds it. Would the
+    // job send the booking by itself?
     let verdict = Verdict::new(settings.rebook || !settings.capabilities.lookup);
     let claim = || async {
         let sent = BootInstant::now();
         keys.claim_unless_refused(new, mode, &verdict).await.map(|claimed| (claimed, sent))
     };
-    let until = |end: Instant| move |error: &StoreError| matches!(error, StoreError::Unavailable(_)) && Instant::now() < end;
-    // The token stays the same, so a repeated claim finds an earlier one whose acknowledgement was lost.
+    let until = |end: Instant| {
+        move |error: &StoreError| {
+            matches!(error, StoreError::Unavailable(_)) && Instant::now() < end
+        }
+    };
+    // The token stays the same, so a repeated claim finds an earlier one whose acknowledgement was
+    // lost.
     let mut claiming = pin!(claim.retry(backoff()).when(until(refuse_at)));
     let error = match timeout_at(refuse_at, &mut claiming).await {
         Ok(Ok((claimed, sent))) => {
-            let leased = if let ClaimResult::Leased(leased) = &claimed { Some((leased.clone(), sent)) } else { None };
+            let leased = if let ClaimResult::Leased(leased) = &claimed {
+                Some((leased.clone(), sent))
+            } else {
+                None
+            };
             // The request may line up again at once, and must not find its own ticket before it.
             place.ticket.take_if(|_| leased.is_none());
             let _ = caller.send(Ok(claimed));
@@ -140,17 +161,27 @@ async fn take(
         // A statement that has begun is not cut short.
         let _ = timeout(settings.lease, claiming).await;
     }
-    // The claim may be stored all the same. After a refusal it is undone, so that nobody carries it out. Otherwise the next worker can start at once.
+    // The claim may be stored all the same. After a refusal it is undone, so that nobody carries it
+    // out. Otherwise the next worker can start at once.
     let lease = Lease { digest: new.digest, token: new.lease_token.clone() };
-    let leave = || async { if is_refused { keys.unclaim(&lease).await } else { keys.end_lease(&lease, None).await } };
+    let leave = || async {
+        if is_refused { keys.unclaim(&lease).await } else { keys.end_lease(&lease, None).await }
+    };
     let left = leave.retry(backoff()).when(until(refuse_at + settings.lease)).await;
     if let Err(error) = left {
-        tracing::warn!(%error, reference = %new.reference, "cannot undo a late claim; the release job settles it");
+        tracing::warn!(
+            %error,
+            reference = %new.reference,
+            "cannot undo a late claim; the release job settles it"
+        );
     }
     service.waiting.settled(&new.digest);
     None
 }
 
 fn backoff() -> ExponentialBuilder {
-    ExponentialBuilder::new().with_min_delay(Duration::from_millis(50)).with_max_delay(Duration::from_millis(500)).without_max_times()
+    ExponentialBuilder::new()
+        .with_min_delay(Duration::from_millis(50))
+        .with_max_delay(Duration::from_millis(500))
+        .without_max_times()
 }

@@ -1,27 +1,35 @@
-//! Decides whether two requests are the same: a hash over what they mean, not over how they are spelled.
+//! Decides whether two requests are the same: a hash over what they mean, not over how they are
+//! spelled.
 
 use entity::key::{Fingerprint, Operation};
 use serde::Serialize;
 use sha2::{Digest, Sha256};
 
-/// The version of new records. Every released version must stay computable, because a retry is compared in the version of its record.
+/// The version of new records. Every released version must stay computable, because a retry is
+/// compared in the version of its record.
 pub const CURRENT: u16 = 1;
 
 /// The canonical form of a validated body (RFC 8785).
 ///
-/// serde_json writes exactly this form if a struct declares its members in sorted order and contains only texts and integers. A test compares it
-/// with a general canonicalizer.
+/// serde_json writes exactly this form if a struct declares its members in sorted order and
+/// contains only texts and integers. A test compares it with a general canonicalizer.
 #[must_use]
 #[expect(clippy::expect_used, reason = "texts and integers always have a JSON form")]
 pub fn canonical(body: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(body).expect("a plain struct serializes")
 }
 
-/// SHA-256 over the canonical form of `{body, method, path_parameters, route, version}`, in each known version, newest first.
+/// SHA-256 over the canonical form of `{body, method, path_parameters, route, version}`, in each
+/// known version, newest first.
 /// `path_id` is the `{id}` of the route.
 #[must_use]
-pub fn fingerprints(operation: Operation, path_id: Option<&str>, canonical_body: &[u8]) -> Vec<Fingerprint> {
-    let path_parameters = path_id.map(|id| format!("\"id\":{}", serde_json::Value::from(id))).unwrap_or_default();
+pub fn fingerprints(
+    operation: Operation,
+    path_id: Option<&str>,
+    canonical_body: &[u8],
+) -> Vec<Fingerprint> {
+    let path_parameters =
+        path_id.map(|id| format!("\"id\":{}", serde_json::Value::from(id))).unwrap_or_default();
     let (method, route) = (operation.method(), operation.route());
     let mut hash = Sha256::new();
     hash.update(b"{\"body\":");
@@ -59,7 +67,8 @@ mod tests {
     /// Stored records contain these values, so no release may compute others.
     #[test]
     fn golden_vectors_never_change() {
-        let vectors: Vec<Value> = serde_json::from_str(include_str!("../../tests/golden/fingerprint_v1.json")).unwrap();
+        let vectors: Vec<Value> =
+            serde_json::from_str(include_str!("../../tests/golden/fingerprint_v1.json")).unwrap();
         assert!(!vectors.is_empty());
         for vector in vectors {
             let operation = match vector["method"].as_str().unwrap() {
@@ -76,7 +85,11 @@ mod tests {
     fn body() -> impl Strategy<Value = Vec<(&'static str, Value)>> {
         ("[^\0]{1,64}", 1..=i32::MAX, "[^\0]{1,128}", prop::option::of("[^\0]{0,50}")).prop_map(
             |(item_code, quantity, reserved_by, note)| {
-                let mut members = vec![("item_code", json!(item_code)), ("quantity", json!(quantity)), ("reserved_by", json!(reserved_by))];
+                let mut members = vec![
+                    ("item_code", json!(item_code)),
+                    ("quantity", json!(quantity)),
+                    ("reserved_by", json!(reserved_by)),
+                ];
                 members.extend(note.map(|n| ("note", json!(n))));
                 members
             },
@@ -89,7 +102,8 @@ mod tests {
     }
 
     fn spelled(members: &[(&str, Value)], space: &str, escape: bool) -> String {
-        let text = |s: &str| if escape { format!("\"{}\"", escaped(s)) } else { json!(s).to_string() };
+        let text =
+            |s: &str| if escape { format!("\"{}\"", escaped(s)) } else { json!(s).to_string() };
         let spelled: Vec<String> = members
             .iter()
             .map(|(name, value)| {
@@ -103,8 +117,14 @@ mod tests {
     proptest! {
         #[test]
         fn the_canonical_form_is_that_of_rfc_8785(body in body()) {
-            let details: Details = create(&Value::Object(body.into_iter().map(|(name, value)| (name.to_owned(), value)).collect())).unwrap();
-            let general = serde_json_canonicalizer::to_vec(&serde_json::to_value(&details).unwrap()).unwrap();
+            let details: Details = create(
+                &Value::Object(
+                    body.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
+                )
+            ).unwrap();
+            let general = serde_json_canonicalizer::to_vec(
+                &serde_json::to_value(&details).unwrap()
+            ).unwrap();
             prop_assert_eq!(canonical(&details), general);
         }
 
@@ -116,7 +136,9 @@ mod tests {
             }
             let turn = turn % other.len();
             other.rotate_left(turn);
-            prop_assert_eq!(of_text(&spelled(&body, "", false)), of_text(&spelled(&other, &space, escape)));
+            prop_assert_eq!(
+                of_text(&spelled(&body, "", false)), of_text(&spelled(&other, &space, escape))
+            );
         }
 
         #[test]
@@ -124,12 +146,23 @@ mod tests {
             let mut other = body.clone();
             let at = at % other.len();
             other[at].1 = match &other[at].1 {
-                Value::Number(n) => json!(if n.as_i64() == Some(1) { 2 } else { n.as_i64().unwrap() - 1 }),
+                Value::Number(n) => json!(
+                    if n.as_i64() == Some(1) { 2 } else { n.as_i64().unwrap() - 1 }
+                ),
                 // Another first character keeps the length.
-                text => json!(text.as_str().unwrap().chars().enumerate().map(|(i, c)| if i > 0 { c } else if c == 'a' { 'b' } else { 'a' }).collect::<String>()),
+                text => json!(
+                    text.as_str().unwrap().chars().enumerate().map(
+                        |(i, c)| if i > 0 { c } else if c == 'a' { 'b' } else { 'a' }
+                    ).collect::<String>()
+                ),
             };
             prop_assume!(other[at].1 != body[at].1);
-            prop_assert_ne!(of_text(&spelled(&body, "", false)), of_text(&spelled(&other, "", false)), "{}", body[at].0);
+            prop_assert_ne!(
+                of_text(&spelled(&body, "", false)),
+                of_text(&spelled(&other, "", false)),
+                "{}",
+                body[at].0
+            );
         }
     }
 }

@@ -1,12 +1,16 @@
-//! Answers a request that uses an idempotency key (contract, section 3, "Responses to a keyed request").
+//! Answers a request that uses an idempotency key (contract, section 3, "Responses to a keyed
+//! request").
 //!
 //! 1. If the response is in memory, it is replayed at once.
-//! 2. A new key of a change or a cancellation requires something of the reservation (`precondition.rs`).
+//! 2. A new key of a change or a cancellation requires something of the reservation
+//!    (`precondition.rs`).
 //! 3. A request that will call the booking system waits for its turn (`waiting_room.rs`).
-//! 4. The request claims its key (`claim.rs`). The record of the key tells what to do: replay, conflict, mismatch, or work.
+//! 4. The request claims its key (`claim.rs`). The record of the key tells what to do: replay,
+//!    conflict, mismatch, or work.
 //! 5. The work runs in a task of its own. The request only waits for its outcome (`outcome.rs`).
 //!
-//! An order (`order.rs`) skips step 1. Unless its claim succeeds, its reservation answers before its key does.
+//! An order (`order.rs`) skips step 1. Unless its claim succeeds, its reservation answers before
+//! its key does.
 
 use std::sync::Arc;
 
@@ -28,15 +32,26 @@ use super::waiting_room::{self, Entry, Place};
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-/// How often a reservation may change between its check and the claim before the caller gets `reservation-busy`.
+/// How often a reservation may change between its check and the claim before the caller gets
+/// `reservation-busy`.
 const PRECONDITION_TRIES: u32 = 16;
 
 /// Answers the request as its `Prefer` header asks.
 ///
 /// # Errors
 /// Every problem that the contract names.
-pub async fn respond(service: &Arc<Service>, request: &IdempotentRequest, preference: Preference) -> Result<KeyedResponse, Problem> {
-    respond_with(service, request, preference, service.responses.get(&request.digest, request.fingerprints[0])).await
+pub async fn respond(
+    service: &Arc<Service>,
+    request: &IdempotentRequest,
+    preference: Preference,
+) -> Result<KeyedResponse, Problem> {
+    respond_with(
+        service,
+        request,
+        preference,
+        service.responses.get(&request.digest, request.fingerprints[0]),
+    )
+    .await
 }
 
 /// `remembered`: the final response, if it is in memory.
@@ -73,20 +88,32 @@ pub(super) async fn respond_with(
 fn count_conflict(service: &Service, problem: &Problem) {
     let code = problem.code();
     let is_reused = matches!(code, Code::KeyReused | Code::ReferenceReused);
-    if is_reused || matches!(code, Code::KeyInProgress | Code::OutcomeUnknown | Code::ReservationBusy | Code::VersionStale) {
+    if is_reused
+        || matches!(
+            code,
+            Code::KeyInProgress | Code::OutcomeUnknown | Code::ReservationBusy | Code::VersionStale
+        )
+    {
         service.settler.counts().add(&format!("{}/{}", counts::CONFLICTS, code.as_str()));
     }
 }
 
 /// Checks, waits and claims, until a claim leads to a response.
-async fn respond_from_storage(service: &Arc<Service>, request: &IdempotentRequest, policy: &WaitPolicy) -> Result<KeyedResponse, Problem> {
-    // A key that probably exists is only read at first. So is every key if new ones may be refused, because a replay never is.
-    let mut exists =
-        service.known.contains_key(request.digest.as_bytes()) || service.is_rate_limited() || service.settler.health().is_suspect();
+async fn respond_from_storage(
+    service: &Arc<Service>,
+    request: &IdempotentRequest,
+    policy: &WaitPolicy,
+) -> Result<KeyedResponse, Problem> {
+    // A key that probably exists is only read at first. So is every key if new ones may be refused,
+    // because a replay never is.
+    let mut exists = service.known.contains_key(request.digest.as_bytes())
+        || service.is_rate_limited()
+        || service.settler.health().is_suspect();
     let mut waited = None;
     let mut contested = 0;
     loop {
-        // Without `new`, only a key that exists may be claimed. If there is none, the caller gets the `refusal`.
+        // Without `new`, only a key that exists may be claimed. If there is none, the caller gets
+        // the `refusal`.
         let (new, refusal) = match exists {
             true => (None, None),
             false => match precondition::of_new_key(service, request).await? {
@@ -114,7 +141,8 @@ async fn respond_from_storage(service: &Arc<Service>, request: &IdempotentReques
                 Some(problem) => return Err(problem),
                 None => exists = false,
             },
-            // Another change is not settled, or the reservation has changed since it was read. Then the next check tells the reason.
+            // Another change is not settled, or the reservation has changed since it was read. Then
+            // the next check tells the reason.
             Next::CheckAgain => {
                 refuse_if_busy(service, request).await?;
                 contested += 1;
@@ -149,30 +177,56 @@ async fn respond_to_claim(
         return order::show(service, request, &found).map(Next::Respond);
     }
     match result {
-        ClaimResult::Leased(leased) => respond_to_work(service, request, policy, &leased.record, outcome).await.map(Next::Respond),
-        ClaimResult::Completed { response, .. } if response.status == 410 && request.order().is_some() => Err(order::erased_refusal()),
+        ClaimResult::Leased(leased) => {
+            respond_to_work(service, request, policy, &leased.record, outcome)
+                .await
+                .map(Next::Respond)
+        }
+        ClaimResult::Completed { response, .. }
+            if response.status == 410 && request.order().is_some() =>
+        {
+            Err(order::erased_refusal())
+        }
         ClaimResult::Completed { response, expires_in_ms } => {
             let content = Content::new(&response, &service.public_base);
-            service.remember(request.digest, request.fingerprints[0], content.clone(), read_at, expires_in_ms);
+            service.remember(
+                request.digest,
+                request.fingerprints[0],
+                content.clone(),
+                read_at,
+                expires_in_ms,
+            );
             Ok(Next::Respond(KeyedResponse::replay(content)))
         }
-        ClaimResult::InProgress(_) if Instant::now() < policy.duplicate_until && !service.stopping.is_cancelled() => {
+        ClaimResult::InProgress(_)
+            if Instant::now() < policy.duplicate_until && !service.stopping.is_cancelled() =>
+        {
             wait_for_the_other(service, &request.digest, policy.duplicate_until).await?;
             Ok(Next::ReadAgain)
         }
         // This caller sent no key, so a problem about its key would mean nothing to it.
-        ClaimResult::InProgress(_) | ClaimResult::OutcomeUnknown(_) if request.action.operation() == Operation::Cancel => {
+        ClaimResult::InProgress(_) | ClaimResult::OutcomeUnknown(_)
+            if request.action.operation() == Operation::Cancel =>
+        {
             Err(problems::outcome_pending_soon())
         }
         ClaimResult::InProgress(record) if policy.preference.respond_async => {
-            accepted(service, request, policy, &record, problems::retry_within_lease_s(&record)).await.map(Next::Respond)
+            accepted(service, request, policy, &record, problems::retry_within_lease_s(&record))
+                .await
+                .map(Next::Respond)
         }
         ClaimResult::InProgress(record) => Err(problems::key_in_progress(&record, policy)),
         ClaimResult::OutcomeUnknown(record) => Err(problems::outcome_unknown(&record)),
-        ClaimResult::Mismatch(record) if request.order().is_some() => Err(order::other_body(service, &record, &request.body)),
+        ClaimResult::Mismatch(record) if request.order().is_some() => {
+            Err(order::other_body(service, &record, &request.body))
+        }
         ClaimResult::Mismatch(record) => Err(problems::key_reused(&record, &request.body)),
         ClaimResult::UnknownFingerprint(version) => {
-            tracing::error!(version, "a newer version of the service stored this key; this version cannot compare the request");
+            tracing::error!(
+                version,
+                "a newer version of the service stored this key; this version cannot compare the \
+                 request"
+            );
             Err(Problem::internal())
         }
         ClaimResult::NotFound => Ok(Next::KeyIsNew),
@@ -180,11 +234,22 @@ async fn respond_to_claim(
     }
 }
 
-/// Waits while another request holds a live lease on the key, or until this process stops. Polls only read; they never try to insert the key.
-async fn wait_for_the_other(service: &Service, key: &KeyDigest, until: Instant) -> Result<(), Problem> {
+/// Waits while another request holds a live lease on the key, or until this process stops. Polls
+/// only read; they never try to insert the key.
+async fn wait_for_the_other(
+    service: &Service,
+    key: &KeyDigest,
+    until: Instant,
+) -> Result<(), Problem> {
     // Listen first, then read: the key may have been settled since it was read.
     let mut waiter = service.waiting.listen(*key);
-    while Instant::now() < until && service.find(key).await?.and_then(|record| record.lease_left_ms()).is_some_and(|left| left > 0) {
+    while Instant::now() < until
+        && service
+            .find(key)
+            .await?
+            .and_then(|record| record.lease_left_ms())
+            .is_some_and(|left| left > 0)
+    {
         if service.stopping.run_until_cancelled(waiter.wait(until)).await.is_none() {
             break;
         }

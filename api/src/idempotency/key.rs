@@ -37,7 +37,8 @@ impl IdempotencyKey {
     }
 }
 
-/// Shows only the first characters, because anybody who knows the whole key and a token can read the response.
+/// Shows only the first characters, because anybody who knows the whole key and a token can read
+/// the response.
 impl std::fmt::Debug for IdempotencyKey {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         let shown = self.0.len().min(8) / 2;
@@ -45,14 +46,18 @@ impl std::fmt::Debug for IdempotencyKey {
     }
 }
 
-/// Reads the key of a request. A repeated header is refused before it is parsed: joining its lines, or taking the first, could turn two keys into one.
+/// Reads the key of a request. A repeated header is refused before it is parsed: joining its lines,
+/// or taking the first, could turn two keys into one.
 ///
 /// # Errors
 /// `key-missing` or `key-malformed`
 pub fn read(headers: &HeaderMap, syntax: KeySyntax) -> Result<IdempotencyKey, Problem> {
     let mut lines = headers.get_all(IDEMPOTENCY_KEY).iter();
     let Some(line) = lines.next() else {
-        return Err(Problem::new(Code::KeyMissing, "This request needs the header Idempotency-Key with a unique key."));
+        return Err(Problem::new(
+            Code::KeyMissing,
+            "This request needs the header Idempotency-Key with a unique key.",
+        ));
     };
     if lines.next().is_some() {
         return Err(malformed("The header Idempotency-Key was sent more than once."));
@@ -75,17 +80,28 @@ pub fn read(headers: &HeaderMap, syntax: KeySyntax) -> Result<IdempotencyKey, Pr
 ///
 /// # Errors
 /// `()` if the text is not a valid key. Then nothing is stored under it.
-#[expect(clippy::result_unit_err, reason = "there is only one reason, and the caller responds with 404")]
+#[expect(
+    clippy::result_unit_err,
+    reason = "there is only one reason, and the caller responds with 404"
+)]
 pub fn from_path(text: &str) -> Result<IdempotencyKey, ()> {
     let length_ok = (1..=MAX_LENGTH).contains(&text.len());
     let characters_ok = text.bytes().all(|b| matches!(b, b' '..=b'~'));
     let spaces_inside = !text.starts_with(' ') && !text.ends_with(' ');
-    if length_ok && characters_ok && spaces_inside { Ok(IdempotencyKey(text.to_owned())) } else { Err(()) }
+    if length_ok && characters_ok && spaces_inside {
+        Ok(IdempotencyKey(text.to_owned()))
+    } else {
+        Err(())
+    }
 }
 
-/// The keys that a path may mean, the literal one first: quotes may belong to a key, or be copied from its header.
+/// The keys that a path may mean, the literal one first: quotes may belong to a key, or be copied
+/// from its header.
 pub(crate) fn meant_by_path(text: &str) -> impl Iterator<Item = IdempotencyKey> + use<> {
-    [Some(text.to_owned()), quoted(text.as_bytes())].into_iter().flatten().filter_map(|key| from_path(&key).ok())
+    [Some(text.to_owned()), quoted(text.as_bytes())]
+        .into_iter()
+        .flatten()
+        .filter_map(|key| from_path(&key).ok())
 }
 
 /// Reads an Item of RFC 9651 that is a String. Its parameters are ignored.
@@ -183,7 +199,12 @@ mod tests {
             b"a b",
             b"(\"a\")",
         ] {
-            assert_eq!(key(&[line], KeySyntax::Lenient), Err(Code::KeyMalformed), "{}", String::from_utf8_lossy(line));
+            assert_eq!(
+                key(&[line], KeySyntax::Lenient),
+                Err(Code::KeyMalformed),
+                "{}",
+                String::from_utf8_lossy(line)
+            );
         }
         for lines in [&[b"k".as_slice(), b"k"], &[b"\"k", b"l\""]] {
             assert_eq!(key(lines, KeySyntax::Lenient), Err(Code::KeyMalformed));
@@ -194,14 +215,21 @@ mod tests {
     #[test]
     fn strict_takes_only_the_quoted_form() {
         for line in ["k", "abc", "12", "?1", ":SGVsbG8=:", "%\"a\"", "*tok"] {
-            assert_eq!(key(&[line.as_bytes()], KeySyntax::Strict), Err(Code::KeyMalformed), "{line}");
+            assert_eq!(
+                key(&[line.as_bytes()], KeySyntax::Strict),
+                Err(Code::KeyMalformed),
+                "{line}"
+            );
         }
         assert_eq!(key(&[b"\"k\";v=2"], KeySyntax::Strict), Ok("k".to_owned()));
     }
 
     #[test]
     fn debug_hides_the_key() {
-        assert_eq!(format!("{:?}", from_path("8e03978e-40d5").unwrap()), "IdempotencyKey(8e03.., 13 characters)");
+        assert_eq!(
+            format!("{:?}", from_path("8e03978e-40d5").unwrap()),
+            "IdempotencyKey(8e03.., 13 characters)"
+        );
         assert_eq!(format!("{:?}", from_path("a").unwrap()), "IdempotencyKey(.., 1 characters)");
     }
 
@@ -215,7 +243,10 @@ mod tests {
         #[test]
         fn bare_and_quoted_are_one_key(text in "[A-Za-z0-9_-][A-Za-z0-9._~:/+=@-]{0,254}") {
             let quoted = format!("\"{text}\"");
-            prop_assert_eq!(key(&[text.as_bytes()], KeySyntax::Lenient), key(&[quoted.as_bytes()], KeySyntax::Lenient));
+            prop_assert_eq!(
+                key(&[text.as_bytes()], KeySyntax::Lenient),
+                key(&[quoted.as_bytes()], KeySyntax::Lenient)
+            );
         }
     }
 }

@@ -1,4 +1,5 @@
-//! Requests that carry an `Idempotency-Key`: read the key, claim it, wait for the outcome, replay the stored response.
+//! Requests that carry an `Idempotency-Key`: read the key, claim it, wait for the outcome, replay
+//! the stored response.
 //!
 //! Begin with [`flow`], which answers one request from top to bottom.
 

@@ -1,4 +1,5 @@
-//! `POST /reservations/ensure` adds one rule to a creation: a reservation with the order's reference outranks its key (contract, section 3, "Orders").
+//! `POST /reservations/ensure` adds one rule to a creation: a reservation with the order's
+//! reference outranks its key (contract, section 3, "Orders").
 
 use std::sync::Arc;
 
@@ -20,9 +21,11 @@ use crate::state::Service;
 /// The members that a `PATCH` can change.
 const CHANGEABLE: [&str; 4] = ["/ends_at", "/note", "/quantity", "/starts_at"];
 /// The members that stay when a person is erased.
-const IMPERSONAL: [&str; 5] = ["/client_reference", "/ends_at", "/item_code", "/quantity", "/starts_at"];
+const IMPERSONAL: [&str; 5] =
+    ["/client_reference", "/ends_at", "/item_code", "/quantity", "/starts_at"];
 
-/// Answers an order. Nothing comes from memory, because another process may have changed its reservation or replaced its refusal.
+/// Answers an order. Nothing comes from memory, because another process may have changed its
+/// reservation or replaced its refusal.
 ///
 /// # Errors
 /// Every problem that the contract names.
@@ -33,15 +36,22 @@ pub(crate) async fn respond(
     preference: Preference,
 ) -> Result<KeyedResponse, Problem> {
     let digest = KeyDigest::of_order(&account, &order.reference);
-    let request = IdempotentRequest { digest, ..IdempotentRequest::of_creation(account, order.creation, &order.reference) };
+    let request = IdempotentRequest {
+        digest,
+        ..IdempotentRequest::of_creation(account, order.creation, &order.reference)
+    };
     flow::respond_with(service, &request, preference, None).await.map_err(without_key)
 }
 
-/// The reservation of the request's order. This read only chooses a response: the claim makes its own check.
+/// The reservation of the request's order. This read only chooses a response: the claim makes its
+/// own check.
 ///
 /// # Errors
 /// As [`Service::storage`].
-pub(super) async fn reservation(service: &Service, request: &IdempotentRequest) -> Result<Option<Reservation>, Problem> {
+pub(super) async fn reservation(
+    service: &Service,
+    request: &IdempotentRequest,
+) -> Result<Option<Reservation>, Problem> {
     let Some(order) = request.order().map(str::to_owned) else { return Ok(None) };
     let (db, account) = (service.db().clone(), request.account.clone());
     service.storage(async move { reservation::of_order(&db, &account, &order).await }).await
@@ -51,19 +61,30 @@ pub(super) async fn reservation(service: &Service, request: &IdempotentRequest) 
 ///
 /// # Errors
 /// `reference-reused`
-pub(super) fn show(service: &Service, request: &IdempotentRequest, found: &Reservation) -> Result<KeyedResponse, Problem> {
+pub(super) fn show(
+    service: &Service,
+    request: &IdempotentRequest,
+    found: &Reservation,
+) -> Result<KeyedResponse, Problem> {
     let location = representation::location(&service.public_base, &found.id);
     let mismatch = mismatch(found, &request.body);
     if !mismatch.is_empty() {
-        let detail = "This order already has a reservation with other values. Nothing was done. Change or cancel that reservation.";
-        return Err(Problem::new(Code::ReferenceReused, detail).instance(location).mismatch(mismatch).reservation(found));
+        let detail = "This order already has a reservation with other values. Nothing was done. \
+             Change or cancel that reservation.";
+        return Err(Problem::new(Code::ReferenceReused, detail)
+            .instance(location)
+            .mismatch(mismatch)
+            .reservation(found));
     }
-    let response = StoredResponse { location: Some(location), ..StoredResponse::clone(&representation::changed(found)) };
+    let response = StoredResponse {
+        location: Some(location),
+        ..StoredResponse::clone(&representation::changed(found))
+    };
     Ok(Content::new(&response, &service.public_base).into())
 }
 
-/// The members in which the request differs from the one that made the reservation. That request is gone after its retention, so a member that
-/// may have been altered since does not count.
+/// The members in which the request differs from the one that made the reservation. That request is
+/// gone after its retention, so a member that may have been altered since does not count.
 fn mismatch(found: &Reservation, body: &[u8]) -> Vec<String> {
     // Each change, cancellation and erasure adds one to the version.
     let alterations = found.version - 1 - i64::from(found.status == Status::Cancelled);
@@ -71,7 +92,9 @@ fn mismatch(found: &Reservation, body: &[u8]) -> Vec<String> {
     // A caller who sends that name itself proves no erasure.
     let sent = read(body);
     let is_changed = alterations > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
-    let may_be_altered = |member: &str| (is_changed && CHANGEABLE.contains(&member)) || (is_erased && !IMPERSONAL.contains(&member));
+    let may_be_altered = |member: &str| {
+        (is_changed && CHANGEABLE.contains(&member)) || (is_erased && !IMPERSONAL.contains(&member))
+    };
     let stored = Creation { details: found.details.clone(), extras: found.extras.clone() };
     let mut members = body::mismatch(&read(&stored.canonical()), &sent);
     members.retain(|member| !may_be_altered(member));
@@ -83,16 +106,24 @@ pub(super) fn other_body(service: &Service, record: &Record, body: &[u8]) -> Pro
     // After its final check the key gives way, so this request may still succeed.
     if let State::Released { next_check_at_ms, .. } = record.state {
         return problems::reservation_busy(next_check_at_ms.map(|at| at - record.now_ms))
-            .detail_is("An earlier request with other values may still book this order. Nothing was done.");
+            .detail_is(
+                "An earlier request with other values may still book this order. Nothing was done.",
+            );
     }
-    Problem::new(Code::ReferenceReused, "A request with other values is under way for this order, and may book. Nothing was done.")
-        .instance(representation::location(&service.public_base, &record.reservation_id))
-        .mismatch(body::mismatch(&read(&record.request), &read(body)))
+    Problem::new(
+        Code::ReferenceReused,
+        "A request with other values is under way for this order, and may book. Nothing was done.",
+    )
+    .instance(representation::location(&service.public_base, &record.reservation_id))
+    .mismatch(body::mismatch(&read(&record.request), &read(body)))
 }
 
 /// A booked order has its reservation, so an erased response was a refusal.
 pub(super) fn erased_refusal() -> Problem {
-    Problem::new(Code::BookingRejected, "The booking system refused this order. Its response held personal data, and was erased.")
+    Problem::new(
+        Code::BookingRejected,
+        "The booking system refused this order. Its response held personal data, and was erased.",
+    )
 }
 
 /// The caller sent no key, so a problem must not speak of one.
@@ -100,7 +131,9 @@ fn without_key(problem: Problem) -> Problem {
     let detail = match problem.code() {
         Code::KeyInProgress => "The first request for this order is still in progress.".to_owned(),
         Code::OutcomeUnknown => {
-            "We do not know yet whether this order was booked. Send it again; another reference could book twice.".to_owned()
+            "We do not know yet whether this order was booked. Send it again; another reference \
+             could book twice."
+                .to_owned()
         }
         _ => problem.detail().replace(" with the same key", ""),
     };

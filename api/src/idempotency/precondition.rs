@@ -1,5 +1,5 @@
-//! The requirements of a new key: on its reservation, on the storage, and on the rate of its account (contract, section 3). Only a new key is
-//! checked, so no replay is refused.
+//! The requirements of a new key: on its reservation, on the storage, and on the rate of its
+//! account (contract, section 3). Only a new key is checked, so no replay is refused.
 
 use entity::key::{Record, State};
 use entity::lifecycle::Precondition;
@@ -23,33 +23,46 @@ pub type IfMatch = Result<Option<Condition>, MalformedCondition>;
 
 pub(super) enum Checked {
     Met(NewClaim),
-    /// The reservation may show the work of this very key. So the caller gets the problem only if the key does not exist.
+    /// The reservation may show the work of this very key. So the caller gets the problem only if
+    /// the key does not exist.
     Refused(Problem),
     /// There is nothing to do.
     Done(KeyedResponse),
 }
 
 /// Checks whether the request may claim a new key.
-pub(super) async fn of_new_key(service: &Service, request: &IdempotentRequest) -> Result<Checked, Problem> {
+pub(super) async fn of_new_key(
+    service: &Service,
+    request: &IdempotentRequest,
+) -> Result<Checked, Problem> {
     let (account, public_base) = (&request.account, &service.public_base);
     let new = match &request.action {
         Action::Create(_) => NewClaim::default(),
         Action::Change { id, change, if_match } => match Found::find(service, account, id).await? {
             Found::Permanent(before) => match of_change(&before, change, if_match, public_base) {
-                Ok(precondition) => NewClaim { precondition: Some(precondition), before: Some(before) },
+                Ok(precondition) => {
+                    NewClaim { precondition: Some(precondition), before: Some(before) }
+                }
                 Err(problem) => return Ok(Checked::Refused(problem)),
             },
-            Found::KeyOnly(creation) if is_settled(&creation) => return Err(too_late(id, public_base)),
+            Found::KeyOnly(creation) if is_settled(&creation) => {
+                return Err(too_late(id, public_base));
+            }
             Found::KeyOnly(_) => return Err(reservation_busy(None)),
         },
         Action::Cancel { id, if_match } => match Found::find(service, account, id).await? {
-            Found::Permanent(reservation) if reservation.status == Status::Confirmed => {
-                NewClaim { precondition: Some(of_cancellation(&reservation, if_match)?), before: Some(reservation) }
+            Found::Permanent(reservation) if reservation.status == Status::Confirmed => NewClaim {
+                precondition: Some(of_cancellation(&reservation, if_match)?),
+                before: Some(reservation),
+            },
+            Found::KeyOnly(creation) if !withdraw(service, &creation).await? => {
+                return Err(reservation_busy(None));
             }
-            Found::KeyOnly(creation) if !withdraw(service, &creation).await? => return Err(reservation_busy(None)),
             // Whatever version the caller named: there is no booking any more, as it asked.
             Found::Permanent(_) | Found::KeyOnly(_) => {
-                return Ok(Checked::Done(Content::new(&representation::cancelled(), public_base).into()));
+                return Ok(Checked::Done(
+                    Content::new(&representation::cancelled(), public_base).into(),
+                ));
             }
         },
     };
@@ -64,7 +77,10 @@ pub(super) async fn of_new_key(service: &Service, request: &IdempotentRequest) -
 }
 
 /// Refuses a change or a cancellation while another one of its reservation is not settled.
-pub(super) async fn refuse_if_busy(service: &Service, request: &IdempotentRequest) -> Result<(), Problem> {
+pub(super) async fn refuse_if_busy(
+    service: &Service,
+    request: &IdempotentRequest,
+) -> Result<(), Problem> {
     let Some(id) = request.action.path_id().map(str::to_owned) else { return Ok(()) };
     let keys = service.keys.clone();
     match service.storage(async move { keys.find_unsettled_change(&id).await }).await? {
@@ -74,9 +90,15 @@ pub(super) async fn refuse_if_busy(service: &Service, request: &IdempotentReques
 }
 
 /// Checks a change of this reservation.
-fn of_change(before: &Reservation, change: &Change, if_match: &IfMatch, public_base: &str) -> Result<Precondition, Problem> {
+fn of_change(
+    before: &Reservation,
+    change: &Change,
+    if_match: &IfMatch,
+    public_base: &str,
+) -> Result<Precondition, Problem> {
     if *if_match == Ok(None) {
-        let detail = "A change needs the header If-Match with the ETag of the reservation that it changes.";
+        let detail =
+            "A change needs the header If-Match with the ETag of the reservation that it changes.";
         return Err(Problem::new(Code::IfMatchMissing, detail));
     }
     let if_match = valid(if_match)?;
@@ -88,7 +110,11 @@ fn of_change(before: &Reservation, change: &Change, if_match: &IfMatch, public_b
     let after = change.apply(&before.details);
     check_period(after.starts_at, after.ends_at).map_err(|fault| {
         // Name a member that the caller sent.
-        let fault = if change.ends_at.is_some() { fault } else { FieldError::new("/starts_at", "must be before ends_at") };
+        let fault = if change.ends_at.is_some() {
+            fault
+        } else {
+            FieldError::new("/starts_at", "must be before ends_at")
+        };
         Problem::invalid(vec![fault])
     })?;
     Ok(Precondition::Change { version: before.version, change_to: fingerprint::canonical(&after) })
@@ -103,8 +129,11 @@ fn of_cancellation(reservation: &Reservation, if_match: &IfMatch) -> Result<Prec
 }
 
 fn too_late(id: &str, public_base: &str) -> Problem {
-    Problem::new(Code::BookingRejected, "The reservation is cancelled, rejected or released, so it cannot be changed any more.")
-        .instance(representation::location(public_base, id))
+    Problem::new(
+        Code::BookingRejected,
+        "The reservation is cancelled, rejected or released, so it cannot be changed any more.",
+    )
+    .instance(representation::location(public_base, id))
 }
 
 /// Rejected or finally released: there is no booking, and none can appear under this reference.
@@ -117,7 +146,9 @@ pub(crate) fn is_settled(record: &Record) -> bool {
 }
 
 fn valid(if_match: &IfMatch) -> Result<Option<&Condition>, Problem> {
-    let malformed = |fault| Problem::invalid(vec![FieldError::new("", format!("the header `If-Match` {fault}"))]);
+    let malformed = |fault| {
+        Problem::invalid(vec![FieldError::new("", format!("the header `If-Match` {fault}"))])
+    };
     if_match.as_ref().map(Option::as_ref).map_err(malformed)
 }
 
@@ -137,9 +168,11 @@ fn check_version(if_match: Option<&Condition>, reservation: &Reservation) -> Res
         Code::VersionStale,
         if condition.names_weakly(&current) {
             // A proxy that compresses responses weakens their entity tags.
-            "If-Match names the current version by a weak tag, which never matches. Send the tag without `W/`."
+            "If-Match names the current version by a weak tag, which never matches. Send the tag \
+             without `W/`."
         } else {
-            "The reservation has changed. Read it again, then decide whether you still want to change it."
+            "The reservation has changed. Read it again, then decide whether you still want to \
+             change it."
         },
     ))
 }

@@ -2,7 +2,8 @@
 
 use poem::http::HeaderMap;
 
-/// The preferences that this service knows. Unknown and malformed ones are ignored (RFC 7240, section 2).
+/// The preferences that this service knows. Unknown and malformed ones are ignored (RFC 7240,
+/// section 2).
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Preference {
     /// `wait=N`: the caller waits up to N seconds. `WAIT_LIMIT` is not applied yet.
@@ -33,7 +34,8 @@ impl Preference {
     }
 }
 
-/// Reads `token [ BWS "=" BWS word ]`. The preferences known here have no parameters. An empty value is the same as none.
+/// Reads `token [ BWS "=" BWS word ]`. The preferences known here have no parameters. An empty
+/// value is the same as none.
 fn preference(element: &str) -> Option<(&str, String)> {
     let first = split_outside_quotes(element, ';').next()?;
     let (name, value) = match first.split_once('=') {
@@ -66,7 +68,8 @@ fn seconds(text: &str) -> Option<u64> {
 }
 
 fn is_token(text: &str) -> bool {
-    !text.is_empty() && text.bytes().all(|b| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b))
+    !text.is_empty()
+        && text.bytes().all(|b| b.is_ascii_alphanumeric() || b"!#$%&'*+-.^_`|~".contains(&b))
 }
 
 /// Splits at each separator outside quoted strings.

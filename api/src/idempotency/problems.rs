@@ -11,15 +11,17 @@ use crate::body;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-/// Returns a random time, so that duplicates do not come back together. It ends within the lease: after the lease, a retry takes over.
+/// Returns a random time, so that duplicates do not come back together. It ends within the lease:
+/// after the lease, a retry takes over.
 pub(super) fn retry_within_lease_s(record: &Record) -> u64 {
     let left_s = u64::try_from(record.lease_left_ms().unwrap_or(0)).unwrap_or(0).div_ceil(1000);
     rand::random_range(1..=left_s.clamp(1, 5))
 }
 
 pub(super) fn key_in_progress(record: &Record, policy: &WaitPolicy) -> Problem {
-    let problem = Problem::new(Code::KeyInProgress, "The first request with this key is still in progress.")
-        .retry_after_s(retry_within_lease_s(record));
+    let problem =
+        Problem::new(Code::KeyInProgress, "The first request with this key is still in progress.")
+            .retry_after_s(retry_within_lease_s(record));
     match policy.applied(false) {
         Some(applied) => problem.header(PREFERENCE_APPLIED, applied),
         None => problem,
@@ -28,29 +30,36 @@ pub(super) fn key_in_progress(record: &Record, policy: &WaitPolicy) -> Problem {
 
 /// As [`key_in_progress`], while the first request waits for its turn and has no record yet.
 pub(super) fn key_is_waiting() -> Problem {
-    Problem::new(Code::KeyInProgress, "The first request with this key waits for its turn.").retry_after_s(rand::random_range(1..=5))
+    Problem::new(Code::KeyInProgress, "The first request with this key waits for its turn.")
+        .retry_after_s(rand::random_range(1..=5))
 }
 
 pub(super) fn outcome_unknown(record: &Record) -> Problem {
     let problem = Problem::new(
         Code::OutcomeUnknown,
-        "We do not know yet whether this request took effect. Send it again with the same key; a new key could book twice.",
+        "We do not know yet whether this request took effect. Send it again with the same key; a \
+         new key could book twice.",
     );
     match record.state {
         State::OutcomeUnknown { next_check_at_ms: Some(at) } => {
             let wait_ms = u64::try_from(at - record.now_ms).unwrap_or(0);
             problem.retry_after_s(wait_ms.div_ceil(1000).clamp(1, 300))
         }
-        State::OutcomeUnknown { .. } | State::InProgress { .. } | State::Completed { .. } | State::Released { .. } => problem,
+        State::OutcomeUnknown { .. }
+        | State::InProgress { .. }
+        | State::Completed { .. }
+        | State::Released { .. } => problem,
     }
 }
 
-/// Names the members that differ, but never the values of the other request. `body` is the canonical body of this one.
+/// Names the members that differ, but never the values of the other request. `body` is the
+/// canonical body of this one.
 pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
     let read = |body: &[u8]| serde_json::from_slice::<Value>(body).unwrap_or_default();
     let mismatch = body::mismatch(&read(&record.request), &read(body));
     let detail = if mismatch.is_empty() {
-        "This key was already used to change another reservation. Nothing was done. Use a new key for a new request."
+        "This key was already used to change another reservation. Nothing was done. Use a new key \
+         for a new request."
     } else {
         "This key belongs to another request. Nothing was done. Use a new key for a new request."
     };
@@ -59,9 +68,12 @@ pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
 
 /// The booking system refused a cancellation, which is not stored.
 pub(super) fn refused(service: &Service, record: &Record, refusal: Refusal) -> Problem {
-    Problem::new(Code::BookingRejected, "The booking system refused this request. Nothing was changed.")
-        .instance(location(&service.public_base, &record.reservation_id))
-        .reason(refusal.reason, refusal.reason_text)
+    Problem::new(
+        Code::BookingRejected,
+        "The booking system refused this request. Nothing was changed.",
+    )
+    .instance(location(&service.public_base, &record.reservation_id))
+    .reason(refusal.reason, refusal.reason_text)
 }
 
 /// Before the claim nothing was sent to the booking system, and the problem may say so.
@@ -70,7 +82,8 @@ pub(super) fn nothing_sent(problem: Problem, operation: Operation) -> Problem {
         Code::StorageUnavailable => {
             let under_its_key = under_its_key(operation);
             problem.detail_is(format!(
-                "The service cannot reach its storage, so this request sent nothing to the booking system. Send it again{under_its_key}."
+                "The service cannot reach its storage, so this request sent nothing to the booking \
+                 system. Send it again{under_its_key}."
             ))
         }
         _ => problem,
@@ -88,8 +101,11 @@ const fn under_its_key(operation: Operation) -> &'static str {
 /// The outcome was not known in time.
 pub(super) fn outcome_pending(record: &Record) -> Problem {
     let under_its_key = under_its_key(record.operation);
-    Problem::new(Code::OutcomePending, format!("The outcome is not known yet. Send the same request again{under_its_key}."))
-        .retry_after_s(retry_within_lease_s(record))
+    Problem::new(
+        Code::OutcomePending,
+        format!("The outcome is not known yet. Send the same request again{under_its_key}."),
+    )
+    .retry_after_s(retry_within_lease_s(record))
 }
 
 /// As [`outcome_pending`], without a record.
@@ -101,14 +117,18 @@ pub(super) fn outcome_pending_soon() -> Problem {
 /// The booking system did nothing, and the key is unclaimed again.
 pub(super) fn unclaimed(no_effect: NoEffect, operation: Operation) -> Problem {
     let (code, what, retry_after_s) = match no_effect {
-        NoEffect::NoConnection => {
-            (Code::BookingSystemUnavailable, "The request did not reach the booking system.", rand::random_range(1..=3))
-        }
+        NoEffect::NoConnection => (
+            Code::BookingSystemUnavailable,
+            "The request did not reach the booking system.",
+            rand::random_range(1..=3),
+        ),
         NoEffect::Misconfigured { .. } => {
             let what = "The booking system does not accept this service's calls.";
             (Code::BookingSystemMisconfigured, what, rand::random_range(5..=15))
         }
-        NoEffect::Busy { retry_after_s } => (Code::BookingSystemBusy, "The booking system is too busy.", retry_after_s),
+        NoEffect::Busy { retry_after_s } => {
+            (Code::BookingSystemBusy, "The booking system is too busy.", retry_after_s)
+        }
     };
     let nothing = match operation {
         Operation::Create => "Nothing was booked. You can retry with the same key.",
@@ -120,7 +140,12 @@ pub(super) fn unclaimed(no_effect: NoEffect, operation: Operation) -> Problem {
 
 /// The reservation itself or another change of it is unsettled.
 pub(crate) fn reservation_busy(for_ms: Option<i64>) -> Problem {
-    let wait_s = for_ms.and_then(|ms| u64::try_from(ms).ok()).map_or_else(|| rand::random_range(1..=3), |ms| ms.div_ceil(1000).max(1));
-    Problem::new(Code::ReservationBusy, "This reservation, or another change of it, is not settled yet. Nothing was done.")
-        .retry_after_s(wait_s)
+    let wait_s = for_ms
+        .and_then(|ms| u64::try_from(ms).ok())
+        .map_or_else(|| rand::random_range(1..=3), |ms| ms.div_ceil(1000).max(1));
+    Problem::new(
+        Code::ReservationBusy,
+        "This reservation, or another change of it, is not settled yet. Nothing was done.",
+    )
+    .retry_after_s(wait_s)
 }

@@ -43,7 +43,8 @@ pub struct IdempotentRequest {
     pub digest: KeyDigest,
     /// The body in the form of RFC 8785.
     pub body: Vec<u8>,
-    /// The fingerprint of the request under each version of the rules that this release knows, newest first.
+    /// The fingerprint of the request under each version of the rules that this release knows,
+    /// newest first.
     pub fingerprints: Vec<Fingerprint>,
 }
 
@@ -77,6 +78,9 @@ impl IdempotentRequest {
     /// The `client_reference`, if this is a request to `POST /reservations/ensure`.
     pub(super) fn order(&self) -> Option<&str> {
         let Action::Create(details) = &self.action else { return None };
-        details.client_reference.as_deref().filter(|order| KeyDigest::of_order(&self.account, order) == self.digest)
+        details
+            .client_reference
+            .as_deref()
+            .filter(|order| KeyDigest::of_order(&self.account, order) == self.digest)
     }
 }

@@ -1,4 +1,5 @@
-//! Turns a stored response into an HTTP response. The first response and every replay are built here, from the same bytes.
+//! Turns a stored response into an HTTP response. The first response and every replay are built
+//! here, from the same bytes.
 
 use std::sync::Arc;
 
@@ -40,15 +41,27 @@ impl Content {
     #[must_use]
     pub fn new(response: &StoredResponse, public_base: &str) -> Self {
         let StoredResponse { status, content_type, location, etag, body } = response;
-        // Like every problem, a stored one links to the page that explains it. Its status tells a refusal from an erased response.
+        // Like every problem, a stored one links to the page that explains it. Its status tells a
+        // refusal from an erased response.
         let code = if *status == 410 { Code::AnswerErased } else { Code::BookingRejected };
-        let link = (content_type.as_deref() == Some(PROBLEM_JSON)).then(|| link(&kind(public_base, code)));
-        let stored = [(header::CONTENT_TYPE, content_type), (header::LOCATION, location), (header::ETAG, etag)];
+        let link =
+            (content_type.as_deref() == Some(PROBLEM_JSON)).then(|| link(&kind(public_base, code)));
+        let stored = [
+            (header::CONTENT_TYPE, content_type),
+            (header::LOCATION, location),
+            (header::ETAG, etag),
+        ];
         // These values are our own ASCII texts, so none is dropped.
-        let stored = stored.into_iter().filter_map(|(name, value)| Some((name, HeaderValue::try_from(value.as_ref()?).ok()?)));
+        let stored = stored
+            .into_iter()
+            .filter_map(|(name, value)| Some((name, HeaderValue::try_from(value.as_ref()?).ok()?)));
         Self {
             status: StatusCode::from_u16(*status).unwrap_or(StatusCode::OK),
-            headers: stored.chain(link.and_then(|link| Some((header::LINK, HeaderValue::try_from(link).ok()?)))).collect(),
+            headers: stored
+                .chain(
+                    link.and_then(|link| Some((header::LINK, HeaderValue::try_from(link).ok()?))),
+                )
+                .collect(),
             body: Bytes::copy_from_slice(body),
         }
     }
@@ -56,7 +69,12 @@ impl Content {
     /// Approximate size in memory.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        self.body.len() + self.headers.iter().map(|(_, value)| value.len() + size_of::<(HeaderName, HeaderValue)>()).sum::<usize>()
+        self.body.len()
+            + self
+                .headers
+                .iter()
+                .map(|(_, value)| value.len() + size_of::<(HeaderName, HeaderValue)>())
+                .sum::<usize>()
     }
 }
 

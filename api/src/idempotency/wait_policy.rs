@@ -17,7 +17,8 @@ pub(super) struct WaitPolicy {
     pub(super) wait: Option<Duration>,
     /// Until then a duplicate waits for the request that holds the key.
     pub(super) duplicate_until: Instant,
-    /// Then the caller gets a response. All waits count: as a duplicate, for a turn, and for the request's own work.
+    /// Then the caller gets a response. All waits count: as a duplicate, for a turn, and for the
+    /// request's own work.
     pub(super) answer_at: Instant,
 }
 
@@ -28,12 +29,20 @@ impl WaitPolicy {
             // A cancellation joins the one that is under way.
             _ if operation == Operation::Cancel => service.answer_within,
             // A caller without a preference gets a response within `ANSWER_WITHIN`.
-            OnDuplicate::Wait if !preference.respond_async => service.wait_limit.min(service.answer_within),
+            OnDuplicate::Wait if !preference.respond_async => {
+                service.wait_limit.min(service.answer_within)
+            }
             OnDuplicate::Wait | OnDuplicate::Conflict => Duration::ZERO,
         };
-        let patience = if preference.respond_async { Duration::ZERO } else { service.answer_within };
+        let patience =
+            if preference.respond_async { Duration::ZERO } else { service.answer_within };
         let arrived = Instant::now();
-        Self { preference, wait, duplicate_until: arrived + wait.unwrap_or(default), answer_at: arrived + wait.unwrap_or(patience) }
+        Self {
+            preference,
+            wait,
+            duplicate_until: arrived + wait.unwrap_or(default),
+            answer_at: arrived + wait.unwrap_or(patience),
+        }
     }
 
     /// Whether the caller sent a preference, and so gets a 202 if the work takes longer.

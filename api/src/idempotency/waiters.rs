@@ -1,7 +1,8 @@
 //! Requests that wait for another one with the same key. None of them holds a database connection.
 //!
-//! A key that is settled in this process wakes its waiters at once. If another process settles it, they learn that by reading, less and less
-//! often. `LISTEN` and `NOTIFY` would need such reads too, for lost connections, and SQLite does not have them.
+//! A key that is settled in this process wakes its waiters at once. If another process settles it,
+//! they learn that by reading, less and less often. `LISTEN` and `NOTIFY` would need such reads
+//! too, for lost connections, and SQLite does not have them.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -25,10 +26,13 @@ struct Entry {
 }
 
 impl KeyWaiters {
-    /// Listens for this key from now on. Read its record afterwards: if it is settled after that read, the waiter wakes.
+    /// Listens for this key from now on. Read its record afterwards: if it is settled after that
+    /// read, the waiter wakes.
     pub fn listen(&self, key: KeyDigest) -> Waiter<'_> {
         let mut entries = self.entries();
-        let entry = entries.entry(key).or_insert_with(|| Entry { settled: watch::Sender::new(()), waiters: 0 });
+        let entry = entries
+            .entry(key)
+            .or_insert_with(|| Entry { settled: watch::Sender::new(()), waiters: 0 });
         entry.waiters += 1;
         Waiter { all: self, key, settled: entry.settled.subscribe(), pause: READ_EVERY.0 }
     }
@@ -54,10 +58,12 @@ pub struct Waiter<'a> {
 }
 
 impl Waiter<'_> {
-    /// Returns when the record should be read again, at `until` at the latest. Returns at once if the key was settled since the last return.
+    /// Returns when the record should be read again, at `until` at the latest. Returns at once if
+    /// the key was settled since the last return.
     pub async fn wait(&mut self, until: Instant) {
         let next_read = self.next_read(Instant::now(), until);
-        // The sender lives as long as this waiter, so the wait ends when the key is settled or the time is up.
+        // The sender lives as long as this waiter, so the wait ends when the key is settled or the
+        // time is up.
         let _ = tokio::time::timeout_at(next_read, self.settled.changed()).await;
     }
 
@@ -100,9 +106,16 @@ mod tests {
         let waiters = KeyWaiters::default();
         let mut waiter = waiters.listen(KeyDigest::of("a", Operation::Create, "k"));
         let now = Instant::now();
-        let pauses: Vec<Duration> = (0..20).map(|_| waiter.next_read(now, now + HOUR) - now).collect();
-        assert!(pauses[0] <= Duration::from_millis(70) && pauses[1] <= Duration::from_millis(100), "{pauses:?}");
-        assert!((Duration::from_millis(750)..Duration::from_millis(1250)).contains(&pauses[19]), "{pauses:?}");
+        let pauses: Vec<Duration> =
+            (0..20).map(|_| waiter.next_read(now, now + HOUR) - now).collect();
+        assert!(
+            pauses[0] <= Duration::from_millis(70) && pauses[1] <= Duration::from_millis(100),
+            "{pauses:?}"
+        );
+        assert!(
+            (Duration::from_millis(750)..Duration::from_millis(1250)).contains(&pauses[19]),
+            "{pauses:?}"
+        );
         let soon = now + Duration::from_millis(100);
         assert_eq!(waiter.next_read(now, soon), soon);
     }
@@ -110,7 +123,10 @@ mod tests {
     #[tokio::test]
     async fn a_settled_key_wakes_only_its_own_waiters() {
         let waiters = KeyWaiters::default();
-        let (key, other) = (KeyDigest::of("a", Operation::Create, "k"), KeyDigest::of("a", Operation::Create, "l"));
+        let (key, other) = (
+            KeyDigest::of("a", Operation::Create, "k"),
+            KeyDigest::of("a", Operation::Create, "l"),
+        );
         let mut waiting = [waiters.listen(key), waiters.listen(key)];
         let mut of_other = waiters.listen(other);
         // The key is settled before the wait begins, several times.

@@ -1,6 +1,8 @@
-//! A request waits here for its turn at the gate, *before* it claims its key (contract, section 3, "Waiting for a turn").
+//! A request waits here for its turn at the gate, *before* it claims its key (contract, section 3,
+//! "Waiting for a turn").
 //!
-//! Nothing is stored meanwhile. So a crash, a stop, or a caller who hangs up leaves no key behind whose outcome somebody must find out.
+//! Nothing is stored meanwhile. So a crash, a stop, or a caller who hangs up leaves no key behind
+//! whose outcome somebody must find out.
 
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -23,7 +25,8 @@ use crate::storage::storage_unavailable;
 
 #[derive(Debug)]
 pub(crate) struct WaitingRoom {
-    /// The part of `REQUEST_MEMORY` that waiting requests may take. The rest stays free for replays and reads.
+    /// The part of `REQUEST_MEMORY` that waiting requests may take. The rest stays free for replays
+    /// and reads.
     memory: Arc<Semaphore>,
     /// The keys of the requests that wait.
     keys: Mutex<HashSet<KeyDigest>>,
@@ -32,10 +35,15 @@ pub(crate) struct WaitingRoom {
 
 impl WaitingRoom {
     pub(crate) fn new(request_memory: usize) -> Self {
-        Self { memory: Arc::new(Semaphore::new(request_memory / 4 * 3)), keys: Mutex::default(), storage_failed: Notify::new() }
+        Self {
+            memory: Arc::new(Semaphore::new(request_memory / 4 * 3)),
+            keys: Mutex::default(),
+            storage_failed: Notify::new(),
+        }
     }
 
-    /// Sends all who wait away, because a claim could not be stored. Otherwise they would find that out a few at a time.
+    /// Sends all who wait away, because a claim could not be stored. Otherwise they would find that
+    /// out a few at a time.
     pub(super) fn storage_failed(&self) {
         self.storage_failed.notify_waiters();
     }
@@ -81,7 +89,8 @@ pub(super) enum Entry {
     NoWork,
 }
 
-/// Waits until the request may claim its key. `new`: `None` if only a key that exists may be claimed.
+/// Waits until the request may claim its key. `new`: `None` if only a key that exists may be
+/// claimed.
 ///
 /// # Errors
 /// There was no turn in time, or no room. This request has claimed nothing and sent nothing.
@@ -109,9 +118,14 @@ pub(super) async fn enter(
     }
     // The first request with this key waits too, and may book at any moment.
     let is_duplicate = seat.is_none();
-    let Some(memory) = room.take_memory() else { return Err(no_turn(service, request, is_duplicate || record.is_some())) };
-    if record.is_some_and(|record| matches!(record.state, State::InProgress { .. }) && record.last_possible_send_ms().is_some()) {
-        // The outcome is unknown already, so a crash loses nothing. The lease keeps other retries out while the worker waits.
+    let Some(memory) = room.take_memory() else {
+        return Err(no_turn(service, request, is_duplicate || record.is_some()));
+    };
+    if record.is_some_and(|record| {
+        matches!(record.state, State::InProgress { .. }) && record.last_possible_send_ms().is_some()
+    }) {
+        // The outcome is unknown already, so a crash loses nothing. The lease keeps other retries
+        // out while the worker waits.
         return Ok(Entry::Now(Place { ticket: None, _memory: Some(memory) }));
     }
     let waited = tokio::select! {
@@ -124,7 +138,8 @@ pub(super) async fn enter(
         return Ok(Entry::Waited(Place { ticket: Some(ticket), _memory: Some(memory) }));
     }
     drop(ticket);
-    // A duplicate may have claimed the key meanwhile, also in another process. Then "nothing was booked" would be untrue.
+    // A duplicate may have claimed the key meanwhile, also in another process. Then "nothing was
+    // booked" would be untrue.
     let record = find(service, request).await?;
     match would_work(service, request, record.as_ref(), true).await? {
         true => Err(no_turn(service, request, is_duplicate || record.is_some())),
@@ -135,7 +150,9 @@ pub(super) async fn enter(
 fn lane(request: &IdempotentRequest, new: Option<&NewClaim>) -> Lane {
     let details = match &request.action {
         Action::Create(details) => Some(details),
-        Action::Change { .. } | Action::Cancel { .. } => new.and_then(|new| new.before.as_ref()).map(|before| &before.details),
+        Action::Change { .. } | Action::Cancel { .. } => {
+            new.and_then(|new| new.before.as_ref()).map(|before| &before.details)
+        }
     };
     Lane::new(&request.account, details.map_or("", |details| &details.item_code), Kind::Send)
 }
@@ -145,7 +162,12 @@ async fn find(service: &Service, request: &IdempotentRequest) -> Result<Option<R
 }
 
 /// Whether a claim would begin work. It only decides who waits: the claim itself decides who works.
-async fn would_work(service: &Service, request: &IdempotentRequest, record: Option<&Record>, may_be_new: bool) -> Result<bool, Problem> {
+async fn would_work(
+    service: &Service,
+    request: &IdempotentRequest,
+    record: Option<&Record>,
+    may_be_new: bool,
+) -> Result<bool, Problem> {
     let would_take = match record {
         None => may_be_new,
         Some(record) if request.fingerprints.contains(&record.fingerprint) => {
@@ -156,7 +178,8 @@ async fn would_work(service: &Service, request: &IdempotentRequest, record: Opti
     Ok(would_take && order::reservation(service, request).await?.is_none())
 }
 
-/// `is_in_use`: the key is stored, or another request has it. Only a key that is not in use certainly has no send and no hold.
+/// `is_in_use`: the key is stored, or another request has it. Only a key that is not in use
+/// certainly has no send and no hold.
 fn no_turn(service: &Service, request: &IdempotentRequest, is_in_use: bool) -> Problem {
     let retry_after_s = service.settler.gate().retry_after_s();
     match is_in_use {

@@ -10,10 +10,12 @@ use super::precondition::is_settled;
 use crate::problem::Problem;
 use crate::state::Service;
 
-/// Makes sure that the key of this `creation` books nothing any more. Returns false if it still may.
+/// Makes sure that the key of this `creation` books nothing any more. Returns false if it still
+/// may.
 ///
-/// A released key lets the same request run again, so a late retry would book what its caller has cancelled. It gets a stored refusal instead. The
-/// statement compares the attempt, so either the retry or the cancellation wins.
+/// A released key lets the same request run again, so a late retry would book what its caller has
+/// cancelled. It gets a stored refusal instead. The statement compares the attempt, so either the
+/// retry or the cancellation wins.
 ///
 /// # Errors
 /// As [`Service::storage`]. The refusal may be stored.
@@ -21,9 +23,18 @@ pub(super) async fn withdraw(service: &Service, creation: &Record) -> Result<boo
     if !is_settled(creation) || !matches!(creation.state, State::Released { .. }) {
         return Ok(is_settled(creation));
     }
-    let refusal = Refusal { detail: Some("The reservation was cancelled before it was booked.".into()), ..Refusal::default() };
-    let response = representation::rejected(&service.public_base, &creation.reservation_id, &refusal);
-    let (keys, seen, retention_ms) = (service.keys.clone(), creation.clone(), millis(service.settler.settings().retention));
-    let stored = service.storage(async move { keys.find_late(&seen, &response, &Effect::Refused, retention_ms).await }).await?;
+    let refusal = Refusal {
+        detail: Some("The reservation was cancelled before it was booked.".into()),
+        ..Refusal::default()
+    };
+    let response =
+        representation::rejected(&service.public_base, &creation.reservation_id, &refusal);
+    let (keys, seen, retention_ms) =
+        (service.keys.clone(), creation.clone(), millis(service.settler.settings().retention));
+    let stored = service
+        .storage(
+            async move { keys.find_late(&seen, &response, &Effect::Refused, retention_ms).await },
+        )
+        .await?;
     Ok(stored == Transition::Applied)
 }

@@ -1,4 +1,5 @@
-//! The OpenAPI document. poem-openapi generates it, and this module corrects what the generator cannot express.
+//! The OpenAPI document. poem-openapi generates it, and this module corrects what the generator
+//! cannot express.
 
 use std::sync::LazyLock;
 
@@ -17,13 +18,20 @@ pub type Operations = (ReservationsApi, KeysApi);
 pub fn service() -> OpenApiService<Operations, ()> {
     OpenApiService::new((ReservationsApi, KeysApi), "Reservation API", env!("CARGO_PKG_VERSION"))
         .description(
-            "Reservations that can be retried safely. To create or change one, send an `Idempotency-Key`. Create one key for each operation \
-             that you intend, before its first attempt. Send the same request with the same key until you get a final response. The operation \
-             is carried out once, and every retry gets the same bytes.\n\nIf you have order numbers, `POST /reservations/ensure` is simpler: \
-             it books each `client_reference` once, for good, and that takes the place of the key.\n\nErrors are `application/problem+json` (RFC 9457). Their member \
-             `retry` says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: \
-             correct the request. Its key is not used up.\n- `new_key`: this key belongs to another request.\n- `never`: the refusal is \
-             final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a new one.\n\nEvery response has a `Request-Id`. \
+            "Reservations that can be retried safely. To create or change one, send an \
+             `Idempotency-Key`. Create one key for each operation \
+             that you intend, before its first attempt. Send the same request with the same key \
+             until you get a final response. The operation \
+             is carried out once, and every retry gets the same bytes.\n\nIf you have order \
+             numbers, `POST /reservations/ensure` is simpler: \
+             it books each `client_reference` once, for good, and that takes the place of the \
+             key.\n\nErrors are `application/problem+json` (RFC 9457). Their member \
+             `retry` says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then \
+             send the same request again.\n- `corrected`: \
+             correct the request. Its key is not used up.\n- `new_key`: this key belongs to \
+             another request.\n- `never`: the refusal is \
+             final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a \
+             new one.\n\nEvery response has a `Request-Id`. \
              Name it when you report a problem.",
         )
         .contact(ContactObject::new().name("The maintainers of the Reservation API"))
@@ -35,8 +43,10 @@ pub fn service() -> OpenApiService<Operations, ()> {
 pub fn document() -> Value {
     // The generator's JSON always parses. An empty document would fail every test of it.
     let mut document: Value = serde_json::from_str(&service().spec()).unwrap_or_default();
-    // The address is relative to the document, so it is right behind any proxy and under any sub-path.
-    document["servers"] = json!([{"url": ".", "description": "The server that this document was loaded from"}]);
+    // The address is relative to the document, so it is right behind any proxy and under any
+    // sub-path.
+    document["servers"] =
+        json!([{"url": ".", "description": "The server that this document was loaded from"}]);
     // The tag "Reservations" comes first; the generator sorts by name.
     if let Some(tags) = document["tags"].as_array_mut() {
         tags.sort_by_key(|tag| tag["name"] != "Reservations");
@@ -58,7 +68,8 @@ fn correct_schemas(schemas: &mut Value) {
         // The bodies have `deny_unknown_fields`, which the generator does not show.
         schemas[schema]["additionalProperties"] = json!(false);
     }
-    // `nullable` is valid only beside a `type`, which the generator leaves to the schema that it refers to.
+    // `nullable` is valid only beside a `type`, which the generator leaves to the schema that it
+    // refers to.
     schemas["CreateReservation"]["properties"]["contact"]["type"] = json!("object");
     schemas["ChangeReservation"]["minProperties"] = json!(1);
     // A member that may be null is always there, but the generator leaves it out of `required`.
@@ -66,43 +77,62 @@ fn correct_schemas(schemas: &mut Value) {
         let schema = &mut schemas[schema];
         let required = schema["required"].as_array().cloned().unwrap_or_default();
         let members = schema["properties"].as_object().into_iter().flatten();
-        let present = members.filter(|(name, member)| member["nullable"] == true || required.contains(&json!(name)));
+        let present = members
+            .filter(|(name, member)| member["nullable"] == true || required.contains(&json!(name)));
         schema["required"] = present.map(|(name, _)| name.clone()).collect();
     }
 }
 
-/// The body of `ensure` is that of a creation with one more required member. It is derived, so that a new member is described once.
+/// The body of `ensure` is that of a creation with one more required member. It is derived, so that
+/// a new member is described once.
 fn add_order(document: &mut Value) {
     let schemas = &mut document["components"]["schemas"];
     let mut order = schemas["CreateReservation"].clone();
     order["title"] = json!("EnsureReservation");
-    order["description"] = json!("The reservation of an order. An optional member may be absent or null; both mean the same.");
-    order["required"] = order["required"].as_array().into_iter().flatten().cloned().chain([json!("client_reference")]).collect();
+    order["description"] = json!(
+        "The reservation of an order. An optional member may be absent or null; both mean the same."
+    );
+    order["required"] = order["required"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .cloned()
+        .chain([json!("client_reference")])
+        .collect();
     if let Some(reference) = order["properties"]["client_reference"].as_object_mut() {
         reference.remove("nullable");
         reference["description"] = json!(
-            "Identifies the order within your account, for good; 1 to 255 Unicode characters without control characters. It is compared \
+            "Identifies the order within your account, for good; 1 to 255 Unicode characters \
+             without control characters. It is compared \
              exactly: `0017` and `17` are different orders."
         );
     }
     schemas["EnsureReservation"] = order;
-    let content = document["paths"]["/reservations/ensure"]["post"]["requestBody"]["content"].as_object_mut();
+    let content =
+        document["paths"]["/reservations/ensure"]["post"]["requestBody"]["content"].as_object_mut();
     for body in content.into_iter().flat_map(|content| content.values_mut()) {
         body["schema"]["$ref"] = json!("#/components/schemas/EnsureReservation");
     }
 }
 
-/// A later release may add members to a response. OpenAPI allows that by default, but some generated clients refuse them unless the schema says so.
+/// A later release may add members to a response. OpenAPI allows that by default, but some
+/// generated clients refuse them unless the schema says so.
 fn allow_new_members(schemas: &mut Value) {
     let objects = schemas.as_object_mut().into_iter().flat_map(|schemas| schemas.values_mut());
-    for schema in objects.filter(|schema| schema["type"] == "object" && schema["additionalProperties"].is_null()) {
+    for schema in objects
+        .filter(|schema| schema["type"] == "object" && schema["additionalProperties"].is_null())
+    {
         schema["additionalProperties"] = json!(true);
     }
 }
 
 /// Each reservation in a response links to the operations that take its id.
 fn add_links(paths: &mut Value) {
-    let by_id = |operation: &str| json!({"operationId": operation, "parameters": {"id": "$response.body#/id"}});
+    let by_id = |operation: &str| {
+        json!(
+            {"operationId": operation, "parameters": {"id": "$response.body#/id"}}
+        )
+    };
     let links = json!({
         "read": by_id("getReservation"),
         "change": by_id("changeReservation"),
@@ -122,7 +152,8 @@ fn add_links(paths: &mut Value) {
     }
 }
 
-/// Removes members that say nothing, and corrects two habits of the generator that some client generators reject.
+/// Removes members that say nothing, and corrects two habits of the generator that some client
+/// generators reject.
 pub(super) fn tidy(value: &mut Value) {
     match value {
         Value::Object(members) => {
@@ -132,7 +163,8 @@ pub(super) fn tidy(value: &mut Value) {
             if members.contains_key("in") {
                 members.remove("explode");
             }
-            // `allOf: [reference, description]` looks like two types. The description also stands beside `allOf`.
+            // `allOf: [reference, description]` looks like two types. The description also stands
+            // beside `allOf`.
             if let Some(Value::Array(parts)) = members.get_mut("allOf") {
                 parts.retain(|part| part.get("$ref").is_some());
             }
@@ -152,11 +184,22 @@ pub(super) fn tidy(value: &mut Value) {
 /// Returns the text of `openapi.yaml`.
 #[must_use]
 pub fn yaml() -> String {
-    format!("# Generated by `make openapi`; do not edit.\n{}", crate::openapi::yaml::from_json(&document()))
+    format!(
+        "# Generated by `make openapi`; do not edit.\n{}",
+        crate::openapi::yaml::from_json(&document())
+    )
 }
 
 /// The first request for a document creates it, so that the start does not wait for it.
-pub fn endpoint(content_type: &'static str, create: fn() -> String) -> impl Endpoint<Output = Response> {
+pub fn endpoint(
+    content_type: &'static str,
+    create: fn() -> String,
+) -> impl Endpoint<Output = Response> {
     let text = LazyLock::new(create);
-    make_sync(move |_| Response::builder().content_type(content_type).header(header::CACHE_CONTROL, "no-cache").body(text.clone()))
+    make_sync(move |_| {
+        Response::builder()
+            .content_type(content_type)
+            .header(header::CACHE_CONTROL, "no-cache")
+            .body(text.clone())
+    })
 }

@@ -1,5 +1,5 @@
-//! The examples of the OpenAPI document. `examples.json` holds recorded responses of a running server; a test compares
-//! them with new ones.
+//! The examples of the OpenAPI document. `examples.json` holds recorded responses of a running
+//! server; a test compares them with new ones.
 
 use serde_json::{Value, json};
 
@@ -17,14 +17,21 @@ pub(super) fn add_to(document: &mut Value) {
             refer(response, &recorded, &format!("{id}-{status}"));
         }
     }
-    let examples = recorded.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), json!({"value": value})));
+    let examples = recorded
+        .as_object()
+        .into_iter()
+        .flatten()
+        .map(|(name, value)| (name.clone(), json!({"value": value})));
     document["components"]["examples"] = examples.collect();
 }
 
-/// A success has the example of its operation and status. A problem has one for each code in its description.
+/// A success has the example of its operation and status. A problem has one for each code in its
+/// description.
 fn refer(response: &mut Value, recorded: &Value, success: &str) {
     let description = response["description"].as_str().unwrap_or_default().to_owned();
-    for (media_type, content) in response.get_mut("content").and_then(Value::as_object_mut).into_iter().flatten() {
+    for (media_type, content) in
+        response.get_mut("content").and_then(Value::as_object_mut).into_iter().flatten()
+    {
         let names: Vec<&str> = match media_type.as_str() {
             "application/json" => vec![success],
             _ => description.split('`').skip(1).step_by(2).collect(),

@@ -1,4 +1,5 @@
-//! Completes the document of the operator API: which members may be null, and the problems of each operation.
+//! Completes the document of the operator API: which members may be null, and the problems of each
+//! operation.
 
 use serde_json::{Value, json};
 
@@ -15,7 +16,11 @@ pub fn complete(mut document: Value) -> Value {
     responses::add_problem(schemas);
     schemas["Problem"]["properties"]["cause"] = json!({"$ref": "#/components/schemas/Cause"});
     for operation in operations(&mut document) {
-        responses::add(operation, &[(403, "`forbidden`: the token has another role"), (404, "`not-found`")], &Value::Null);
+        responses::add(
+            operation,
+            &[(403, "`forbidden`: the token has another role"), (404, "`not-found`")],
+            &Value::Null,
+        );
     }
     tidy(&mut document);
     document
@@ -24,7 +29,9 @@ pub fn complete(mut document: Value) -> Value {
 /// The generator leaves a member that may be null out of `required`, and does not say more.
 fn allow_null(schema: &mut Value) {
     let required = schema["required"].as_array().cloned().unwrap_or_default();
-    for (name, member) in schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten() {
+    for (name, member) in
+        schema.get_mut("properties").and_then(Value::as_object_mut).into_iter().flatten()
+    {
         if required.iter().any(|required| required == name) || member.get("default").is_some() {
             continue;
         }

@@ -29,11 +29,19 @@ impl<'a> ApiExtractor<'a> for KeyParameter {
     }
 
     fn param_schema_ref() -> Option<MetaSchemaRef> {
-        // The key must not have an example: tools fill it in, and then many callers send the same key.
-        Some(MetaSchemaRef::Inline(Box::new(MetaSchema { min_length: Some(1), ..MetaSchema::new("string") })))
+        // The key must not have an example: tools fill it in, and then many callers send the same
+        // key.
+        Some(MetaSchemaRef::Inline(Box::new(MetaSchema {
+            min_length: Some(1),
+            ..MetaSchema::new("string")
+        })))
     }
 
-    async fn from_request(request: &'a Request, _: &mut RequestBody, _: ExtractParamOptions<String>) -> Result<Self> {
+    async fn from_request(
+        request: &'a Request,
+        _: &mut RequestBody,
+        _: ExtractParamOptions<String>,
+    ) -> Result<Self> {
         let service = Service::of(request)?;
         Ok(Self(key::read(request.headers(), service.key_syntax)?))
     }
@@ -43,7 +51,8 @@ impl<'a> ApiExtractor<'a> for KeyParameter {
 #[derive(Debug, Clone)]
 pub struct Header<T>(pub T);
 
-/// What all lines of a header say together. A malformed header is a value too, because a replay must not be refused for it.
+/// What all lines of a header say together. A malformed header is a value too, because a replay
+/// must not be refused for it.
 pub trait HeaderValue: Send {
     fn read(headers: &HeaderMap, name: &HeaderName) -> Self;
 }
@@ -77,13 +86,18 @@ impl<'a, T: HeaderValue> ApiExtractor<'a> for Header<T> {
         Some(String::schema_ref())
     }
 
-    async fn from_request(request: &'a Request, _: &mut RequestBody, options: ExtractParamOptions<String>) -> Result<Self> {
+    async fn from_request(
+        request: &'a Request,
+        _: &mut RequestBody,
+        options: ExtractParamOptions<String>,
+    ) -> Result<Self> {
         let name = HeaderName::try_from(options.name).map_err(|_| Problem::internal())?;
         Ok(Self(T::read(request.headers(), &name)))
     }
 }
 
-/// An optional query parameter. The errors of poem's own extractor would not say what the value must be.
+/// An optional query parameter. The errors of poem's own extractor would not say what the value
+/// must be.
 #[derive(Debug, Clone)]
 pub struct Query<T>(pub Option<T>);
 
@@ -114,8 +128,13 @@ impl<'a, T: QueryValue> ApiExtractor<'a> for Query<T> {
         Some(T::Schema::schema_ref())
     }
 
-    async fn from_request(request: &'a Request, _: &mut RequestBody, options: ExtractParamOptions<T::Schema>) -> Result<Self> {
-        let mut pairs = form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes());
+    async fn from_request(
+        request: &'a Request,
+        _: &mut RequestBody,
+        options: ExtractParamOptions<T::Schema>,
+    ) -> Result<Self> {
+        let mut pairs =
+            form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes());
         let value = pairs.find(|(name, _)| name == options.name).map(|(_, text)| T::read(&text));
         Ok(Self(value.transpose().map_err(|rule| invalid(options.name, &rule))?))
     }

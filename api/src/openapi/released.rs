@@ -1,4 +1,5 @@
-//! Public types of earlier releases that only describe a value. Use `Header`, `Query` and `Tagged`, which also carry it.
+//! Public types of earlier releases that only describe a value. Use `Header`, `Query` and `Tagged`,
+//! which also carry it.
 
 use std::marker::PhantomData;
 
@@ -59,7 +60,11 @@ impl<'a, T: Type, const IN_QUERY: bool> ApiExtractor<'a> for Parameter<T, IN_QUE
         Some(T::schema_ref())
     }
 
-    async fn from_request(_: &'a Request, _: &mut RequestBody, _: ExtractParamOptions<T>) -> Result<Self> {
+    async fn from_request(
+        _: &'a Request,
+        _: &mut RequestBody,
+        _: ExtractParamOptions<T>,
+    ) -> Result<Self> {
         Ok(Self(PhantomData))
     }
 }

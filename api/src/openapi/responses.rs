@@ -1,6 +1,7 @@
 //! The responses of each operation in the OpenAPI document.
 //!
-//! poem-openapi derives the schema of a success from the type that the handler returns. This module adds statuses, headers and problems.
+//! poem-openapi derives the schema of a success from the type that the handler returns. This module
+//! adds statuses, headers and problems.
 
 use jobs::engine::representation::{JSON, Representation, ReservationBody};
 use poem::http::{StatusCode, header};
@@ -17,15 +18,28 @@ use super::parameters::EntityTags;
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::{MEDIA_TYPE, ProblemBody};
 
-/// Status and description of a response. The description of a problem names its codes in backticks; `examples` adds their examples.
+/// Status and description of a response. The description of a problem names its codes in backticks;
+/// `examples` adds their examples.
 type Row = (u16, &'static str);
 
-const EVERY_OPERATION: &[Row] = &[(400, "`request-invalid`"), (403, "`forbidden`"), (429, "`too-many-requests`"), (500, "`internal`")];
+const EVERY_OPERATION: &[Row] = &[
+    (400, "`request-invalid`"),
+    (403, "`forbidden`"),
+    (429, "`too-many-requests`"),
+    (500, "`internal`"),
+];
 const WITH_TOKEN: &[Row] = &[(401, "`unauthenticated`"), (503, "`storage-unavailable`")];
-const WITH_BODY: &[Row] =
-    &[(408, "`request-timeout`: the body did not arrive in time."), (413, "`body-too-large`"), (415, "`media-type-unsupported`")];
+const WITH_BODY: &[Row] = &[
+    (408, "`request-timeout`: the body did not arrive in time."),
+    (413, "`body-too-large`"),
+    (415, "`media-type-unsupported`"),
+];
 const WITH_KEY: &[Row] = &[
-    (400, "`key-missing`, `key-malformed`, `request-invalid`: correct the request. Its key is not used up."),
+    (
+        400,
+        "`key-missing`, `key-malformed`, `request-invalid`: correct the request. Its key is not \
+         used up.",
+    ),
     (410, "`answer-erased`: the stored response held personal data that was erased."),
 ];
 
@@ -35,39 +49,60 @@ const OPERATIONS: &[(&str, &[Row])] = &[
         "createReservation",
         &[
             (201, "Booked. A retry gets the same bytes, with `Idempotent-Replayed: true`."),
-            (202, "Still in progress. `Prefer` asked for this early response; it shows the pending reservation."),
-            (409, "`key-in-progress`: retry after `Retry-After`. `outcome-unknown`: ask again with this key, and do not create a new one."),
+            (
+                202,
+                "Still in progress. `Prefer` asked for this early response; it shows the pending \
+                 reservation.",
+            ),
+            (
+                409,
+                "`key-in-progress`: retry after `Retry-After`. `outcome-unknown`: ask again with \
+                 this key, and do not create a new one.",
+            ),
             (
                 422,
-                "`key-reused`: this key belongs to another request. `booking-rejected`: the booking system refused; stored and replayed.",
+                "`key-reused`: this key belongs to another request. `booking-rejected`: the \
+                 booking system refused; stored and replayed.",
             ),
             (502, "`booking-system-misconfigured`: nothing was booked."),
             (
                 503,
-                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: nothing was booked. `outcome-pending`: retry.",
+                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
+                 nothing was booked. `outcome-pending`: retry.",
             ),
         ],
     ),
     (
         ENSURE,
         &[
-            (200, "The order has a reservation already, and nothing was booked now. It may have been changed or cancelled since."),
+            (
+                200,
+                "The order has a reservation already, and nothing was booked now. It may have been \
+                 changed or cancelled since.",
+            ),
             (201, "Booked by this request."),
-            (202, "Still in progress. `Prefer` asked for this early response; it shows the pending reservation. Send the order again."),
+            (
+                202,
+                "Still in progress. `Prefer` asked for this early response; it shows the pending \
+                 reservation. Send the order again.",
+            ),
             (
                 409,
-                "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. `outcome-unknown`: ask again with this reference, and do \
+                "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. \
+                 `outcome-unknown`: ask again with this reference, and do \
                  not use another one.",
             ),
             (
                 422,
-                "`reference-reused`: the order has a reservation, or a request under way, with other values. `booking-rejected`: the \
+                "`reference-reused`: the order has a reservation, or a request under way, with \
+                 other values. `booking-rejected`: the \
                  booking system refused; a corrected order may book.",
             ),
             (502, "`booking-system-misconfigured`: nothing was booked."),
             (
                 503,
-                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this request booked nothing. `outcome-pending`: \
+                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this \
+                 request booked nothing. `outcome-pending`: \
                  retry.",
             ),
         ],
@@ -78,26 +113,31 @@ const OPERATIONS: &[(&str, &[Row])] = &[
             (200, "Changed. A retry gets the same bytes, with `Idempotent-Replayed: true`."),
             (
                 202,
-                "Still in progress. `Prefer` asked for this early response. It shows the reservation as it is now, usually with the old \
-                 values, and its `status` stays `confirmed`. Send the same request again to get the result.",
+                "Still in progress. `Prefer` asked for this early response. It shows the \
+                 reservation as it is now, usually with the old \
+                 values, and its `status` stays `confirmed`. Send the same request again to get \
+                 the result.",
             ),
             (404, "`not-found`"),
             (
                 409,
-                "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. `outcome-unknown`: ask again with this key, and do not \
+                "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. \
+                 `outcome-unknown`: ask again with this key, and do not \
                  create a new one.",
             ),
             (412, "`version-stale`: the reservation has changed. Read it again."),
             (
                 422,
-                "`key-reused`: this key belongs to another request. `booking-rejected`: the booking system refused the change, or the \
+                "`key-reused`: this key belongs to another request. `booking-rejected`: the \
+                 booking system refused the change, or the \
                  reservation can no longer be changed.",
             ),
             (428, "`if-match-missing`"),
             (502, "`booking-system-misconfigured`: nothing was changed."),
             (
                 503,
-                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: nothing was changed. `outcome-pending`: retry.",
+                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
+                 nothing was changed. `outcome-pending`: retry.",
             ),
         ],
     ),
@@ -106,13 +146,22 @@ const OPERATIONS: &[(&str, &[Row])] = &[
         &[
             (204, "Cancelled, by this request or an earlier one."),
             (404, "`not-found`"),
-            (409, "`reservation-busy`: the reservation is still being created, or another change to it is not finished."),
+            (
+                409,
+                "`reservation-busy`: the reservation is still being created, or another change to \
+                 it is not finished.",
+            ),
             (412, "`version-stale`: the reservation has changed. Read it again."),
-            (422, "`booking-rejected`: the booking system refused to cancel. This response is not stored."),
+            (
+                422,
+                "`booking-rejected`: the booking system refused to cancel. This response is not \
+                 stored.",
+            ),
             (502, "`booking-system-misconfigured`: nothing was cancelled."),
             (
                 503,
-                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: nothing was cancelled. `outcome-pending`: retry.",
+                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
+                 nothing was cancelled. `outcome-pending`: retry.",
             ),
         ],
     ),
@@ -121,10 +170,26 @@ const OPERATIONS: &[(&str, &[Row])] = &[
         &[
             (200, "What the booking system shows, and the reservation."),
             (404, "`not-found`"),
-            (409, "`reservation-busy`: the reservation is still being created, or a change to it is not finished."),
-            (422, "`booking-rejected`: the reservation is rejected or released, so it has no booking."),
-            (502, "`booking-system-misconfigured`: the booking system does not accept the lookup, or answers none."),
-            (503, "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: retry."),
+            (
+                409,
+                "`reservation-busy`: the reservation is still being created, or a change to it is \
+                 not finished.",
+            ),
+            (
+                422,
+                "`booking-rejected`: the reservation is rejected or released, so it has no \
+                 booking.",
+            ),
+            (
+                502,
+                "`booking-system-misconfigured`: the booking system does not accept the lookup, or \
+                 answers none.",
+            ),
+            (
+                503,
+                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
+                 retry.",
+            ),
         ],
     ),
     ("getReservation", &[(200, "The reservation."), UNCHANGED, (404, "`not-found`")]),
@@ -135,7 +200,8 @@ const OPERATIONS: &[(&str, &[Row])] = &[
 const ENSURE: &str = "ensureReservation";
 const UNCHANGED: Row = (304, "The representation still has an entity tag from `If-None-Match`.");
 
-/// The response to a read: the body with its entity tag, or 304 if the caller already has these bytes.
+/// The response to a read: the body with its entity tag, or 304 if the caller already has these
+/// bytes.
 pub struct Tagged<T> {
     pub body: T,
     pub if_none_match: EntityTags,
@@ -144,10 +210,20 @@ pub struct Tagged<T> {
 impl<T: Serialize + Send> IntoResponse for Tagged<T> {
     fn into_response(self) -> Response {
         let Representation { body, etag } = Representation::of(&self.body);
-        let response = Response::builder().header(header::ETAG, &etag).header(header::CACHE_CONTROL, "private, no-cache");
+        let response = Response::builder()
+            .header(header::ETAG, &etag)
+            .header(header::CACHE_CONTROL, "private, no-cache");
         // A malformed `If-None-Match` is ignored: the worst that can happen is an unnecessary body.
-        let known = self.if_none_match.ok().flatten().is_some_and(|condition| condition.matches_weak(&etag));
-        if known { response.status(StatusCode::NOT_MODIFIED).finish() } else { response.content_type(JSON).body(body) }
+        let known = self
+            .if_none_match
+            .ok()
+            .flatten()
+            .is_some_and(|condition| condition.matches_weak(&etag));
+        if known {
+            response.status(StatusCode::NOT_MODIFIED).finish()
+        } else {
+            response.content_type(JSON).body(body)
+        }
     }
 }
 
@@ -176,8 +252,13 @@ impl ApiResponse for KeyedResponse {
 pub(super) fn add_to(document: &mut Value) {
     add_problem(&mut document["components"]["schemas"]);
     for operation in operations(document) {
-        let body = operation["responses"].take()["200"]["content"][Json::<String>::CONTENT_TYPE]["schema"].take();
-        let own = OPERATIONS.iter().find(|(id, _)| operation["operationId"] == *id).map_or(&[][..], |(_, own)| own);
+        let body =
+            operation["responses"].take()["200"]["content"][Json::<String>::CONTENT_TYPE]["schema"]
+                .take();
+        let own = OPERATIONS
+            .iter()
+            .find(|(id, _)| operation["operationId"] == *id)
+            .map_or(&[][..], |(_, own)| own);
         add(operation, own, &body);
     }
 }
@@ -194,11 +275,17 @@ pub(super) fn add_problem(schemas: &mut Value) {
     }
 }
 
-/// Adds `own` and the problems that every operation of this kind has. `body` is the schema of a success.
+/// Adds `own` and the problems that every operation of this kind has. `body` is the schema of a
+/// success.
 pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
-    let with_key = operation["parameters"].as_array().into_iter().flatten().any(|parameter| parameter["name"] == "Idempotency-Key");
+    let with_key = operation["parameters"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .any(|parameter| parameter["name"] == "Idempotency-Key");
     let is_order = operation["operationId"] == ENSURE;
-    let with_tag = operation["tags"][0] == "Reservations" && operation["operationId"] != "refreshReservation";
+    let with_tag =
+        operation["tags"][0] == "Reservations" && operation["operationId"] != "refreshReservation";
     let rows = [
         (EVERY_OPERATION, true),
         (WITH_TOKEN, operation["security"] != json!([])),
@@ -206,16 +293,22 @@ pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
         (WITH_KEY, with_key),
         (own, true),
     ];
-    for &(status, description) in rows.into_iter().filter(|(_, applies)| *applies).flat_map(|(rows, _)| rows) {
+    for &(status, description) in
+        rows.into_iter().filter(|(_, applies)| *applies).flat_map(|(rows, _)| rows)
+    {
         let mut response = json!({"description": description});
         match status {
             204 | 304 => {}
-            400.. => response["content"] = json!({MEDIA_TYPE: {"schema": {"$ref": "#/components/schemas/Problem"}}}),
+            400.. => {
+                response["content"] =
+                    json!({MEDIA_TYPE: {"schema": {"$ref": "#/components/schemas/Problem"}}})
+            }
             _ => response["content"] = json!({JSON: {"schema": body}}),
         }
         for (name, kind, description, present) in headers(status, with_key, is_order, with_tag) {
             if present {
-                response["headers"][name] = json!({"description": description, "schema": {"type": kind}});
+                response["headers"][name] =
+                    json!({"description": description, "schema": {"type": kind}});
             }
         }
         operation["responses"][status.to_string()] = response;
@@ -223,19 +316,31 @@ pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
 }
 
 /// Name, JSON type and description of each header, and whether this response can have it.
-fn headers(status: u16, with_key: bool, is_order: bool, with_tag: bool) -> [(&'static str, &'static str, &'static str, bool); 7] {
+fn headers(
+    status: u16,
+    with_key: bool,
+    is_order: bool,
+    with_tag: bool,
+) -> [(&'static str, &'static str, &'static str, bool); 7] {
     [
-        ("Location", "string", "Address of the reservation.", matches!(status, 201 | 202) || (is_order && status == 200)),
+        (
+            "Location",
+            "string",
+            "Address of the reservation.",
+            matches!(status, 201 | 202) || (is_order && status == 200),
+        ),
         (
             "ETag",
             "string",
-            "Strong entity tag of this representation. Send it in `If-None-Match`; that of a reservation also in `If-Match`.",
+            "Strong entity tag of this representation. Send it in `If-None-Match`; that of a \
+             reservation also in `If-Match`.",
             with_tag && matches!(status, 200..=202 | 304),
         ),
         (
             "Idempotent-Replayed",
             "string",
-            "`true` if this response was stored for an earlier request; absent from the first response.",
+            "`true` if this response was stored for an earlier request; absent from the first \
+             response.",
             (with_key && matches!(status, 200 | 201 | 422)) || (is_order && status == 422),
         ),
         (
@@ -250,7 +355,12 @@ fn headers(status: u16, with_key: bool, is_order: bool, with_tag: bool) -> [(&'s
             "Number of seconds to wait before sending the same request again.",
             matches!(status, 202 | 408 | 409 | 429 | 500 | 502 | 503),
         ),
-        ("Link", "string", "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem.", status >= 400),
+        (
+            "Link",
+            "string",
+            "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem.",
+            status >= 400,
+        ),
         ("WWW-Authenticate", "string", "`Bearer`.", status == 401),
     ]
 }

@@ -1,8 +1,11 @@
-//! The bodies of responses. Those of reservations are defined in `jobs`, because workers store them.
+//! The bodies of responses. Those of reservations are defined in `jobs`, because workers store
+//! them.
 
 use chrono::{DateTime, Utc};
 use entity::key::{KeyState, Operation};
-pub use jobs::engine::representation::{ReservationBody, ReservationListBody, ShownStatus as ReservationStatus};
+pub use jobs::engine::representation::{
+    ReservationBody, ReservationListBody, ShownStatus as ReservationStatus,
+};
 use poem_openapi::{Enum, Object};
 use serde::Serialize;
 use serde_json::Value;

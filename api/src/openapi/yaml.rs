@@ -1,5 +1,5 @@
-//! Writes an OpenAPI document as YAML. Objects and arrays are in block style. Every other value is written as JSON,
-//! which is valid YAML, so no string needs quoting rules.
+//! Writes an OpenAPI document as YAML. Objects and arrays are in block style. Every other value is
+//! written as JSON, which is valid YAML, so no string needs quoting rules.
 
 use serde_json::Value;
 
@@ -31,7 +31,9 @@ fn write(value: &Value, depth: usize, text: &mut String) {
 
 /// Quotes a name unless YAML reads it as a string anyway.
 fn member_name(name: &str) -> String {
-    let plain = name.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-' | b'/' | b'{' | b'}'))
+    let plain = name
+        .bytes()
+        .all(|b| b.is_ascii_alphanumeric() || matches!(b, b'_' | b'-' | b'/' | b'{' | b'}'))
         && name.starts_with(|c: char| c.is_ascii_alphabetic() || c == '/')
         && !matches!(name, "null" | "true" | "false" | "yes" | "no" | "on" | "off" | "y" | "n");
     if plain { name.to_owned() } else { Value::from(name).to_string() }

@@ -1,4 +1,5 @@
-//! The operator API under `/operator`, which the console uses. It shares `jobs::operator` with the command line.
+//! The operator API under `/operator`, which the console uses. It shares `jobs::operator` with the
+//! command line.
 //!
 //! The API has a document of its own, so that clients generated for callers do not contain it.
 
@@ -34,8 +35,8 @@ use crate::query::QueryParameters;
 use crate::state::Service;
 use crate::storage::storage_problem;
 use schemas::{
-    ActionBody, BookingBody, DecisionBody, DoneBody, KeyBody, KeyDetailBody, ListReadingBody, ProposalBody, ResolveBody, SettleBody,
-    SettledBody, SummaryBody,
+    ActionBody, BookingBody, DecisionBody, DoneBody, KeyBody, KeyDetailBody, ListReadingBody,
+    ProposalBody, ResolveBody, SettleBody, SettledBody, SummaryBody,
 };
 use webhooks::WebhooksApi;
 
@@ -43,7 +44,8 @@ use webhooks::WebhooksApi;
 const LIST_LIMIT: u64 = 500;
 
 /// The query parameters that say how to read a list.
-const LIST_FORMAT: [&str; 5] = ["encoding", "reference_column", "booking_id_column", "status_column", "confirmed_status"];
+const LIST_FORMAT: [&str; 5] =
+    ["encoding", "reference_column", "booking_id_column", "status_column", "confirmed_status"];
 
 pub struct OperatorApi;
 
@@ -52,12 +54,17 @@ pub type Operations = (OperatorApi, WebhooksApi);
 pub const PREFIX: &str = "/operator";
 
 fn api() -> OpenApiService<Operations, ()> {
-    OpenApiService::new((OperatorApi, WebhooksApi), "Reservation API for operators", env!("CARGO_PKG_VERSION"))
-        .description(
-            "Shows keys of all accounts, and settles those whose outcome is unknown. It needs a token with the role `operator`. Every change \
+    OpenApiService::new(
+        (OperatorApi, WebhooksApi),
+        "Reservation API for operators",
+        env!("CARGO_PKG_VERSION"),
+    )
+    .description(
+        "Shows keys of all accounts, and settles those whose outcome is unknown. It needs a \
+             token with the role `operator`. Every change \
              of a key needs a reason and is stored in the audit with the fingerprint of the token.",
-        )
-        .url_prefix(PREFIX)
+    )
+    .url_prefix(PREFIX)
 }
 
 /// The document of this API.
@@ -68,15 +75,24 @@ pub fn document() -> Value {
 
 /// The API and its document.
 pub fn service() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
-    let text = openapi::document::endpoint("application/json", || openapi::operator::complete(document()).to_string());
-    Route::new().at("/openapi.json", get(text)).nest("/", api().into_endpoint().before(refuse_other_pages))
+    let text = openapi::document::endpoint("application/json", || {
+        openapi::operator::complete(document()).to_string()
+    });
+    Route::new()
+        .at("/openapi.json", get(text))
+        .nest("/", api().into_endpoint().before(refuse_other_pages))
 }
 
-/// A web page of another site may send simple requests to a server on the same machine. Browsers mark them.
+/// A web page of another site may send simple requests to a server on the same machine. Browsers
+/// mark them.
 async fn refuse_other_pages(request: Request) -> Result<Request> {
     let site = request.headers().get("sec-fetch-site").map(HeaderValue::as_bytes);
     if site.is_some_and(|site| !matches!(site, b"same-origin" | b"none")) {
-        return Err(Problem::new(Code::Forbidden, "Pages of other sites may not use this address. Nothing was done.").into());
+        return Err(Problem::new(
+            Code::Forbidden,
+            "Pages of other sites may not use this address. Nothing was done.",
+        )
+        .into());
     }
     Ok(request)
 }
@@ -88,7 +104,8 @@ impl OperatorApi {
     async fn summary(&self, request: &Request) -> Result<Json<SummaryBody>> {
         let (service, _) = lenient_operator(request)?;
         let (keys, db) = (service.keys.clone(), service.db().clone());
-        let read = async move { Ok((keys.backlog().await?, entity::tables::job_run::all(&db).await?)) };
+        let read =
+            async move { Ok((keys.backlog().await?, entity::tables::job_run::all(&db).await?)) };
         let (backlog, runs) = service.storage(read).await?;
         Ok(Json(SummaryBody::new(&backlog, runs)))
     }
@@ -133,14 +150,24 @@ impl OperatorApi {
             KeyTrace::Reservation(_) | KeyTrace::Journal(_) => found.reference().to_owned(),
         };
         let db = service.db().clone();
-        let reservation = service.storage(async move { entity::tables::reservation::find_any(&db, &id).await }).await?;
-        let history = service.operator.history(found.reference()).await.map_err(|error| storage_problem(&error))?;
+        let reservation = service
+            .storage(async move { entity::tables::reservation::find_any(&db, &id).await })
+            .await?;
+        let history = service
+            .operator
+            .history(found.reference())
+            .await
+            .map_err(|error| storage_problem(&error))?;
         Ok(Json(KeyDetailBody::new(&found, reservation, history)))
     }
 
     /// Ask the booking system for the booking of a key
     #[oai(path = "/keys/:reference/booking", method = "get", operation_id = "lookUpBooking")]
-    async fn look_up(&self, request: &Request, reference: Path<String>) -> Result<Json<BookingBody>> {
+    async fn look_up(
+        &self,
+        request: &Request,
+        reference: Path<String>,
+    ) -> Result<Json<BookingBody>> {
         let (service, _) = lenient_operator(request)?;
         let key = service.operator.find_key(&KeyName::Any(reference.0)).await.map_err(problem)?;
         let found = service.operator.look_up(&key.reservation_id).await.map_err(problem)?;
@@ -148,7 +175,9 @@ impl OperatorApi {
         let (result, booking_id) = match found {
             LookupResult::Found(booking) => ("booked", Some(booking.booking_id)),
             LookupResult::Held => ("held", None),
-            LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled => ("not_booked", None),
+            LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled => {
+                ("not_booked", None)
+            }
             LookupResult::Refused(_) => ("rejected", None),
             LookupResult::Unknown(_) => ("unknown", None),
         };
@@ -159,7 +188,12 @@ impl OperatorApi {
     ///
     /// Unless `force` is set, this fails if the booking system says otherwise. "Not booked" also fails while a request may still reach it.
     #[oai(path = "/keys/:reference/resolve", method = "post", operation_id = "resolveKey")]
-    async fn resolve(&self, request: &Request, reference: Path<String>, body: Json<ResolveBody>) -> Result<Json<DoneBody>> {
+    async fn resolve(
+        &self,
+        request: &Request,
+        reference: Path<String>,
+        body: Json<ResolveBody>,
+    ) -> Result<Json<DoneBody>> {
         let ResolveBody { booking_id, not_booked, force, reason, attempt, dry_run } = body.0;
         let action = ActionBody { reason, attempt, dry_run };
         let finding = finding(booking_id, not_booked)?;
@@ -168,7 +202,11 @@ impl OperatorApi {
         let state = if action.dry_run {
             service.operator.preview(&key, &finding, force).await.map_err(problem)?
         } else {
-            let said = OperatorAction { said: finding.said(key.operation), reason: action.reason, operator: caller.name };
+            let said = OperatorAction {
+                said: finding.said(key.operation),
+                reason: action.reason,
+                operator: caller.name,
+            };
             service.operator.resolve(&key, &finding, &said, force).await.map_err(problem)?
         };
         Ok(Json(DoneBody { state: state.to_string(), done: !action.dry_run }))
@@ -176,10 +214,19 @@ impl OperatorApi {
 
     /// Let the release job look a key up again now
     #[oai(path = "/keys/:reference/look-again", method = "post", operation_id = "lookAgain")]
-    async fn look_again(&self, request: &Request, reference: Path<String>, body: Json<ActionBody>) -> Result<Json<DoneBody>> {
+    async fn look_again(
+        &self,
+        request: &Request,
+        reference: Path<String>,
+        body: Json<ActionBody>,
+    ) -> Result<Json<DoneBody>> {
         let (service, caller) = lenient_operator(request)?;
         let key = seen(&service.operator, reference.0, &body.0).await?;
-        let said = || OperatorAction { said: "look again".into(), reason: body.0.reason.clone(), operator: caller.name };
+        let said = || OperatorAction {
+            said: "look again".into(),
+            reason: body.0.reason.clone(),
+            operator: caller.name,
+        };
         let said = (!body.0.dry_run).then(said);
         service.operator.look_again(&key, said.as_ref()).await.map_err(problem)?;
         Ok(Json(DoneBody { state: KeyState::OutcomeUnknown.to_string(), done: !body.0.dry_run }))
@@ -205,7 +252,13 @@ impl OperatorApi {
         list: Binary<Vec<u8>>,
     ) -> Result<Json<ListReadingBody>> {
         let (service, _) = operator(request, &LIST_FORMAT)?;
-        let format = list_format(encoding.0, reference_column.0, booking_id_column.0, status_column.0, confirmed_status.0)?;
+        let format = list_format(
+            encoding.0,
+            reference_column.0,
+            booking_id_column.0,
+            status_column.0,
+            confirmed_status.0,
+        )?;
         Ok(Json(read_list(&service.operator, list.0, format, false).await?.into()))
     }
 
@@ -239,13 +292,27 @@ impl OperatorApi {
         after: Query<Option<String>>,
         list: Binary<Vec<u8>>,
     ) -> Result<Json<Vec<ProposalBody>>> {
-        let (service, _) = operator(request, &[&LIST_FORMAT[..], &["complete_at", "account", "older_than_s", "limit", "after"]].concat())?;
+        let (service, _) = operator(
+            request,
+            &[&LIST_FORMAT[..], &["complete_at", "account", "older_than_s", "limit", "after"]]
+                .concat(),
+        )?;
         let complete_at = complete_at.0.map(|at| Timestamp::parse(&at)).transpose();
-        let complete_at = complete_at.map_err(|error| refused(format!("`complete_at` is {error}.")))?;
-        let format = list_format(encoding.0, reference_column.0, booking_id_column.0, status_column.0, confirmed_status.0)?;
+        let complete_at =
+            complete_at.map_err(|error| refused(format!("`complete_at` is {error}.")))?;
+        let format = list_format(
+            encoding.0,
+            reference_column.0,
+            booking_id_column.0,
+            status_column.0,
+            confirmed_status.0,
+        )?;
         let export = read_list(&service.operator, list.0, format, complete_at.is_some()).await?;
         let evidence = service.operator.evidence_of(&export, complete_at).await.map_err(problem)?;
-        let (keys, filter) = (service.keys.clone(), filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0));
+        let (keys, filter) = (
+            service.keys.clone(),
+            filter(Some(KeyState::OutcomeUnknown), account.0, older_than_s.0, limit.0, after.0),
+        );
         let page = service.storage(async move { keys.list(&filter).await }).await?;
         let proposals = service.operator.settle_with_causes(&evidence, page, None).await;
         Ok(Json(proposals.into_iter().map(ProposalBody::from).collect()))
@@ -255,7 +322,11 @@ impl OperatorApi {
     ///
     /// Each key passes the same checks as alone, and has its own row in the audit. A key that has changed since it was seen stays as it is.
     #[oai(path = "/settle", method = "post", operation_id = "settleKeys")]
-    async fn settle(&self, request: &Request, body: Json<SettleBody>) -> Result<Json<Vec<SettledBody>>> {
+    async fn settle(
+        &self,
+        request: &Request,
+        body: Json<SettleBody>,
+    ) -> Result<Json<Vec<SettledBody>>> {
         let SettleBody { keys, reason, dry_run } = body.0;
         check_reason(&reason)?;
         if keys.len() as u64 > LIST_LIMIT {
@@ -264,7 +335,9 @@ impl OperatorApi {
         let decide = |decision: DecisionBody| {
             let DecisionBody { reference, attempt, booking_id, not_booked, look_again } = decision;
             let decision = match look_again {
-                true if booking_id.is_some() || not_booked => Err(refused("Say `look_again` alone.")),
+                true if booking_id.is_some() || not_booked => {
+                    Err(refused("Say `look_again` alone."))
+                }
                 true => Ok(Decision::LookAgain),
                 false => finding(booking_id, not_booked).map(Decision::Settle),
             };
@@ -281,7 +354,8 @@ impl OperatorApi {
             }
         }
         let settled = service.operator.decide_all(seen, by).await;
-        results.extend(settled.into_iter().map(|(key, done)| SettledBody::new(key.reference, done)));
+        results
+            .extend(settled.into_iter().map(|(key, done)| SettledBody::new(key.reference, done)));
         Ok(Json(results))
     }
 }
@@ -294,7 +368,13 @@ fn filter(
     after: Option<String>,
 ) -> KeyFilter {
     let older_than_ms = older_than_s.map(|seconds| i64::from(seconds) * 1000);
-    KeyFilter { state, account, older_than_ms, after, limit: u64::from(limit.unwrap_or(100)).min(LIST_LIMIT) }
+    KeyFilter {
+        state,
+        account,
+        older_than_ms,
+        after,
+        limit: u64::from(limit.unwrap_or(100)).min(LIST_LIMIT),
+    }
 }
 
 fn list_format(
@@ -306,40 +386,55 @@ fn list_format(
 ) -> Result<ExportFormat, Problem> {
     let encoding = encoding.map(|name| booking_list::encoding(&name)).transpose();
     let encoding = encoding.map_err(|error| refused(format!("`encoding` is {error}.")))?;
-    Ok(ExportFormat { list: ListFormat { encoding, reference_column, booking_id_column, confirmed_status }, status_column })
+    Ok(ExportFormat {
+        list: ListFormat { encoding, reference_column, booking_id_column, confirmed_status },
+        status_column,
+    })
 }
 
 /// A long list takes seconds, for which callers' requests must not wait.
-async fn read_list(operator: &Operator, bytes: Vec<u8>, format: ExportFormat, complete: bool) -> Result<Export, Problem> {
+async fn read_list(
+    operator: &Operator,
+    bytes: Vec<u8>,
+    format: ExportFormat,
+    complete: bool,
+) -> Result<Export, Problem> {
     let forms = operator.forms().await.map_err(problem)?;
-    let read = tokio::task::spawn_blocking(move || booking_list::examine_with(&bytes, &format, complete, &forms))
-        .await
-        .map_err(|_| Problem::internal())?;
-    read.map_err(|error| refused(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error)))
+    let read = tokio::task::spawn_blocking(move || {
+        booking_list::examine_with(&bytes, &format, complete, &forms)
+    })
+    .await
+    .map_err(|_| Problem::internal())?;
+    read.map_err(|error| {
+        refused(format!("The list cannot be used: {error}.")).cause(&Cause::from(&error))
+    })
 }
 
 fn finding(booking_id: Option<String>, not_booked: bool) -> Result<Finding, Problem> {
     match booking_id {
-        Some(id) if !not_booked && !is_booking_id(&id) => {
-            Err(refused("`booking_id` has 1 to 255 characters, is not blank and has no control characters."))
-        }
+        Some(id) if !not_booked && !is_booking_id(&id) => Err(refused(
+            "`booking_id` has 1 to 255 characters, is not blank and has no control characters.",
+        )),
         Some(id) if !not_booked => Ok(Finding::Booked(id)),
         None if not_booked => Ok(Finding::NotBooked),
         Some(_) | None => Err(refused("Say either `booking_id` or `not_booked`.")),
     }
 }
 
-/// Fails unless `admit_operators` has let the request pass, and if its query has other parameters than the `known` ones: without a misspelt filter
-/// the operation would reach every key.
+/// Fails unless `admit_operators` has let the request pass, and if its query has other parameters
+/// than the `known` ones: without a misspelt filter the operation would reach every key.
 fn operator(request: &Request, known: &[&str]) -> Result<(Arc<Service>, OperatorCaller), Problem> {
     QueryParameters::read(request, known)?;
     lenient_operator(request)
 }
 
-/// For the operations of release 0.2.0, whose callers may send parameters of their own. Only `dry_run` is refused: it belongs in the body, and
-/// ignoring it would carry out what was meant as a trial.
+/// For the operations of release 0.2.0, whose callers may send parameters of their own. Only
+/// `dry_run` is refused: it belongs in the body, and ignoring it would carry out what was meant as
+/// a trial.
 fn lenient_operator(request: &Request) -> Result<(Arc<Service>, OperatorCaller), Problem> {
-    if form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes()).any(|(name, _)| name == "dry_run") {
+    if form_urlencoded::parse(request.uri().query().unwrap_or_default().as_bytes())
+        .any(|(name, _)| name == "dry_run")
+    {
         return Err(crate::query::invalid("dry_run", "is not in the API description"));
     }
     let caller = request.data::<OperatorCaller>().cloned().ok_or_else(Problem::internal)?;
@@ -347,12 +442,20 @@ fn lenient_operator(request: &Request) -> Result<(Arc<Service>, OperatorCaller),
 }
 
 /// Finds the key, which must still be as the operator saw it. So a second click changes nothing.
-async fn seen(operator: &Operator, reference: String, action: &ActionBody) -> Result<Record, Problem> {
+async fn seen(
+    operator: &Operator,
+    reference: String,
+    action: &ActionBody,
+) -> Result<Record, Problem> {
     check_reason(&action.reason)?;
     seen_key(operator, reference, action.attempt).await.map_err(problem)
 }
 
-async fn seen_key(operator: &Operator, reference: String, attempt: i64) -> Result<Record, OperatorError> {
+async fn seen_key(
+    operator: &Operator,
+    reference: String,
+    attempt: i64,
+) -> Result<Record, OperatorError> {
     let key = operator.find_key(&KeyName::Any(reference)).await?;
     if key.attempt == attempt { Ok(key) } else { Err(OperatorError::Changed) }
 }
@@ -372,16 +475,23 @@ fn problem(error: OperatorError) -> Problem {
     }
     let cause = Cause::from(&error);
     let problem = match error {
-        OperatorError::NotFound => Problem::new(Code::NotFound, "There is no such key, reference or reservation."),
+        OperatorError::NotFound => {
+            Problem::new(Code::NotFound, "There is no such key, reference or reservation.")
+        }
         OperatorError::Unreadable(error) => {
             tracing::error!(%error, "cannot read the request that is stored with a key");
             Problem::internal()
         }
-        OperatorError::Contradicted(what) => refused(format!("The booking system does not confirm this: {what}. Nothing was done.")),
-        OperatorError::MayStillArrive { seconds } => {
-            refused(format!("A request for this key may still reach the booking system in the next {seconds} s. Nothing was done."))
+        OperatorError::Contradicted(what) => {
+            refused(format!("The booking system does not confirm this: {what}. Nothing was done."))
         }
-        OperatorError::Changed => refused("The key has changed, or the release job is working on it. Read it again."),
+        OperatorError::MayStillArrive { seconds } => refused(format!(
+            "A request for this key may still reach the booking system in the next {seconds} s. \
+             Nothing was done."
+        )),
+        OperatorError::Changed => {
+            refused("The key has changed, or the release job is working on it. Read it again.")
+        }
         other => refused(format!("{other}. Nothing was done.")),
     };
     problem.cause(&cause)

@@ -67,7 +67,10 @@ impl SummaryBody {
             oldest_lapsed_s: seconds(backlog.oldest_lapsed_ms),
             oldest_unknown_s: seconds(backlog.oldest_unknown_ms),
             oldest_expired_s: seconds(backlog.oldest_expired_ms),
-            jobs: runs.into_iter().map(|run| JobBody { job: run.job, last_success_s: run.age_ms / 1000 }).collect(),
+            jobs: runs
+                .into_iter()
+                .map(|run| JobBody { job: run.job, last_success_s: run.age_ms / 1000 })
+                .collect(),
         }
     }
 }
@@ -95,7 +98,8 @@ impl From<&Record> for KeyBody {
     fn from(key: &Record) -> Self {
         let next_at = match &key.state {
             State::InProgress { lease_until_ms, .. } => Some(*lease_until_ms),
-            State::Released { next_check_at_ms, .. } | State::OutcomeUnknown { next_check_at_ms } => *next_check_at_ms,
+            State::Released { next_check_at_ms, .. }
+            | State::OutcomeUnknown { next_check_at_ms } => *next_check_at_ms,
             State::Completed { .. } => None,
         };
         Self {
@@ -103,7 +107,8 @@ impl From<&Record> for KeyBody {
             reservation_id: key.reservation_id.clone(),
             account: key.account.clone(),
             operation: key.operation.as_str().into(),
-            item_code: request(key).and_then(|request| Some(request.get("item_code")?.as_str()?.to_owned())),
+            item_code: request(key)
+                .and_then(|request| Some(request.get("item_code")?.as_str()?.to_owned())),
             state: key.key_state().to_string(),
             attempt: key.attempt,
             created_at: at(key.created_at_ms),
@@ -154,8 +159,13 @@ pub struct EventBody {
 }
 
 impl KeyDetailBody {
-    pub(super) fn new(found: &KeyTrace, reservation: Option<Reservation>, history: History) -> Self {
-        let nothing_done = history.why_nothing_was_done().filter(|_| matches!(found, KeyTrace::Journal(_)));
+    pub(super) fn new(
+        found: &KeyTrace,
+        reservation: Option<Reservation>,
+        history: History,
+    ) -> Self {
+        let nothing_done =
+            history.why_nothing_was_done().filter(|_| matches!(found, KeyTrace::Journal(_)));
         let calls = history.journal.into_iter().map(|entry| {
             let (status, duration_ms) = (entry.status, Some(entry.duration_ms));
             let (class, why) = entry.result.split_once(": ").unwrap_or((&entry.result, ""));
@@ -174,12 +184,28 @@ impl KeyDetailBody {
         });
         let actions = history.actions.into_iter().map(|action| {
             let result = format!("{}: {}", action.said, action.reason);
-            let (at, attempt, what, by) = (at(action.at_ms), action.attempt, "operator".into(), action.operator);
-            (action.at_ms, EventBody { at, attempt, what, result, result_code: None, cause: None, status: None, duration_ms: None, by })
+            let (at, attempt, what, by) =
+                (at(action.at_ms), action.attempt, "operator".into(), action.operator);
+            (
+                action.at_ms,
+                EventBody {
+                    at,
+                    attempt,
+                    what,
+                    result,
+                    result_code: None,
+                    cause: None,
+                    status: None,
+                    duration_ms: None,
+                    by,
+                },
+            )
         });
         let mut events: Vec<_> = calls.chain(actions).collect();
         events.sort_by_key(|(at_ms, _)| *at_ms);
-        let status = reservation.as_ref().map(|r| if r.status == Status::Confirmed { "confirmed" } else { "cancelled" });
+        let status = reservation
+            .as_ref()
+            .map(|r| if r.status == Status::Confirmed { "confirmed" } else { "cancelled" });
         Self {
             reference: found.reference().to_owned(),
             nothing_done_cause: nothing_done.as_ref().map(Into::into),
@@ -306,8 +332,15 @@ pub struct SettledBody {
 impl SettledBody {
     pub(super) fn new(reference: String, done: Result<KeyState, OperatorError>) -> Self {
         match done.map_err(|error| Cause::from(&error)) {
-            Ok(state) => Self { reference, state: Some(state.to_string()), left: None, cause: None },
-            Err(cause) => Self { reference, state: None, cause: Some((&cause).into()), left: Some(cause.text) },
+            Ok(state) => {
+                Self { reference, state: Some(state.to_string()), left: None, cause: None }
+            }
+            Err(cause) => Self {
+                reference,
+                state: None,
+                cause: Some((&cause).into()),
+                left: Some(cause.text),
+            },
         }
     }
 }
@@ -376,13 +409,21 @@ pub struct SkippedRowBody {
 
 impl From<Export> for ListReadingBody {
     fn from(export: Export) -> Self {
-        let (oldest_at, newest_at) = export.period().map(|(oldest, newest)| (oldest.to_string(), newest.to_string())).unzip();
+        let (oldest_at, newest_at) = export
+            .period()
+            .map(|(oldest, newest)| (oldest.to_string(), newest.to_string()))
+            .unzip();
         let rows = export.skipped.iter().take(100).map(|(place, flaw)| {
             let (line, object) = match *place {
                 Place::Line(number) => (Some(number), None),
                 Place::Object(number) => (None, Some(number)),
             };
-            SkippedRowBody { line, object, why: flaw.to_string(), cause: (&Cause::from(flaw)).into() }
+            SkippedRowBody {
+                line,
+                object,
+                why: flaw.to_string(),
+                cause: (&Cause::from(flaw)).into(),
+            }
         });
         Self {
             skipped_rows: rows.collect(),
@@ -399,7 +440,9 @@ impl From<Export> for ListReadingBody {
 }
 
 fn request(key: &Record) -> Option<Value> {
-    serde_json::from_slice(key.change_to.as_ref().unwrap_or(&key.request)).ok().filter(Value::is_object)
+    serde_json::from_slice(key.change_to.as_ref().unwrap_or(&key.request))
+        .ok()
+        .filter(Value::is_object)
 }
 
 fn at(ms: i64) -> String {

@@ -85,7 +85,12 @@ impl WebhooksApi {
     ) -> Result<Json<Vec<DeliveryBody>>> {
         let (service, _) = operator(request, &["webhook", "undelivered", "before", "limit"])?;
         let limit = u64::from(limit.0.unwrap_or(100)).min(LIST_LIMIT);
-        let filter = EventFilter { webhook_id: webhook.0, undelivered: undelivered.0, before: before.0, limit };
+        let filter = EventFilter {
+            webhook_id: webhook.0,
+            undelivered: undelivered.0,
+            before: before.0,
+            limit,
+        };
         let db = service.db().clone();
         let found = service.storage(async move { webhook::events(&db, &filter).await }).await?;
         Ok(Json(found.into_iter().map(DeliveryBody::from).collect()))
@@ -101,8 +106,16 @@ impl WebhooksApi {
     ///
     /// This includes the delivered ones.
     #[oai(path = "/deliveries/send-again", method = "post", operation_id = "sendAllAgain")]
-    async fn send_all_again(&self, request: &Request, body: Json<SendAgainBody>) -> Result<Json<SentAgainBody>> {
-        send_again(request, Again::Since { webhook_id: body.0.webhook, ms_ago: i64::from(body.0.since_s) * 1000 }).await
+    async fn send_all_again(
+        &self,
+        request: &Request,
+        body: Json<SendAgainBody>,
+    ) -> Result<Json<SentAgainBody>> {
+        send_again(
+            request,
+            Again::Since { webhook_id: body.0.webhook, ms_ago: i64::from(body.0.since_s) * 1000 },
+        )
+        .await
     }
 }
 
@@ -110,7 +123,11 @@ async fn send_again(request: &Request, which: Again) -> Result<Json<SentAgainBod
     let (service, _) = operator(request, &[])?;
     let db = service.db().clone();
     match service.storage(async move { webhook::send_again(&db, which).await }).await? {
-        0 => Err(Problem::new(Code::NotFound, "There is no such event, or its webhook is switched off.").into()),
+        0 => Err(Problem::new(
+            Code::NotFound,
+            "There is no such event, or its webhook is switched off.",
+        )
+        .into()),
         count => Ok(Json(SentAgainBody { count })),
     }
 }

@@ -1,4 +1,5 @@
-//! Turns errors of poem into problems. Their texts may contain type names or values, so they are never sent.
+//! Turns errors of poem into problems. Their texts may contain type names or values, so they are
+//! never sent.
 
 use poem::http::StatusCode;
 use poem_openapi::error::{ParseParamError, ParsePathError};
@@ -6,7 +7,8 @@ use poem_openapi::error::{ParseParamError, ParsePathError};
 use crate::problem::{Code, FieldError, Problem};
 use crate::query::invalid;
 
-/// A [`Problem`] inside the error comes back unchanged. The caller must add `Allow` to a `method-not-allowed`.
+/// A [`Problem`] inside the error comes back unchanged. The caller must add `Allow` to a
+/// `method-not-allowed`.
 #[must_use]
 pub fn from_poem_error(error: &poem::Error) -> Problem {
     if let Some(problem) = error.downcast_ref::<Problem>() {
@@ -19,11 +21,16 @@ pub fn from_poem_error(error: &poem::Error) -> Problem {
     match error.status() {
         StatusCode::NOT_FOUND => Problem::new(Code::NotFound, "This address does not exist."),
         _ if is_path => Problem::new(Code::NotFound, "This address does not exist."),
-        StatusCode::METHOD_NOT_ALLOWED => Problem::new(Code::MethodNotAllowed, "This address does not support this method."),
-        StatusCode::UNSUPPORTED_MEDIA_TYPE => {
-            Problem::new(Code::MediaTypeUnsupported, "Send the body with Content-Type: application/json in UTF-8. Nothing was done.")
+        StatusCode::METHOD_NOT_ALLOWED => {
+            Problem::new(Code::MethodNotAllowed, "This address does not support this method.")
         }
-        status if status.is_client_error() => Problem::invalid(vec![FieldError::new("", "the request cannot be read")]),
+        StatusCode::UNSUPPORTED_MEDIA_TYPE => Problem::new(
+            Code::MediaTypeUnsupported,
+            "Send the body with Content-Type: application/json in UTF-8. Nothing was done.",
+        ),
+        status if status.is_client_error() => {
+            Problem::invalid(vec![FieldError::new("", "the request cannot be read")])
+        }
         _ => Problem::internal(),
     }
 }
@@ -45,7 +52,10 @@ mod tests {
             (ParseRequestPayloadError { reason: reason() }.into(), Code::RequestInvalid),
             (ParseParamError { name: "limit", reason: reason() }.into(), Code::RequestInvalid),
             (ContentTypeError::ExpectContentType.into(), Code::MediaTypeUnsupported),
-            (ContentTypeError::NotSupported { content_type: reason() }.into(), Code::MediaTypeUnsupported),
+            (
+                ContentTypeError::NotSupported { content_type: reason() }.into(),
+                Code::MediaTypeUnsupported,
+            ),
             (ReadBodyError::BodyHasBeenTaken.into(), Code::Internal),
             (poem::Error::from_string(SECRET, StatusCode::IM_A_TEAPOT), Code::RequestInvalid),
             (poem::Error::from_string(SECRET, StatusCode::BAD_GATEWAY), Code::Internal),

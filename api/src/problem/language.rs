@@ -19,11 +19,15 @@ impl Language {
     #[must_use]
     pub fn of(headers: &HeaderMap) -> Self {
         let lines = headers.get_all(ACCEPT_LANGUAGE).iter().filter_map(|line| line.to_str().ok());
-        let mut ranges: Vec<_> = lines.flat_map(|line| line.split(',')).filter_map(weighted_language).collect();
-        // `*` stands for the languages that no range names. Of ranges with equal weight, the first one counts.
+        let mut ranges: Vec<_> =
+            lines.flat_map(|line| line.split(',')).filter_map(weighted_language).collect();
+        // `*` stands for the languages that no range names. Of ranges with equal weight, the first
+        // one counts.
         ranges.sort_by_key(|(language, weight)| (Reverse(*weight), *language == "*"));
         let rank = |tag: &str| {
-            let find = |name: &str| ranges.iter().position(|(language, _)| language.eq_ignore_ascii_case(name));
+            let find = |name: &str| {
+                ranges.iter().position(|(language, _)| language.eq_ignore_ascii_case(name))
+            };
             find(tag).or_else(|| find("*")).filter(|at| ranges[*at].1 > 0).unwrap_or(usize::MAX)
         };
         if rank("ja") < rank("en") { Self::Japanese } else { Self::English }
@@ -35,12 +39,14 @@ impl Language {
     }
 }
 
-/// Reads `en-GB;q=0.8` as the language `en` with a weight of 800 thousandths. A malformed element is skipped.
+/// Reads `en-GB;q=0.8` as the language `en` with a weight of 800 thousandths. A malformed element
+/// is skipped.
 fn weighted_language(element: &str) -> Option<(&str, u16)> {
     let (range, weight) = element.split_once(';').unwrap_or((element, "q=1"));
     let weight: f32 = weight.trim().strip_prefix(['q', 'Q'])?.strip_prefix('=')?.parse().ok()?;
     let language = range.trim().split('-').next()?;
-    (!language.is_empty() && (0.0..=1.0).contains(&weight)).then_some((language, (weight * 1000.0).round() as u16))
+    (!language.is_empty() && (0.0..=1.0).contains(&weight))
+        .then_some((language, (weight * 1000.0).round() as u16))
 }
 
 #[cfg(test)]

@@ -27,10 +27,12 @@ use crate::problem::language::Language;
 pub const MEDIA_TYPE: &str = representation::PROBLEM_JSON;
 /// A hostile request could have thousands of errors, and nobody reads that many.
 pub const MAX_ERRORS: usize = 32;
-/// The pointers and details of the errors after the first take no more than this. Each could repeat a long name.
+/// The pointers and details of the errors after the first take no more than this. Each could repeat
+/// a long name.
 const MAX_ERROR_BYTES: usize = 16 * 1024;
 
-// The API description shows the comments with three slashes. An error never repeats a value of the caller.
+// The API description shows the comments with three slashes. An error never repeats a value of the
+// caller.
 /// One error in a request.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Object)]
 pub struct FieldError {
@@ -83,7 +85,8 @@ struct Parts {
 }
 
 impl Problem {
-    /// `detail` explains this occurrence in English: what happened, whether anything was booked, and what to do.
+    /// `detail` explains this occurrence in English: what happened, whether anything was booked,
+    /// and what to do.
     pub fn new(code: Code, detail: impl Into<String>) -> Self {
         let document = representation::Problem {
             status: code.status().as_u16(),
@@ -106,7 +109,10 @@ impl Problem {
     /// `request-invalid` with its errors, of which there must be at least one.
     #[must_use]
     pub fn invalid(mut errors: Vec<FieldError>) -> Self {
-        let mut problem = Self::new(Code::RequestInvalid, "The request does not match the API description. Nothing was done.");
+        let mut problem = Self::new(
+            Code::RequestInvalid,
+            "The request does not match the API description. Nothing was done.",
+        );
         let ends = errors.iter().scan(0, |end, error| {
             *end += error.pointer.len() + error.detail.len();
             Some(*end)
@@ -187,7 +193,8 @@ impl Problem {
         self
     }
 
-    /// `public_base` is the address of the service as callers see it: empty, or without a slash at its end.
+    /// `public_base` is the address of the service as callers see it: empty, or without a slash at
+    /// its end.
     #[must_use]
     pub fn to_response(&self, language: Language, public_base: &str) -> Response {
         let mut parts = self.0.clone();
@@ -221,7 +228,8 @@ impl ResponseError for Problem {
         self.0.code.status()
     }
 
-    /// In English and with relative links. `server::root` replaces it by a response that suits the caller.
+    /// In English and with relative links. `server::root` replaces it by a response that suits the
+    /// caller.
     fn as_response(&self) -> Response {
         self.to_response(Language::English, "")
     }
@@ -240,17 +248,25 @@ mod tests {
 
     #[tokio::test]
     async fn a_response_has_every_member_and_header() {
-        let problem = Problem::new(Code::KeyReused, "d").mismatch(vec!["/note".to_owned()]).instance("/reservations/1".to_owned());
+        let problem = Problem::new(Code::KeyReused, "d")
+            .mismatch(vec!["/note".to_owned()])
+            .instance("/reservations/1".to_owned());
         let response = problem.to_response(Language::Japanese, "https://example.com/x");
         assert_eq!(response.status(), StatusCode::UNPROCESSABLE_ENTITY);
-        let get = |name: HeaderName| response.headers().get(name).map(|v| v.to_str().unwrap().to_owned());
+        let get =
+            |name: HeaderName| response.headers().get(name).map(|v| v.to_str().unwrap().to_owned());
         assert_eq!(get(header::CONTENT_TYPE).as_deref(), Some(MEDIA_TYPE));
-        assert_eq!(get(header::LINK).as_deref(), Some("<https://example.com/x/problems/key-reused>; rel=\"describedby\""));
+        assert_eq!(
+            get(header::LINK).as_deref(),
+            Some("<https://example.com/x/problems/key-reused>; rel=\"describedby\"")
+        );
         assert_eq!(get(header::CACHE_CONTROL).as_deref(), Some("no-store"));
         assert_eq!(get(header::CONTENT_LANGUAGE).as_deref(), Some("ja"));
         assert_eq!(get(header::RETRY_AFTER), None);
-        let want = json!({"type": "https://example.com/x/problems/key-reused", "title": Code::KeyReused.title(Language::Japanese), "status": 422,
-            "detail": "d", "code": "key-reused", "retry": "new_key", "instance": "/reservations/1", "mismatch": ["/note"]});
+        let want = json!({"type": "https://example.com/x/problems/key-reused",
+            "title": Code::KeyReused.title(Language::Japanese), "status": 422,
+            "detail": "d", "code": "key-reused", "retry": "new_key", "instance": "/reservations/1",
+            "mismatch": ["/note"]});
         assert_eq!(body(response).await, want);
     }
 
@@ -277,7 +293,8 @@ mod tests {
 
     #[test]
     fn a_poem_error_keeps_the_problem_inside() {
-        let problem = Problem::invalid(vec![FieldError::new("/note", "d")]).header(header::ALLOW, HeaderValue::from_static("GET"));
+        let problem = Problem::invalid(vec![FieldError::new("/note", "d")])
+            .header(header::ALLOW, HeaderValue::from_static("GET"));
         assert_eq!(poem::Error::from(problem.clone()).downcast_ref::<Problem>(), Some(&problem));
     }
 }

@@ -30,7 +30,12 @@ pub(super) async fn change(
     flow::respond(&service, &change, preference).await
 }
 
-pub(super) async fn cancel(request: &Request, caller: Caller, id: &str, if_match: IfMatch) -> Result<KeyedResponse, Problem> {
+pub(super) async fn cancel(
+    request: &Request,
+    caller: Caller,
+    id: &str,
+    if_match: IfMatch,
+) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let action = Action::Cancel { id: id.to_owned(), if_match };

@@ -26,7 +26,12 @@ pub(super) async fn create(
     flow::respond(&service, &creation, preference).await
 }
 
-pub(super) async fn ensure(request: &Request, caller: Caller, preference: Preference, order: Order) -> Result<KeyedResponse, Problem> {
+pub(super) async fn ensure(
+    request: &Request,
+    caller: Caller,
+    preference: Preference,
+    order: Order,
+) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
     order::respond(&Service::of(request)?, caller.principal.account, order, preference).await
 }

@@ -155,7 +155,10 @@ impl ReservationsApi {
         #[oai(name = "If-None-Match")]
         if_none_match: Header<EntityTags>,
     ) -> Result<Tagged<ReservationBody>> {
-        Ok(Tagged { body: read::get(request, &caller, &id.0).await?, if_none_match: if_none_match.0 })
+        Ok(Tagged {
+            body: read::get(request, &caller, &id.0).await?,
+            if_none_match: if_none_match.0,
+        })
     }
 
     /// List reservations
@@ -173,7 +176,10 @@ impl ReservationsApi {
         #[oai(validator(min_length = 1, max_length = 255))]
         client_reference: Query<ClientReference>,
         /// Greatest number of reservations on a page, 1 to 100; 20 if absent.
-        #[oai(default = "read::default_limit", validator(minimum(value = "1"), maximum(value = "100")))]
+        #[oai(
+            default = "read::default_limit",
+            validator(minimum(value = "1"), maximum(value = "100"))
+        )]
         limit: Query<Limit>,
         /// `next_cursor` of the previous page.
         cursor: Query<Cursor>,
@@ -181,7 +187,8 @@ impl ReservationsApi {
         #[oai(name = "If-None-Match")]
         if_none_match: Header<EntityTags>,
     ) -> Result<Tagged<ReservationListBody>> {
-        let body = read::list(request, &caller, status.0, client_reference.0, limit.0, cursor.0).await?;
+        let body =
+            read::list(request, &caller, status.0, client_reference.0, limit.0, cursor.0).await?;
         Ok(Tagged { body, if_none_match: if_none_match.0 })
     }
 }

@@ -13,12 +13,18 @@ use crate::problem::Problem;
 use crate::query::QueryParameters;
 use crate::state::Service;
 
-pub(super) async fn get(request: &Request, caller: &Caller, id: &str) -> Result<ReservationBody, Problem> {
+pub(super) async fn get(
+    request: &Request,
+    caller: &Caller,
+    id: &str,
+) -> Result<ReservationBody, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     match Found::find(&service, caller.account(), id).await? {
         Found::Permanent(reservation) => Ok(ReservationBody::from(&*reservation)),
-        Found::KeyOnly(record) => ReservationBody::try_from(&*record).map_err(|error| unreadable(&error)),
+        Found::KeyOnly(record) => {
+            ReservationBody::try_from(&*record).map_err(|error| unreadable(&error))
+        }
     }
 }
 
@@ -44,9 +50,11 @@ pub(super) async fn list(
         limit: u64::from(limit) + 1,
     };
     let (db, account) = (service.db().clone(), caller.account().to_owned());
-    let found = service.storage(async move { reservation::list(&db, &account, filter).await }).await?;
+    let found =
+        service.storage(async move { reservation::list(&db, &account, filter).await }).await?;
     let page = &found[..found.len().min(limit.into())];
-    let next_cursor = if found.len() > page.len() { page.last().map(|r| r.id.as_str()) } else { None };
+    let next_cursor =
+        if found.len() > page.len() { page.last().map(|r| r.id.as_str()) } else { None };
     Ok(ReservationListBody::new(page, next_cursor))
 }
 
@@ -96,6 +104,10 @@ impl QueryValue for Cursor {
     type Schema = String;
 
     fn read(text: &str) -> Result<Self, String> {
-        if is_id(text) { Ok(Self(text.to_owned())) } else { Err("must be the `next_cursor` of a page".into()) }
+        if is_id(text) {
+            Ok(Self(text.to_owned()))
+        } else {
+            Err("must be the `next_cursor` of a page".into())
+        }
     }
 }

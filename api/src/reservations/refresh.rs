@@ -63,20 +63,30 @@ impl ApiResponse for RefreshBody {
     }
 }
 
-pub(super) async fn refresh(request: &Request, caller: &Caller, id: &str) -> Result<RefreshBody, Problem> {
+pub(super) async fn refresh(
+    request: &Request,
+    caller: &Caller,
+    id: &str,
+) -> Result<RefreshBody, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let find = async || match Found::find(&service, caller.account(), id).await? {
         Found::Permanent(reservation) => Ok(reservation),
         Found::KeyOnly(record) if is_settled(&record) => {
-            let problem =
-                Problem::new(Code::BookingRejected, "The reservation is rejected or released, so it has no booking to ask about.");
+            let problem = Problem::new(
+                Code::BookingRejected,
+                "The reservation is rejected or released, so it has no booking to ask about.",
+            );
             Err(problem.instance(representation::location(&service.public_base, id)))
         }
         Found::KeyOnly(_) => Err(reservation_busy(None)),
     };
     let seen = find().await?;
-    let found = if seen.status == Status::Cancelled { Refreshed::Cancelled } else { ask(&service, &seen).await? };
+    let found = if seen.status == Status::Cancelled {
+        Refreshed::Cancelled
+    } else {
+        ask(&service, &seen).await?
+    };
     let now = find().await?;
     let (result, differences) = match found {
         _ if now.status == Status::Cancelled => (RefreshResult::Cancelled, Vec::new()),
@@ -84,7 +94,9 @@ pub(super) async fn refresh(request: &Request, caller: &Caller, id: &str) -> Res
         // The booking system was asked about another version.
         _ if now.version != seen.version => return Err(reservation_busy(None)),
         Refreshed::Same => (RefreshResult::Same, Vec::new()),
-        Refreshed::Differs(members) => (RefreshResult::Differs, members.into_iter().map(String::from).collect()),
+        Refreshed::Differs(members) => {
+            (RefreshResult::Differs, members.into_iter().map(String::from).collect())
+        }
         Refreshed::NotFound => (RefreshResult::NotFound, Vec::new()),
         _ => return Err(reservation_busy(now.busy_for_ms)),
     };
@@ -94,12 +106,18 @@ pub(super) async fn refresh(request: &Request, caller: &Caller, id: &str) -> Res
 async fn ask(service: &Service, seen: &Arc<Reservation>) -> Result<Refreshed, Problem> {
     let settings = service.settler.settings();
     if !settings.capabilities.lookup {
-        return Err(misconfigured("The booking system answers no lookups, so it cannot be asked. Nothing was changed."));
+        return Err(misconfigured(
+            "The booking system answers no lookups, so it cannot be asked. Nothing was changed.",
+        ));
     }
-    let refresher = Refresher::new(service.keys.clone(), service.settler.gated_booking(Priority::Background));
+    let refresher =
+        Refresher::new(service.keys.clone(), service.settler.gated_booking(Priority::Background));
     let seen = Arc::clone(seen);
     // A statement must not be cancelled half-way, even if the caller hangs up.
-    let refresh = service.settler.tasks().spawn(async move { refresher.refresh(&seen, &format!("account {}", seen.account)).await });
+    let refresh = service
+        .settler
+        .tasks()
+        .spawn(async move { refresher.refresh(&seen, &format!("account {}", seen.account)).await });
     match tokio::time::timeout(service.answer_within, refresh).await {
         Ok(Ok(refreshed)) => refreshed.map_err(|error| storage_problem(&error)),
         Ok(Err(_panicked)) => Err(Problem::internal()),
@@ -109,12 +127,18 @@ async fn ask(service: &Service, seen: &Arc<Reservation>) -> Result<Refreshed, Pr
 
 fn unanswered(why: &Unknown) -> Problem {
     match why {
-        Unknown::Status(401 | 403 | 404 | 405 | 407) => misconfigured("The booking system does not accept this service's calls."),
-        Unknown::Status(429) => {
-            Problem::new(Code::BookingSystemBusy, "The booking system is too busy.").retry_after_s(rand::random_range(5..=15))
+        Unknown::Status(401 | 403 | 404 | 405 | 407) => {
+            misconfigured("The booking system does not accept this service's calls.")
         }
-        _ => Problem::new(Code::BookingSystemUnavailable, "The booking system gave no clear answer in time. Send the same request again.")
-            .retry_after_s(rand::random_range(5..=15)),
+        Unknown::Status(429) => {
+            Problem::new(Code::BookingSystemBusy, "The booking system is too busy.")
+                .retry_after_s(rand::random_range(5..=15))
+        }
+        _ => Problem::new(
+            Code::BookingSystemUnavailable,
+            "The booking system gave no clear answer in time. Send the same request again.",
+        )
+        .retry_after_s(rand::random_range(5..=15)),
     }
 }
 

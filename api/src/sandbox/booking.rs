@@ -23,7 +23,8 @@ pub(super) struct NewBooking {
     pub extras: Extras,
 }
 
-/// The body of `PATCH /bookings/{reference}`. It replaces all four values, so an absent member becomes null.
+/// The body of `PATCH /bookings/{reference}`. It replaces all four values, so an absent member
+/// becomes null.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Values {
     pub quantity: u32,
@@ -54,18 +55,30 @@ impl Values {
         if self.quantity < 1 {
             return Err("quantity must be at least 1");
         }
-        check_length(self.note.as_deref().unwrap_or_default(), 0..=1000, "note must have at most 1000 characters")?;
+        check_length(
+            self.note.as_deref().unwrap_or_default(),
+            0..=1000,
+            "note must have at most 1000 characters",
+        )?;
         match (time(self.starts_at.as_deref())?, time(self.ends_at.as_deref())?) {
-            (Some(starts_at), Some(ends_at)) if ends_at <= starts_at => Err("ends_at must be after starts_at"),
+            (Some(starts_at), Some(ends_at)) if ends_at <= starts_at => {
+                Err("ends_at must be after starts_at")
+            }
             _ => Ok(()),
         }
     }
 }
 
-fn check_length(text: &str, allowed: std::ops::RangeInclusive<usize>, otherwise: &'static str) -> Result<(), &'static str> {
+fn check_length(
+    text: &str,
+    allowed: std::ops::RangeInclusive<usize>,
+    otherwise: &'static str,
+) -> Result<(), &'static str> {
     if allowed.contains(&text.chars().count()) { Ok(()) } else { Err(otherwise) }
 }
 
 fn time(text: Option<&str>) -> Result<Option<DateTime<FixedOffset>>, &'static str> {
-    text.map(DateTime::parse_from_rfc3339).transpose().map_err(|_| "starts_at and ends_at must be RFC 3339 times with an offset")
+    text.map(DateTime::parse_from_rfc3339)
+        .transpose()
+        .map_err(|_| "starts_at and ends_at must be RFC 3339 times with an offset")
 }

@@ -1,9 +1,10 @@
-//! State that follows from an append-only list of events, kept in a file of JSON lines or in memory.
+//! State that follows from an append-only list of events, kept in a file of JSON lines or in
+//! memory.
 //!
-//! Each call locks the file, reads the events that other processes appended, and appends its own. So processes that
-//! share the file see one state. A process that is killed while it writes leaves an incomplete last line. The next call
-//! removes that line, because no caller got a response for it. The file is not flushed to disk, so a power failure may
-//! lose events.
+//! Each call locks the file, reads the events that other processes appended, and appends its own.
+//! So processes that share the file see one state. A process that is killed while it writes leaves
+//! an incomplete last line. The next call removes that line, because no caller got a response for
+//! it. The file is not flushed to disk, so a power failure may lose events.
 
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom, Write};
@@ -16,7 +17,8 @@ use serde::de::DeserializeOwned;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Storage {
-    /// Every call reads and writes the file, so processes can share it, and the events survive a restart.
+    /// Every call reads and writes the file, so processes can share it, and the events survive a
+    /// restart.
     File(PathBuf),
     Memory,
 }
@@ -48,8 +50,12 @@ impl<S: State> EventLog<S> {
         Self { storage, known: Mutex::default() }
     }
 
-    /// Shows the state to `decide`, and appends the event that it returns. Other processes wait until then.
-    pub(super) fn transact<T>(&self, decide: impl FnOnce(&S) -> (T, Option<S::Event>)) -> io::Result<T> {
+    /// Shows the state to `decide`, and appends the event that it returns. Other processes wait
+    /// until then.
+    pub(super) fn transact<T>(
+        &self,
+        decide: impl FnOnce(&S) -> (T, Option<S::Event>),
+    ) -> io::Result<T> {
         // After a panic, an event of the file may be unread, but none is half applied.
         let mut known = self.known.lock().unwrap_or_else(PoisonError::into_inner);
         let mut file = match &self.storage {
@@ -82,7 +88,8 @@ impl<S: State> EventLog<S> {
 }
 
 impl<S: State> Known<S> {
-    /// Applies the new events of the file, and removes an incomplete last line. The caller holds the lock.
+    /// Applies the new events of the file, and removes an incomplete last line. The caller holds
+    /// the lock.
     fn catch_up(&mut self, file: &mut File) -> io::Result<()> {
         let metadata = file.metadata()?;
         let inode = Some(metadata.ino());
@@ -98,13 +105,20 @@ impl<S: State> Known<S> {
         let whole = appended.iter().rposition(|&byte| byte == b'\n').map_or(0, |end| end + 1);
         for line in appended[..whole].split_inclusive(|&byte| byte == b'\n') {
             // An unreadable event is an error: if it were skipped, its booking could be made twice.
-            let event = serde_json::from_slice(line)
-                .map_err(|error| io::Error::new(io::ErrorKind::InvalidData, format!("byte {}: {error}", self.read_bytes)))?;
+            let event = serde_json::from_slice(line).map_err(|error| {
+                io::Error::new(
+                    io::ErrorKind::InvalidData,
+                    format!("byte {}: {error}", self.read_bytes),
+                )
+            })?;
             self.state.apply(event);
             self.read_bytes += line.len() as u64;
         }
         if whole < appended.len() {
-            tracing::warn!(bytes = appended.len() - whole, "removed an incomplete last line from the bookings of the sandbox");
+            tracing::warn!(
+                bytes = appended.len() - whole,
+                "removed an incomplete last line from the bookings of the sandbox"
+            );
             file.set_len(self.read_bytes)?;
         }
         Ok(())

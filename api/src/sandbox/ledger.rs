@@ -41,7 +41,8 @@ struct Bookings {
     entries: Vec<Entry>,
     by_key: HashMap<String, usize>,
     by_reference: HashMap<String, usize>,
-    /// The response to each change, by its key. A late repetition gets it again, and does not undo a later change.
+    /// The response to each change, by its key. A late repetition gets it again, and does not undo
+    /// a later change.
     changes: HashMap<String, Booking>,
 }
 
@@ -69,37 +70,63 @@ impl Ledger {
     }
 
     pub(super) fn booked_under(&self, key: &str) -> io::Result<Option<Booking>> {
-        self.0.transact(|bookings| (bookings.by_key.get(key).map(|&index| bookings.entries[index].booking.clone()), None))
+        self.0.transact(|bookings| {
+            (bookings.by_key.get(key).map(|&index| bookings.entries[index].booking.clone()), None)
+        })
     }
 
     /// Finds a booking, also a cancelled one.
     pub(super) fn find(&self, reference: &str) -> io::Result<Option<Entry>> {
-        self.0.transact(|bookings| (bookings.by_reference.get(reference).map(|&index| bookings.entries[index].clone()), None))
+        self.0.transact(|bookings| {
+            (
+                bookings.by_reference.get(reference).map(|&index| bookings.entries[index].clone()),
+                None,
+            )
+        })
     }
 
-    /// Applies a change at most once per key. Returns `None` if there is no such booking, or if it is cancelled.
-    pub(super) fn change(&self, key: &str, reference: &str, values: Values) -> io::Result<Option<Booking>> {
+    /// Applies a change at most once per key. Returns `None` if there is no such booking, or if it
+    /// is cancelled.
+    pub(super) fn change(
+        &self,
+        key: &str,
+        reference: &str,
+        values: Values,
+    ) -> io::Result<Option<Booking>> {
         self.0.transact(|bookings| {
-            if let Some(response) = bookings.changes.get(key).filter(|booking| booking.request.reference == reference) {
+            if let Some(response) =
+                bookings.changes.get(key).filter(|booking| booking.request.reference == reference)
+            {
                 return (Some(response.clone()), None);
             }
             let Some(mut booking) = bookings.live(reference).cloned() else { return (None, None) };
             booking.request.values = values.clone();
-            (Some(booking), Some(Event::Changed { key: key.to_owned(), reference: reference.to_owned(), values }))
+            (
+                Some(booking),
+                Some(Event::Changed {
+                    key: key.to_owned(),
+                    reference: reference.to_owned(),
+                    values,
+                }),
+            )
         })
     }
 
     /// Returns `None` if there is no such booking, or if it is already cancelled.
     pub(super) fn cancel(&self, reference: &str) -> io::Result<Option<Booking>> {
         self.0.transact(|bookings| match bookings.live(reference).cloned() {
-            Some(booking) => (Some(booking), Some(Event::Cancelled { reference: reference.to_owned() })),
+            Some(booking) => {
+                (Some(booking), Some(Event::Cancelled { reference: reference.to_owned() }))
+            }
             None => (None, None),
         })
     }
 
     /// Returns the newest bookings first, including cancelled ones.
     pub(super) fn newest(&self, limit: usize) -> io::Result<Vec<Entry>> {
-        self.0.transact(|bookings| (bookings.entries.iter().rev().take(limit).cloned().collect(), None))
+        self.0.transact(|bookings| {
+            (bookings.entries.iter().rev().take(limit).cloned().collect(), None)
+        })
     }
 }
 

@@ -22,7 +22,8 @@ pub(super) const CATALOGUE: [(&str, &str); 7] = [
     ("SOLD-OUT", "refuses with 409"),
     (
         "SLOW-n",
-        "waits n seconds (at most 600), then books, even if the caller has disconnected; a key that has already booked does not wait again",
+        "waits n seconds (at most 600), then books, even if the caller has disconnected; a key \
+         that has already booked does not wait again",
     ),
     ("TIMEOUT", "books, but never responds"),
     ("DROP", "books, then closes the connection without a response"),
@@ -43,7 +44,9 @@ impl Behaviour {
             _ => item_code
                 .strip_prefix("SLOW-")
                 .and_then(|seconds| seconds.parse().ok())
-                .map_or(Self::Proper, |seconds| Self::Slow(Duration::from_secs(seconds).min(SLOWEST))),
+                .map_or(Self::Proper, |seconds| {
+                    Self::Slow(Duration::from_secs(seconds).min(SLOWEST))
+                }),
         }
     }
 }

@@ -1,4 +1,5 @@
-//! The sandbox: a booking system for trying out the API. It is an HTTP server of its own, and it misbehaves on demand.
+//! The sandbox: a booking system for trying out the API. It is an HTTP server of its own, and it
+//! misbehaves on demand.
 
 mod booking;
 mod event_log;
@@ -22,10 +23,12 @@ use tokio_util::sync::CancellationToken;
 pub use event_log::Storage;
 use ledger::Ledger;
 
-/// A stop waits no longer than this. Only requests that were meant to be slow can still be running then.
+/// A stop waits no longer than this. Only requests that were meant to be slow can still be running
+/// then.
 const GRACE: Duration = Duration::from_secs(1);
 
-/// Returns the file `NAME.sandbox.jsonl` beside a SQLite database, and memory for any other database.
+/// Returns the file `NAME.sandbox.jsonl` beside a SQLite database, and memory for any other
+/// database.
 pub fn file_beside(database_url: &str, protocol: Protocol) -> Storage {
     let extension = match protocol {
         Protocol::Http => "sandbox.jsonl",
@@ -56,13 +59,25 @@ pub async fn start(
     match protocol {
         Protocol::Octo => {
             let endpoint = octo::endpoint(storage, loopback_only).await.map_err(unusable)?;
-            Ok(listener::serve(listener, endpoint, Limits::default(), shutdown, GRACE).map(drop).boxed())
+            Ok(listener::serve(listener, endpoint, Limits::default(), shutdown, GRACE)
+                .map(drop)
+                .boxed())
         }
         Protocol::Http => {
             let ledger = Arc::new(Ledger::new(storage));
             // This read makes an unusable file stop the start instead of the first booking.
-            routes::on_ledger(&ledger, |ledger| ledger.newest(1).map(drop)).await.map_err(unusable)?;
-            Ok(listener::serve(listener, routes::endpoint(ledger, loopback_only), Limits::default(), shutdown, GRACE).map(drop).boxed())
+            routes::on_ledger(&ledger, |ledger| ledger.newest(1).map(drop))
+                .await
+                .map_err(unusable)?;
+            Ok(listener::serve(
+                listener,
+                routes::endpoint(ledger, loopback_only),
+                Limits::default(),
+                shutdown,
+                GRACE,
+            )
+            .map(drop)
+            .boxed())
         }
     }
 }

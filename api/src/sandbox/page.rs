@@ -30,14 +30,22 @@ pub(super) fn render(entries: &[Entry], limit: usize) -> String {
     for (code, behaviour) in CATALOGUE {
         let _ = writeln!(page, "<tr><td><code>{code}</code><td>{behaviour}");
     }
-    let _ = write!(page, "</table>\n<h2>Bookings</h2>\n<p>The newest {limit}, newest first.</p>\n<div class=\"scroll\"><table>\n<tr>");
+    let _ = write!(
+        page,
+        "</table>\n<h2>Bookings</h2>\n<p>The newest {limit}, newest first.</p>\n<div \
+         class=\"scroll\"><table>\n<tr>"
+    );
     for title in ["Booking", "Reference", "Item", "Quantity", "For", "From", "To", "Note"] {
         let _ = write!(page, "<th>{title}");
     }
     page.push('\n');
     for Entry { booking, cancelled } in entries {
         let request = &booking.request;
-        page.push_str(if *cancelled { "<tr class=\"cancelled\" title=\"cancelled\">" } else { "<tr>" });
+        page.push_str(if *cancelled {
+            "<tr class=\"cancelled\" title=\"cancelled\">"
+        } else {
+            "<tr>"
+        });
         let quantity = request.values.quantity.to_string();
         let optional = |text: &Option<String>| text.clone().unwrap_or_default();
         for cell in [

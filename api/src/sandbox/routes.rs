@@ -7,7 +7,10 @@ use std::time::Duration;
 use jobs::process::listener::ConnectionCutter;
 use poem::http::{StatusCode, header};
 use poem::web::{Data, Path};
-use poem::{Body, Endpoint, EndpointExt, Error, IntoResponse, Request, Response, Result, Route, get, handler};
+use poem::{
+    Body, Endpoint, EndpointExt, Error, IntoResponse, Request, Response, Result, Route, get,
+    handler,
+};
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
@@ -24,14 +27,18 @@ const OPENAPI: &str = include_str!("openapi.json");
 const LIST_LIMIT: usize = 100;
 const BODY_LIMIT_BYTES: usize = 64 * 1024;
 const BODY_TIMEOUT: Duration = Duration::from_secs(10);
-/// "Never" ends after this time, so that a caller without a timeout does not hold its connection forever.
+/// "Never" ends after this time, so that a caller without a timeout does not hold its connection
+/// forever.
 pub(super) const NEVER: Duration = Duration::from_secs(600);
 const PAGE_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; frame-ancestors 'none'";
 
 type SharedLedger = Arc<Ledger>;
 
 /// With `loopback_only`, every request must pass [`check_is_local`].
-pub(super) fn endpoint(ledger: SharedLedger, loopback_only: bool) -> impl Endpoint<Output = Response> + 'static {
+pub(super) fn endpoint(
+    ledger: SharedLedger,
+    loopback_only: bool,
+) -> impl Endpoint<Output = Response> + 'static {
     Route::new()
         .at("/", get(overview))
         .at("/bookings", get(list).post(book))
@@ -58,7 +65,11 @@ pub(super) async fn on_ledger<T: Send + 'static>(
 }
 
 #[handler]
-async fn book(request: &Request, body: Body, Data(ledger): Data<&SharedLedger>) -> Result<Response> {
+async fn book(
+    request: &Request,
+    body: Body,
+    Data(ledger): Data<&SharedLedger>,
+) -> Result<Response> {
     let key = key(request)?;
     let new: NewBooking = read(request, body).await?;
     new.check().map_err(invalid)?;
@@ -66,11 +77,16 @@ async fn book(request: &Request, body: Body, Data(ledger): Data<&SharedLedger>) 
     match behaviour {
         Behaviour::SoldOut => return Ok(refusal("sold_out", "The item is sold out.")),
         Behaviour::Busy => {
-            let busy = response(StatusCode::TOO_MANY_REQUESTS, &json!({"error": "busy, try again later"}));
+            let busy =
+                response(StatusCode::TOO_MANY_REQUESTS, &json!({"error": "busy, try again later"}));
             return Ok(busy.with_header(header::RETRY_AFTER, "2").into_response());
         }
         Behaviour::Slow(wait) => return book_slowly(Arc::clone(ledger), key, new, wait).await,
-        Behaviour::Proper | Behaviour::Timeout | Behaviour::Drop | Behaviour::Error | Behaviour::Garbage => {}
+        Behaviour::Proper
+        | Behaviour::Timeout
+        | Behaviour::Drop
+        | Behaviour::Error
+        | Behaviour::Garbage => {}
     }
 
     let booked = on_ledger(ledger, move |ledger| ledger.book(&key, new)).await.map_err(storage)?;
@@ -83,20 +99,31 @@ async fn book(request: &Request, body: Body, Data(ledger): Data<&SharedLedger>) 
             cut(request).await
         }
         Behaviour::Drop => cut(request).await,
-        Behaviour::Error => Ok(response(StatusCode::INTERNAL_SERVER_ERROR, &json!({"error": "failed on demand"}))),
+        Behaviour::Error => {
+            Ok(response(StatusCode::INTERNAL_SERVER_ERROR, &json!({"error": "failed on demand"})))
+        }
         Behaviour::Garbage => Ok(Response::builder()
             .status(StatusCode::CREATED)
             .content_type("application/json")
             .body(&b"{\"booking_id\": \xff\xfe <html>"[..])),
-        Behaviour::Proper | Behaviour::SoldOut | Behaviour::Busy | Behaviour::Slow(_) => Ok(booked_response(&booked)),
+        Behaviour::Proper | Behaviour::SoldOut | Behaviour::Busy | Behaviour::Slow(_) => {
+            Ok(booked_response(&booked))
+        }
     }
 }
 
-/// Waits and books in a separate task, so the booking is made even if the caller disconnects. A later call with the
-/// same key does not wait.
-async fn book_slowly(ledger: SharedLedger, key: String, new: NewBooking, wait: Duration) -> Result<Response> {
+/// Waits and books in a separate task, so the booking is made even if the caller disconnects. A
+/// later call with the same key does not wait.
+async fn book_slowly(
+    ledger: SharedLedger,
+    key: String,
+    new: NewBooking,
+    wait: Duration,
+) -> Result<Response> {
     let again = key.clone();
-    if let Some(booking) = on_ledger(&ledger, move |ledger| ledger.booked_under(&again)).await.map_err(storage)? {
+    if let Some(booking) =
+        on_ledger(&ledger, move |ledger| ledger.booked_under(&again)).await.map_err(storage)?
+    {
         return Ok(booked_response(&Booked::Before(booking)));
     }
     let slow = tokio::spawn(async move {
@@ -108,27 +135,50 @@ async fn book_slowly(ledger: SharedLedger, key: String, new: NewBooking, wait: D
 }
 
 #[handler]
-async fn find(Path(reference): Path<String>, Data(ledger): Data<&SharedLedger>) -> Result<Response> {
+async fn find(
+    Path(reference): Path<String>,
+    Data(ledger): Data<&SharedLedger>,
+) -> Result<Response> {
     let found = on_ledger(ledger, move |ledger| ledger.find(&reference)).await.map_err(storage)?;
-    let Some(Entry { booking, cancelled: true }) = found else { return Ok(booking_or_404(found.map(|entry| entry.booking).as_ref())) };
+    let Some(Entry { booking, cancelled: true }) = found else {
+        return Ok(booking_or_404(found.map(|entry| entry.booking).as_ref()));
+    };
     // Not 200: release 0.3.0 ignores `status`, and would take the booking for one that stands.
     let (booking_id, reference) = (booking.booking_id, booking.request.reference);
-    let shown = json!({"error": "no such booking", "booking_id": booking_id, "reference": reference, "status": "cancelled"});
+    let shown = json!(
+        {
+            "error": "no such booking",
+            "booking_id": booking_id,
+            "reference": reference,
+            "status": "cancelled"
+        }
+    );
     Ok(response(StatusCode::NOT_FOUND, &shown))
 }
 
 #[handler]
-async fn change(request: &Request, Path(reference): Path<String>, body: Body, Data(ledger): Data<&SharedLedger>) -> Result<Response> {
+async fn change(
+    request: &Request,
+    Path(reference): Path<String>,
+    body: Body,
+    Data(ledger): Data<&SharedLedger>,
+) -> Result<Response> {
     let key = key(request)?;
     let values: Values = read(request, body).await?;
     values.check().map_err(invalid)?;
-    let changed = on_ledger(ledger, move |ledger| ledger.change(&key, &reference, values)).await.map_err(storage)?;
+    let changed = on_ledger(ledger, move |ledger| ledger.change(&key, &reference, values))
+        .await
+        .map_err(storage)?;
     Ok(booking_or_404(changed.as_ref()))
 }
 
 #[handler]
-async fn cancel(Path(reference): Path<String>, Data(ledger): Data<&SharedLedger>) -> Result<Response> {
-    let cancelled = on_ledger(ledger, move |ledger| ledger.cancel(&reference)).await.map_err(storage)?;
+async fn cancel(
+    Path(reference): Path<String>,
+    Data(ledger): Data<&SharedLedger>,
+) -> Result<Response> {
+    let cancelled =
+        on_ledger(ledger, move |ledger| ledger.cancel(&reference)).await.map_err(storage)?;
     Ok(booking_or_404(cancelled.as_ref()))
 }
 
@@ -159,11 +209,14 @@ fn openapi_yaml() -> Response {
     Response::builder().content_type("application/yaml").body(yaml::from_json(&document))
 }
 
-/// Reads the key from exactly one header line `Idempotency-Key: "..."`. Parameters and escapes are refused.
+/// Reads the key from exactly one header line `Idempotency-Key: "..."`. Parameters and escapes are
+/// refused.
 fn key(request: &Request) -> Result<String> {
     let mut lines = request.headers().get_all("idempotency-key").iter();
     let key = match (lines.next().map(|line| line.to_str()), lines.next()) {
-        (Some(Ok(line)), None) => line.trim().strip_prefix('"').and_then(|line| line.strip_suffix('"')),
+        (Some(Ok(line)), None) => {
+            line.trim().strip_prefix('"').and_then(|line| line.strip_suffix('"'))
+        }
         (Some(_), _) | (None, _) => None,
     };
     key.filter(|key| !key.is_empty() && !key.contains(['"', '\\']))
@@ -171,22 +224,32 @@ fn key(request: &Request) -> Result<String> {
         .ok_or_else(|| invalid("send one Idempotency-Key header with a quoted key"))
 }
 
-/// Requires JSON. For a page of another site, a browser sends it only after a preflight, which fails here.
+/// Requires JSON. For a page of another site, a browser sends it only after a preflight, which
+/// fails here.
 pub(super) async fn read<T: DeserializeOwned>(request: &Request, body: Body) -> Result<T> {
     if !request.content_type().is_some_and(is_json) {
-        return Err(Error::from_string("the body must be application/json", StatusCode::UNSUPPORTED_MEDIA_TYPE));
+        return Err(Error::from_string(
+            "the body must be application/json",
+            StatusCode::UNSUPPORTED_MEDIA_TYPE,
+        ));
     }
     let bytes = timeout(BODY_TIMEOUT, body.into_bytes_limit(BODY_LIMIT_BYTES))
         .await
-        .map_err(|_| Error::from_string("the body did not arrive in time", StatusCode::REQUEST_TIMEOUT))?
+        .map_err(|_| {
+            Error::from_string("the body did not arrive in time", StatusCode::REQUEST_TIMEOUT)
+        })?
         .map_err(Error::from)?;
-    serde_json::from_slice(&bytes).map_err(|error| Error::from_string(error.to_string(), StatusCode::BAD_REQUEST))
+    serde_json::from_slice(&bytes)
+        .map_err(|error| Error::from_string(error.to_string(), StatusCode::BAD_REQUEST))
 }
 
 pub(super) async fn cut(request: &Request) -> Result<Response> {
     match request.data::<ConnectionCutter>() {
         Some(connection) => match connection.cut().await {},
-        None => Err(Error::from_string("cannot close the connection", StatusCode::INTERNAL_SERVER_ERROR)),
+        None => Err(Error::from_string(
+            "cannot close the connection",
+            StatusCode::INTERNAL_SERVER_ERROR,
+        )),
     }
 }
 
@@ -194,7 +257,9 @@ fn booked_response(booked: &Booked) -> Response {
     match booked {
         Booked::New(booking) => response(StatusCode::CREATED, &json!(booking)),
         Booked::Before(booking) => response(StatusCode::OK, &json!(booking)),
-        Booked::ReferenceTaken => refusal("reference_taken", "This reference was booked under another key."),
+        Booked::ReferenceTaken => {
+            refusal("reference_taken", "This reference was booked under another key.")
+        }
     }
 }
 

@@ -39,7 +39,8 @@ impl Sandbox {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
         let shutdown = CancellationToken::new();
-        let task = tokio::spawn(start(listener, Protocol::Http, storage, shutdown.clone()).await.unwrap());
+        let task =
+            tokio::spawn(start(listener, Protocol::Http, storage, shutdown.clone()).await.unwrap());
         Self { address, shutdown, task }
     }
 
@@ -52,7 +53,10 @@ impl Sandbox {
     async fn raw(&self, head: &str, body: &str) -> Vec<u8> {
         let mut stream = TcpStream::connect(self.address).await.unwrap();
         let length = body.len();
-        let request = format!("{head}\r\nHost: localhost\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n{body}");
+        let request = format!(
+            "{head}\r\nHost: localhost\r\nConnection: close\r\nContent-Length: \
+             {length}\r\n\r\n{body}"
+        );
         stream.write_all(request.as_bytes()).await.unwrap();
         let mut seen = Vec::new();
         let _ = stream.read_to_end(&mut seen).await;
@@ -63,7 +67,11 @@ impl Sandbox {
         let seen = self.raw(head, body).await;
         let end = seen.windows(4).position(|part| part == b"\r\n\r\n").expect("a whole head");
         let head = String::from_utf8(seen[..end].to_vec()).unwrap();
-        Response { status: head.split(' ').nth(1).unwrap().parse().unwrap(), head, body: seen[end + 4..].to_vec() }
+        Response {
+            status: head.split(' ').nth(1).unwrap().parse().unwrap(),
+            head,
+            body: seen[end + 4..].to_vec(),
+        }
     }
 
     async fn post(&self, reference: &str, item: &str) -> Response {
@@ -75,18 +83,33 @@ impl Sandbox {
     }
 
     async fn patch(&self, reference: &str, key: &str, values: &Value) -> Response {
-        let head = format!("PATCH /bookings/{reference} HTTP/1.1\r\nContent-Type: application/json\r\nIdempotency-Key: \"{key}\"");
+        let head = format!(
+            "PATCH /bookings/{reference} HTTP/1.1\r\nContent-Type: \
+             application/json\r\nIdempotency-Key: \"{key}\""
+        );
         self.call(&head, &values.to_string()).await
     }
 }
 
 fn post_head(key: &str) -> String {
-    format!("POST /bookings HTTP/1.1\r\nContent-Type: application/json\r\nIdempotency-Key: \"{key}\"")
+    format!(
+        "POST /bookings HTTP/1.1\r\nContent-Type: application/json\r\nIdempotency-Key: \"{key}\""
+    )
 }
 
 fn body(reference: &str, item: &str) -> String {
-    json!({"reference": reference, "item_code": item, "quantity": 2, "reserved_by": "Mika", "starts_at": null, "ends_at": null, "note": "<b>"})
-        .to_string()
+    json!(
+        {
+            "reference": reference,
+            "item_code": item,
+            "quantity": 2,
+            "reserved_by": "Mika",
+            "starts_at": null,
+            "ends_at": null,
+            "note": "<b>"
+        }
+    )
+    .to_string()
 }
 
 #[tokio::test]
@@ -96,7 +119,10 @@ async fn one_key_makes_one_booking() {
     assert_eq!(first.status, 201);
     let booking = first.json();
     assert!(booking["booking_id"].as_str().unwrap().starts_with("BK-"));
-    assert_eq!((&booking["reference"], &booking["quantity"], &booking["starts_at"]), (&json!("r1"), &json!(2), &Value::Null));
+    assert_eq!(
+        (&booking["reference"], &booking["quantity"], &booking["starts_at"]),
+        (&json!("r1"), &json!(2), &Value::Null)
+    );
     let again = sandbox.post("r1", "ROOM").await;
     assert_eq!((again.status, again.json()), (200, booking.clone()));
     let found = sandbox.get("/bookings/r1").await;
@@ -114,7 +140,10 @@ async fn a_key_changes_a_booking_once_and_a_cancelled_booking_is_gone() {
     assert_eq!((first.status, &first.json()["quantity"]), (200, &json!(3)));
     let second = sandbox.patch("r1", "k2", &json!({"quantity": 4})).await.json();
     assert_eq!((&second["quantity"], &second["note"]), (&json!(4), &Value::Null));
-    assert_eq!(sandbox.patch("r1", "k1", &json!({"quantity": 3, "note": "a"})).await.json(), first.json());
+    assert_eq!(
+        sandbox.patch("r1", "k1", &json!({"quantity": 3, "note": "a"})).await.json(),
+        first.json()
+    );
     assert_eq!(sandbox.get("/bookings/r1").await.json(), second);
 
     for status in [200, 404] {
@@ -143,9 +172,15 @@ async fn each_item_code_misbehaves_every_time_and_a_lookup_shows_the_truth() {
         let garbage = sandbox.post("garbage", "GARBAGE").await;
         assert_eq!(garbage.status, 201);
         assert!(serde_json::from_slice::<Value>(&garbage.body).is_err());
-        let dropped = timeout(Duration::from_secs(3), sandbox.raw(&post_head("drop"), &body("drop", "DROP"))).await;
+        let dropped =
+            timeout(Duration::from_secs(3), sandbox.raw(&post_head("drop"), &body("drop", "DROP")))
+                .await;
         assert_eq!(dropped.unwrap(), b"");
-        let silent = timeout(Duration::from_millis(300), sandbox.raw(&post_head("timeout"), &body("timeout", "TIMEOUT"))).await;
+        let silent = timeout(
+            Duration::from_millis(300),
+            sandbox.raw(&post_head("timeout"), &body("timeout", "TIMEOUT")),
+        )
+        .await;
         assert!(silent.is_err());
     }
     for reference in ["error", "garbage", "drop", "timeout"] {
@@ -159,7 +194,11 @@ async fn each_item_code_misbehaves_every_time_and_a_lookup_shows_the_truth() {
 async fn a_slow_booking_is_made_even_if_its_caller_disconnects() {
     let sandbox = Sandbox::start(Storage::Memory).await;
     let started = Instant::now();
-    let gone = timeout(Duration::from_millis(200), sandbox.raw(&post_head("slow"), &body("slow", "SLOW-1"))).await;
+    let gone = timeout(
+        Duration::from_millis(200),
+        sandbox.raw(&post_head("slow"), &body("slow", "SLOW-1")),
+    )
+    .await;
     assert!(gone.is_err());
     assert_eq!(sandbox.get("/bookings/slow").await.status, 404);
     let response = sandbox.post("slow", "SLOW-1").await;
@@ -175,7 +214,8 @@ async fn errors_are_json() {
     let sandbox = Sandbox::start(Storage::Memory).await;
     let json_post = "POST /bookings HTTP/1.1\r\nContent-Type: application/json";
     let keyed = post_head("r");
-    let faulty = json!({"reference": "r", "item_code": "", "quantity": 1, "reserved_by": "M"}).to_string();
+    let faulty =
+        json!({"reference": "r", "item_code": "", "quantity": 1, "reserved_by": "M"}).to_string();
     let backwards = json!({"reference": "r", "item_code": "I", "quantity": 1, "reserved_by": "M",
         "starts_at": "2026-01-02T00:00:00Z", "ends_at": "2026-01-02T01:00:00+02:00"})
     .to_string();
@@ -189,7 +229,11 @@ async fn errors_are_json() {
         (&keyed, &faulty, 400),
         (&keyed, &backwards, 400),
         (&keyed, &large, 413),
-        ("POST /bookings HTTP/1.1\r\nContent-Type: text/plain\r\nIdempotency-Key: \"r\"", &body("r", "ROOM"), 415),
+        (
+            "POST /bookings HTTP/1.1\r\nContent-Type: text/plain\r\nIdempotency-Key: \"r\"",
+            &body("r", "ROOM"),
+            415,
+        ),
     ] {
         let response = sandbox.call(head, body).await;
         assert_eq!(response.status, status, "{head}");
@@ -203,11 +247,19 @@ async fn the_page_and_the_api_description_are_served() {
     let sandbox = Sandbox::start(Storage::Memory).await;
     sandbox.post("r1", "ROOM").await;
     let page = String::from_utf8(sandbox.get("/").await.body).unwrap();
-    assert!(page.contains("SLOW-n") && page.contains("openapi.yaml") && page.contains("&lt;b&gt;") && !page.contains("<b>"));
+    assert!(
+        page.contains("SLOW-n")
+            && page.contains("openapi.yaml")
+            && page.contains("&lt;b&gt;")
+            && !page.contains("<b>")
+    );
     let json = sandbox.get("/openapi.json").await.json();
     assert_eq!(json["openapi"], "3.0.3");
     let yaml = String::from_utf8(sandbox.get("/openapi.yaml").await.body).unwrap();
-    assert!(yaml.contains("paths:\n  /bookings:\n    get:\n      operationId: \"listBookings\"\n"), "{yaml}");
+    assert!(
+        yaml.contains("paths:\n  /bookings:\n    get:\n      operationId: \"listBookings\"\n"),
+        "{yaml}"
+    );
 }
 
 fn storage_in(folder: &tempfile::TempDir) -> (Storage, PathBuf) {
@@ -224,7 +276,10 @@ async fn bookings_survive_a_restart_and_are_shared_between_processes() {
     one.patch("r1", "k1", &json!({"quantity": 7})).await;
     let two = Sandbox::start(storage.clone()).await;
     let seen = two.post("r1", "ROOM").await;
-    assert_eq!((seen.status, &seen.json()["booking_id"], &seen.json()["quantity"]), (200, &booking["booking_id"], &json!(7)));
+    assert_eq!(
+        (seen.status, &seen.json()["booking_id"], &seen.json()["quantity"]),
+        (200, &booking["booking_id"], &json!(7))
+    );
     let (left, right) = tokio::join!(one.post("r2", "ROOM"), two.post("r2", "ROOM"));
     assert_eq!(left.json(), right.json());
     assert_eq!(left.status + right.status, 401);

@@ -1,4 +1,5 @@
-//! All routes and the layers around them. From the outside in: security headers, CORS, root, host check, routes.
+//! All routes and the layers around them. From the outside in: security headers, CORS, root, host
+//! check, routes.
 
 use std::sync::Arc;
 
@@ -20,7 +21,9 @@ use crate::problem::page;
 use crate::problem::{Code, Problem};
 use crate::server::health::{self, Stopping};
 use crate::server::memory::RequestMemory;
-use crate::server::middleware::{add_cors_headers, add_security_headers, admit_operators, check_is_local, close_while_stopping};
+use crate::server::middleware::{
+    add_cors_headers, add_security_headers, admit_operators, check_is_local, close_while_stopping,
+};
 use crate::server::root::{KnownPath, Root};
 use crate::state::Service;
 
@@ -58,16 +61,27 @@ const PAGES: [&str; 13] = [
     "/operator/openapi.json",
 ];
 
-pub fn app(service: Arc<Service>, settings: AppSettings) -> impl Endpoint<Output = Response> + 'static {
-    // Under a sub-path the address must be complete: from `/sub-path`, `./docs` would lead to `/docs`.
-    let docs = if settings.public_base.is_empty() { "./docs".to_owned() } else { format!("{}/docs", settings.public_base) };
+pub fn app(
+    service: Arc<Service>,
+    settings: AppSettings,
+) -> impl Endpoint<Output = Response> + 'static {
+    // Under a sub-path the address must be complete: from `/sub-path`, `./docs` would lead to
+    // `/docs`.
+    let docs = if settings.public_base.is_empty() {
+        "./docs".to_owned()
+    } else {
+        format!("{}/docs", settings.public_base)
+    };
     let memory = RequestMemory::new(settings.request_memory, settings.body.limit_bytes);
     // Callers of a booking system that hangs fill theirs. Operators must get in all the same.
     let operator_memory = RequestMemory::new(OPERATOR_MEMORY, LIST_LIMIT_BYTES);
     let routes = Route::new()
         .nest("/docs", swagger_ui::endpoint())
         .at("/openapi.yaml", get(document::endpoint("application/yaml", document::yaml)))
-        .at("/openapi.json", get(document::endpoint("application/json", || document::document().to_string())))
+        .at(
+            "/openapi.json",
+            get(document::endpoint("application/json", || document::document().to_string())),
+        )
         .at("/problems/:code", get(problem_page))
         .at("/health/live", get(health::live))
         .at("/health/ready", get(health::ready))
@@ -75,10 +89,9 @@ pub fn app(service: Arc<Service>, settings: AppSettings) -> impl Endpoint<Output
         .at("/favicon.ico", get(icon))
         .nest(
             operator::PREFIX,
-            operator::service()
-                .into_endpoint()
-                .around(admit_operators)
-                .around(move |operations, request| operator_memory.clone().limit(operations, request)),
+            operator::service().into_endpoint().around(admit_operators).around(
+                move |operations, request| operator_memory.clone().limit(operations, request),
+            ),
         )
         .nest("/console", crate::console::endpoint())
         // The operations are nested at the root, so they also get the requests for `/` itself.
@@ -88,9 +101,15 @@ pub fn app(service: Arc<Service>, settings: AppSettings) -> impl Endpoint<Output
                 .around(move |operations, request| memory.clone().limit(operations, request))
                 .around(move |operations, request| root_to_docs(operations, request, docs.clone())),
         );
-    let sub_path = settings.public_base.split_once("://").and_then(|(_, rest)| rest.find('/').map(|at| rest[at..].to_owned()));
-    let inner =
-        routes.data(Arc::clone(&service)).data(settings.body).data(Stopping(settings.stopping.clone())).before(move |request| async move {
+    let sub_path = settings
+        .public_base
+        .split_once("://")
+        .and_then(|(_, rest)| rest.find('/').map(|at| rest[at..].to_owned()));
+    let inner = routes
+        .data(Arc::clone(&service))
+        .data(settings.body)
+        .data(Stopping(settings.stopping.clone()))
+        .before(move |request| async move {
             if settings.open {
                 check_is_local(&request)?;
             }
@@ -99,15 +118,22 @@ pub fn app(service: Arc<Service>, settings: AppSettings) -> impl Endpoint<Output
     // Each layer around it copies its future, so that is put on the heap.
     let inner = inner.boxed();
     let origins = Arc::new(settings.cors_origins);
-    Root { inner, service, paths: known_paths(), public_base: settings.public_base, sub_path: sub_path.unwrap_or_default() }
-        .around(move |root, request| add_cors_headers(Arc::clone(&origins), root, request))
-        .around(add_security_headers)
-        .around(move |root, request| close_while_stopping(settings.stopping.clone(), root, request))
-        .map_to_response()
+    Root {
+        inner,
+        service,
+        paths: known_paths(),
+        public_base: settings.public_base,
+        sub_path: sub_path.unwrap_or_default(),
+    }
+    .around(move |root, request| add_cors_headers(Arc::clone(&origins), root, request))
+    .around(add_security_headers)
+    .around(move |root, request| close_while_stopping(settings.stopping.clone(), root, request))
+    .map_to_response()
 }
 
 fn known_paths() -> Vec<KnownPath> {
-    let apis = [("", document::Operations::meta()), (operator::PREFIX, operator::Operations::meta())];
+    let apis =
+        [("", document::Operations::meta()), (operator::PREFIX, operator::Operations::meta())];
     let operations = apis.iter().flat_map(|(prefix, apis)| {
         apis.iter().flat_map(|api| &api.paths).map(move |path| {
             let methods = path.operations.iter().map(|operation| operation.method.as_str());
@@ -119,9 +145,16 @@ fn known_paths() -> Vec<KnownPath> {
 }
 
 /// Redirects `GET /` to the documentation.
-async fn root_to_docs<E: Endpoint<Output = Response>>(operations: E, request: Request, docs: String) -> poem::Result<Response> {
+async fn root_to_docs<E: Endpoint<Output = Response>>(
+    operations: E,
+    request: Request,
+    docs: String,
+) -> poem::Result<Response> {
     match (request.uri().path(), request.method()) {
-        ("/", &Method::GET | &Method::HEAD) => Ok(Response::builder().status(StatusCode::FOUND).header(header::LOCATION, docs).finish()),
+        ("/", &Method::GET | &Method::HEAD) => Ok(Response::builder()
+            .status(StatusCode::FOUND)
+            .header(header::LOCATION, docs)
+            .finish()),
         ("/", _) => Err(MethodNotAllowedError.into()),
         _ => operations.call(request).await,
     }
@@ -132,8 +165,14 @@ fn address(request: &Request, public_base: &str) -> String {
     if !public_base.is_empty() {
         return public_base.to_owned();
     }
-    let named = request.headers().get(header::HOST).and_then(|host| Authority::try_from(host.as_bytes()).ok());
-    format!("http://{}", named.as_ref().or(request.uri().authority()).map_or("127.0.0.1:8000", Authority::as_str))
+    let named = request
+        .headers()
+        .get(header::HOST)
+        .and_then(|host| Authority::try_from(host.as_bytes()).ok());
+    format!(
+        "http://{}",
+        named.as_ref().or(request.uri().authority()).map_or("127.0.0.1:8000", Authority::as_str)
+    )
 }
 
 #[derive(Deserialize)]
@@ -145,7 +184,10 @@ struct PageQuery {
 #[handler]
 fn icon() -> Response {
     const ICON: &str = r##"<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 16 16"><rect width="16" height="16" rx="3" fill="#2b6cb0"/><path d="M4 8l3 3 5-6" fill="none" stroke="#fff" stroke-width="2"/></svg>"##;
-    Response::builder().content_type("image/svg+xml").header(header::CACHE_CONTROL, "max-age=86400").body(ICON)
+    Response::builder()
+        .content_type("image/svg+xml")
+        .header(header::CACHE_CONTROL, "max-age=86400")
+        .body(ICON)
 }
 
 #[handler]
@@ -155,8 +197,15 @@ fn problem_page(
     query: Query<PageQuery>,
     service: Data<&Arc<Service>>,
 ) -> Result<Response, Problem> {
-    let code: Code = code.0.parse().map_err(|_| Problem::new(Code::NotFound, "There is no problem with this name."))?;
-    let language = query.0.lang.and_then(|tag| tag.parse().ok()).unwrap_or_else(|| Language::of(request.headers()));
+    let code: Code = code
+        .0
+        .parse()
+        .map_err(|_| Problem::new(Code::NotFound, "There is no problem with this name."))?;
+    let language = query
+        .0
+        .lang
+        .and_then(|tag| tag.parse().ok())
+        .unwrap_or_else(|| Language::of(request.headers()));
     let page = page::page(code, language, &address(request, &service.public_base));
     Ok(Response::builder()
         .content_type("text/html; charset=utf-8")

@@ -19,12 +19,18 @@ pub fn live() -> Response {
     Json(json!({"status": "live"})).into_response()
 }
 
-/// The service is ready if it could store a booking now and is not stopping. The response also says when each job last
-/// succeeded in any process, and whether that is too long ago.
+/// The service is ready if it could store a booking now and is not stopping. The response also says
+/// when each job last succeeded in any process, and whether that is too long ago.
 #[handler]
-pub async fn ready(service: Data<&Arc<Service>>, stopping: Data<&Stopping>) -> Result<Response, Problem> {
+pub async fn ready(
+    service: Data<&Arc<Service>>,
+    stopping: Data<&Stopping>,
+) -> Result<Response, Problem> {
     if stopping.0.0.is_cancelled() {
-        return Err(Problem::new(Code::StorageUnavailable, "The server is stopping. Send the request to another one, or again later."));
+        return Err(Problem::new(
+            Code::StorageUnavailable,
+            "The server is stopping. Send the request to another one, or again later.",
+        ));
     }
     let (health, patience) = (service.settler.health().clone(), service.patience.clone());
     let check = async move { health.ready(|run| patience.is_overdue(&run.job, run.age_ms)).await };

@@ -8,7 +8,8 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use crate::body::declared_length;
 use crate::problem::{Code, Problem};
 
-/// Memory of a request beside its body: its connection, its task, and its call to the booking system.
+/// Memory of a request beside its body: its connection, its task, and its call to the booking
+/// system.
 const REQUEST_BYTES: usize = 96 * 1024;
 /// A body is there as received, and as stored with its key.
 const COPIES_OF_A_BODY: usize = 2;
@@ -46,7 +47,10 @@ impl RequestMemory {
     pub async fn limit<E: Endpoint>(self, next: Arc<E>, mut request: Request) -> Result<E::Output> {
         let needed = u32::try_from(self.needed_bytes(&mut request)).unwrap_or(u32::MAX);
         let Ok(share) = self.free.try_acquire_many_owned(needed) else {
-            let problem = Problem::new(Code::TooManyRequests, "The service is handling as many requests as it can. Nothing was done.");
+            let problem = Problem::new(
+                Code::TooManyRequests,
+                "The service is handling as many requests as it can. Nothing was done.",
+            );
             return Err(problem.retry_after_s(rand::random_range(1..=5)).into());
         };
         SHARE.scope(Arc::new(share), next.call(request)).await
@@ -82,18 +86,26 @@ mod tests {
     #[tokio::test]
     async fn requests_share_the_memory_by_the_length_of_their_bodies() {
         let body_limit = 64 * 1024;
-        let memory = RequestMemory::new((REQUEST_BYTES + COPIES_OF_A_BODY * body_limit) * 2 + REQUEST_BYTES * 2, body_limit);
+        let memory = RequestMemory::new(
+            (REQUEST_BYTES + COPIES_OF_A_BODY * body_limit) * 2 + REQUEST_BYTES * 2,
+            body_limit,
+        );
         let kept = Arc::new(std::sync::Mutex::new(Vec::<Share>::new()));
         let handler = Arc::new(poem::EndpointExt::data(get(keeps), Arc::clone(&kept)));
         let status = async |length: Option<&str>, body: Body| {
-            let request =
-                length.into_iter().fold(Request::builder(), |request, length| request.header("content-length", length)).body(body);
+            let request = length
+                .into_iter()
+                .fold(Request::builder(), |request, length| {
+                    request.header("content-length", length)
+                })
+                .body(body);
             match memory.clone().limit(Arc::clone(&handler), request).await {
                 Ok(response) => poem::IntoResponse::into_response(response).status(),
                 Err(error) => error.status(),
             }
         };
-        let of_unknown_length = || Body::from_bytes_stream(futures_util::stream::iter([Ok::<_, std::io::Error>("{}")]));
+        let of_unknown_length =
+            || Body::from_bytes_stream(futures_util::stream::iter([Ok::<_, std::io::Error>("{}")]));
         // There is memory for two long bodies and two requests without one.
         assert_eq!(status(Some("65536"), Body::empty()).await, StatusCode::OK);
         assert_eq!(status(None, of_unknown_length()).await, StatusCode::OK);
@@ -103,6 +115,10 @@ mod tests {
         }
         assert_eq!(status(None, Body::empty()).await, StatusCode::TOO_MANY_REQUESTS);
         kept.lock().unwrap().clear();
-        assert_eq!(status(Some("99999999999"), Body::empty()).await, StatusCode::OK, "the handler refuses such a body");
+        assert_eq!(
+            status(Some("99999999999"), Body::empty()).await,
+            StatusCode::OK,
+            "the handler refuses such a body"
+        );
     }
 }

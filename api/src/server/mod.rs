@@ -1,4 +1,5 @@
-//! The HTTP server: connections, routes, and the checks that every request passes before an operation handles it.
+//! The HTTP server: connections, routes, and the checks that every request passes before an
+//! operation handles it.
 
 pub mod app;
 pub mod health;

@@ -1,4 +1,5 @@
-//! The root endpoint. It strips the public sub-path, turns errors and panics into problems, and counts responses.
+//! The root endpoint. It strips the public sub-path, turns errors and panics into problems, and
+//! counts responses.
 
 use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
@@ -56,9 +57,15 @@ impl<E: Endpoint> Endpoint for Root<E> {
         let traced = sends_spans();
         if traced {
             span.record("otel.name", known_method(&method)).record("otel.kind", "server");
-            continue_trace(&span, request.headers().get("traceparent").and_then(|value| value.to_str().ok()));
+            continue_trace(
+                &span,
+                request.headers().get("traceparent").and_then(|value| value.to_str().ok()),
+            );
         }
-        let mut response = match CURRENT_REQUEST.scope(id.clone(), caught(&method, self.inner.call(request))).instrument(span.clone()).await
+        let mut response = match CURRENT_REQUEST
+            .scope(id.clone(), caught(&method, self.inner.call(request)))
+            .instrument(span.clone())
+            .await
         {
             Ok(response) => response.into_response(),
             Err(error) if error.is_from_response() => error.into_response(),
@@ -72,15 +79,26 @@ impl<E: Endpoint> Endpoint for Root<E> {
         }
         let replayed = response.headers().contains_key(IDEMPOTENT_REPLAYED);
         // A stored refusal has no code of its own here.
-        let stored = || (response.status() == StatusCode::UNPROCESSABLE_ENTITY).then_some(Code::BookingRejected.as_str());
+        let stored = || {
+            (response.status() == StatusCode::UNPROCESSABLE_ENTITY)
+                .then_some(Code::BookingRejected.as_str())
+        };
         let code = response.extensions().get::<Code>().map(|code| code.as_str()).or_else(stored);
-        let (method, status, took) = (known_method(&method), response.status().as_u16(), began.elapsed());
+        let (method, status, took) =
+            (known_method(&method), response.status().as_u16(), began.elapsed());
         self.service.metrics.answered(method, status, code, replayed, took);
         span.in_scope(|| {
             let ms = took.as_millis();
             // Successful reads and replays are many and change nothing.
             if status < 400 && (replayed || matches!(method, "GET" | "HEAD" | "OPTIONS")) {
-                tracing::debug!(method, path = self.template(&path), status, replayed, ms, "responded");
+                tracing::debug!(
+                    method,
+                    path = self.template(&path),
+                    status,
+                    replayed,
+                    ms,
+                    "responded"
+                );
             } else {
                 tracing::info!(method, path = self.template(&path), status, code, ms, "responded");
             }
@@ -95,13 +113,16 @@ impl<E: Endpoint> Endpoint for Root<E> {
 /// Turns a panic into `internal`. The panic hook has already written its message to standard error.
 async fn caught<T>(method: &Method, handling: impl Future<Output = Result<T>>) -> Result<T> {
     AssertUnwindSafe(handling).catch_unwind().await.unwrap_or_else(|_panic| {
-        tracing::error!(%method, "a request handler panicked; its key records whether anything was booked");
+        tracing::error!(
+            %method, "a request handler panicked; its key records whether anything was booked"
+        );
         Err(Problem::internal().into())
     })
 }
 
 impl<E> Root<E> {
-    /// A proxy may have stripped the sub-path already. So a path of ours stays as it is, unless what follows the sub-path is one, too.
+    /// A proxy may have stripped the sub-path already. So a path of ours stays as it is, unless
+    /// what follows the sub-path is one, too.
     fn strip_sub_path(&self, request: &mut Request) {
         let path = request.uri().path();
         let Some(rest) = path.strip_prefix(&self.sub_path) else { return };
@@ -113,7 +134,8 @@ impl<E> Root<E> {
             let rest = path_and_query.strip_prefix(&self.sub_path)?;
             let rest = if rest.is_empty() { "/" } else { rest };
             let mut parts = uri.clone().into_parts();
-            parts.path_and_query = Some(PathAndQuery::try_from(rest).ok().filter(|_| rest.starts_with(['/', '?']))?);
+            parts.path_and_query =
+                Some(PathAndQuery::try_from(rest).ok().filter(|_| rest.starts_with(['/', '?']))?);
             Uri::from_parts(parts).ok()
         };
         if let Some(uri) = stripped(request.uri()) {
@@ -134,19 +156,34 @@ impl<E> Root<E> {
             .map_or("unknown", |known| &known.template)
     }
 
-    fn problem(&self, problem: Problem, method: &Method, path: &str, language: Language) -> Response {
+    fn problem(
+        &self,
+        problem: Problem,
+        method: &Method,
+        path: &str,
+        language: Language,
+    ) -> Response {
         let allow = || {
             let template = self.template(path);
-            let mut methods: Vec<String> =
-                self.paths.iter().filter(|known| known.template == template).flat_map(|k| k.methods.clone()).collect();
+            let mut methods: Vec<String> = self
+                .paths
+                .iter()
+                .filter(|known| known.template == template)
+                .flat_map(|k| k.methods.clone())
+                .collect();
             methods.sort_unstable();
             HeaderValue::try_from(methods.join(", ")).ok()
         };
         match (problem.code(), allow()) {
             (Code::MethodNotAllowed, Some(allow)) if method == Method::OPTIONS => {
-                Response::builder().status(StatusCode::NO_CONTENT).header(header::ALLOW, allow).finish()
+                Response::builder()
+                    .status(StatusCode::NO_CONTENT)
+                    .header(header::ALLOW, allow)
+                    .finish()
             }
-            (Code::MethodNotAllowed, Some(allow)) => problem.header(header::ALLOW, allow).to_response(language, &self.public_base),
+            (Code::MethodNotAllowed, Some(allow)) => {
+                problem.header(header::ALLOW, allow).to_response(language, &self.public_base)
+            }
             _ => problem.to_response(language, &self.public_base),
         }
     }
@@ -156,7 +193,11 @@ impl KnownPath {
     /// `template` is a path such as `/reservations/{id}`.
     #[must_use]
     pub fn new(template: &str, methods: impl IntoIterator<Item = impl Into<String>>) -> Self {
-        let segments = template.split('/').skip(1).map(|s| if s.starts_with('{') { None } else { Some(s.to_owned()) }).collect();
+        let segments = template
+            .split('/')
+            .skip(1)
+            .map(|s| if s.starts_with('{') { None } else { Some(s.to_owned()) })
+            .collect();
         let mut methods: Vec<String> = methods.into_iter().map(Into::into).collect();
         if methods.iter().any(|m| m == "GET") {
             methods.push("HEAD".into());
@@ -167,14 +208,20 @@ impl KnownPath {
 
     fn matches(&self, path: &str) -> bool {
         let mut segments = path.split('/').skip(1);
-        let begins = self.segments.iter().all(|known| segments.next().is_some_and(|s| known.as_deref().is_none_or(|k| k == s)));
+        let begins = self
+            .segments
+            .iter()
+            .all(|known| segments.next().is_some_and(|s| known.as_deref().is_none_or(|k| k == s)));
         begins && segments.next().is_none()
     }
 }
 
 /// Callers can invent methods, so all unknown ones share one label in the metrics.
 fn known_method(method: &Method) -> &'static str {
-    ["GET", "HEAD", "POST", "PATCH", "DELETE", "PUT", "OPTIONS"].into_iter().find(|known| *known == method.as_str()).unwrap_or("other")
+    ["GET", "HEAD", "POST", "PATCH", "DELETE", "PUT", "OPTIONS"]
+        .into_iter()
+        .find(|known| *known == method.as_str())
+        .unwrap_or("other")
 }
 
 #[cfg(test)]
@@ -184,12 +231,16 @@ mod tests {
 
     #[tokio::test]
     async fn a_panic_becomes_a_problem_without_its_message() {
-        let handling = async { if true { panic!("on purpose, at a secret place") } else { Ok(()) } };
+        let handling =
+            async { if true { panic!("on purpose, at a secret place") } else { Ok(()) } };
         let error = caught(&Method::POST, handling).await.unwrap_err();
         let problem = from_poem_error(&error);
         assert_eq!(problem.code(), Code::Internal);
         let response = problem.to_response(Language::English, "");
-        assert_eq!((response.status().as_u16(), response.content_type()), (500, Some("application/problem+json")));
+        assert_eq!(
+            (response.status().as_u16(), response.content_type()),
+            (500, Some("application/problem+json"))
+        );
         assert!(!response.into_body().into_string().await.unwrap().contains("secret"));
         assert!(matches!(caught(&Method::POST, async { Ok(1) }).await, Ok(1)));
     }

@@ -1,4 +1,5 @@
-//! Lets an operation take its [`Caller`] as an argument, and describes the bearer token in the OpenAPI document.
+//! Lets an operation take its [`Caller`] as an argument, and describes the bearer token in the
+//! OpenAPI document.
 
 use poem::{Request, RequestBody, Result};
 use poem_openapi::registry::{MetaSecurityScheme, Registry};
@@ -21,7 +22,8 @@ impl<'a> ApiExtractor<'a> for Caller {
             MetaSecurityScheme {
                 ty: "http",
                 description: Some(
-                    "A token made by `reservation-ctl token create`. A server without tokens asks for none, takes any, and listens on loopback only.",
+                    "A token made by `reservation-ctl token create`. A server without tokens asks \
+                     for none, takes any, and listens on loopback only.",
                 ),
                 name: None,
                 key_in: None,
@@ -37,7 +39,11 @@ impl<'a> ApiExtractor<'a> for Caller {
         vec![SCHEME]
     }
 
-    async fn from_request(request: &'a Request, _: &mut RequestBody, _: ExtractParamOptions<()>) -> Result<Self> {
+    async fn from_request(
+        request: &'a Request,
+        _: &mut RequestBody,
+        _: ExtractParamOptions<()>,
+    ) -> Result<Self> {
         let service = Service::of(request)?;
         Ok(service.authenticator.authenticate(request).await?)
     }

@@ -5,8 +5,8 @@ use std::time::Duration;
 use super::common::database::Engine;
 use super::faults::{self, Fault};
 
-/// The longest storm. A longer run consists of several storms. So each has few keys, the pauses between rechecks stay
-/// short, and violations are easier to analyse.
+/// The longest storm. A longer run consists of several storms. So each has few keys, the pauses
+/// between rechecks stay short, and violations are easier to analyse.
 const STORM: Duration = Duration::from_secs(20);
 const SHORT_STORM: Duration = Duration::from_secs(8);
 
@@ -39,21 +39,37 @@ impl Arguments {
         let faults = argument("FAULTS");
         let total = seconds.map_or(SHORT_STORM, Duration::from_secs);
         let storms = total.as_secs().div_ceil(STORM.as_secs()).max(1);
-        Self { seed, storms, storm: total.min(STORM), max_faults, kinds: kinds(faults.as_deref()), faults }
+        Self {
+            seed,
+            storms,
+            storm: total.min(STORM),
+            max_faults,
+            kinds: kinds(faults.as_deref()),
+            faults,
+        }
     }
 
     /// Removes a fault that is impossible on this machine, and prints why if it would have applied.
     pub fn remove(&mut self, what: Fault, engine: Engine, why: &str) {
-        for (_, name, _) in self.kinds.extract_if(.., |(_, _, fault)| *fault == what).filter(|_| what.applies(engine)) {
+        for (_, name, _) in self
+            .kinds
+            .extract_if(.., |(_, _, fault)| *fault == what)
+            .filter(|_| what.applies(engine))
+        {
             println!("{name} is left out: {why}");
         }
     }
 
     /// The command that repeats one storm.
     pub fn repeat_command(&self, database: &str, seed: u64) -> String {
-        let faults = self.faults.as_ref().map_or(String::new(), |faults| format!(" FAULTS={faults}"));
-        let programs = argument("PROGRAMS").map_or(String::new(), |folder| format!(" PROGRAMS={folder}"));
-        format!("make chaos DB={database} SEED={seed} SECONDS={}{faults}{programs}", self.storm.as_secs())
+        let faults =
+            self.faults.as_ref().map_or(String::new(), |faults| format!(" FAULTS={faults}"));
+        let programs =
+            argument("PROGRAMS").map_or(String::new(), |folder| format!(" PROGRAMS={folder}"));
+        format!(
+            "make chaos DB={database} SEED={seed} SECONDS={}{faults}{programs}",
+            self.storm.as_secs()
+        )
     }
 }
 
@@ -63,7 +79,9 @@ fn argument(name: &str) -> Option<String> {
 }
 
 fn number(name: &str) -> Option<u64> {
-    argument(name).map(|value| value.parse().unwrap_or_else(|_| refuse(&format!("{name}: a whole number, not '{value}'"))))
+    argument(name).map(|value| {
+        value.parse().unwrap_or_else(|_| refuse(&format!("{name}: a whole number, not '{value}'")))
+    })
 }
 
 /// Exits with one line about the invalid argument.
@@ -76,10 +94,14 @@ fn refuse(why: &str) -> ! {
 fn kinds(wanted: Option<&str>) -> Vec<(u64, &'static str, Fault)> {
     let mut kinds = faults::all();
     if let Some(wanted) = wanted {
-        let names: Vec<_> = wanted.split(',').map(str::trim).filter(|name| *name != "none").collect();
+        let names: Vec<_> =
+            wanted.split(',').map(str::trim).filter(|name| *name != "none").collect();
         let known = names.iter().all(|name| kinds.iter().any(|(_, kind, _)| kind == name));
         if !known {
-            refuse(&format!("FAULTS: none, or some of {}", kinds.iter().map(|(_, name, _)| *name).collect::<Vec<_>>().join(",")));
+            refuse(&format!(
+                "FAULTS: none, or some of {}",
+                kinds.iter().map(|(_, name, _)| *name).collect::<Vec<_>>().join(",")
+            ));
         }
         kinds.retain(|(_, name, _)| names.contains(name));
         kinds.iter_mut().for_each(|(weight, ..)| *weight = (*weight).max(1));

@@ -1,4 +1,5 @@
-//! How the booking system treats a request: whether and when it takes effect, and what the response is.
+//! How the booking system treats a request: whether and when it takes effect, and what the response
+//! is.
 
 use super::common::dice::Dice;
 
@@ -36,22 +37,42 @@ pub struct Behaviour {
     pub is_out_of_stock: bool,
 }
 
-/// The longest delay of an effect. Together with all other delays it stays within `ABSENT_AFTER` (`settings.rs`).
+/// The longest delay of an effect. Together with all other delays it stays within `ABSENT_AFTER`
+/// (`settings.rs`).
 pub const LATEST_MS: u64 = 1000;
 
 impl Behaviour {
-    pub const GOOD: Self =
-        Self { name: "normal", wait_ms: 0, effect: Effect::Now, response: ResponseKind::Truthful, is_out_of_stock: false };
+    pub const GOOD: Self = Self {
+        name: "normal",
+        wait_ms: 0,
+        effect: Effect::Now,
+        response: ResponseKind::Truthful,
+        is_out_of_stock: false,
+    };
 
     /// Every send fails and its outcome stays unknown. Some faults need this for a while.
-    pub const OUT_OF_ORDER: Self = Self { name: "out of order", response: ResponseKind::Page(503), effect: Effect::None, ..Self::GOOD };
+    pub const OUT_OF_ORDER: Self = Self {
+        name: "out of order",
+        response: ResponseKind::Page(503),
+        effect: Effect::None,
+        ..Self::GOOD
+    };
 
     /// Every lookup gets the 404 page of a gateway.
-    pub const BEHIND_GATEWAY: Self =
-        Self { name: "gateway 404 again", response: ResponseKind::Page(404), effect: Effect::None, ..Self::GOOD };
+    pub const BEHIND_GATEWAY: Self = Self {
+        name: "gateway 404 again",
+        response: ResponseKind::Page(404),
+        effect: Effect::None,
+        ..Self::GOOD
+    };
 
     /// The workers are busy and the queue is full.
-    pub const QUEUE_FULL: Self = Self { name: "queue full, 429", response: ResponseKind::Status(429), effect: Effect::None, ..Self::GOOD };
+    pub const QUEUE_FULL: Self = Self {
+        name: "queue full, 429",
+        response: ResponseKind::Status(429),
+        effect: Effect::None,
+        ..Self::GOOD
+    };
 
     /// Whether the request took effect but the caller cannot know.
     pub fn loses_response(self) -> bool {
@@ -60,12 +81,14 @@ impl Behaviour {
 
     /// Whether the request had no effect but the caller cannot know.
     pub fn fails_silently(self) -> bool {
-        self.effect == Effect::None && !matches!(self.response, ResponseKind::Truthful | ResponseKind::Status(_))
+        self.effect == Effect::None
+            && !matches!(self.response, ResponseKind::Truthful | ResponseKind::Status(_))
     }
 
     /// Whether the response shows that the send had no effect.
     pub fn reports_no_effect(self) -> bool {
-        self.effect == Effect::None && matches!(self.response, ResponseKind::Status(401 | 405 | 429))
+        self.effect == Effect::None
+            && matches!(self.response, ResponseKind::Status(401 | 405 | 429))
     }
 
     pub fn roll(dice: &mut Dice, method: &str) -> Self {
@@ -101,7 +124,8 @@ impl Behaviour {
             (2, ("garbage", None, Garbage)),
             (2, ("closed", None, Close)),
         ];
-        let (name, effect, response) = if method == "GET" { dice.weighted(&look_ups) } else { dice.weighted(&sends) };
+        let (name, effect, response) =
+            if method == "GET" { dice.weighted(&look_ups) } else { dice.weighted(&sends) };
         let wait_ms = if name == "slow" { dice.between(100, 600) } else { dice.between(0, 20) };
         let effect = match effect {
             Late(_) => Late(dice.between(50, LATEST_MS)),

@@ -1,4 +1,5 @@
-//! The booking system. The dice of each request decide how it misbehaves, but it keeps the promises of its mode.
+//! The booking system. The dice of each request decide how it misbehaves, but it keeps the promises
+//! of its mode.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -51,9 +52,20 @@ struct Inner {
 
 impl BookingSystem {
     pub fn new(mode: Mode, seed: u64, ledger: Arc<Ledger>, database: Arc<Database>) -> Self {
-        let (memory, calm, pending_effects, traps) = (Mutex::default(), AtomicBool::default(), AtomicUsize::default(), Traps::default());
+        let (memory, calm, pending_effects, traps) =
+            (Mutex::default(), AtomicBool::default(), AtomicUsize::default(), Traps::default());
         let capacity = Mutex::new(Capacity::roll(&mut Dice::of(seed, "capacity")));
-        Self(Arc::new(Inner { mode, seed, ledger, memory, capacity, calm, pending_effects, traps, database }))
+        Self(Arc::new(Inner {
+            mode,
+            seed,
+            ledger,
+            memory,
+            capacity,
+            calm,
+            pending_effects,
+            traps,
+            database,
+        }))
     }
 
     pub fn describe_capacity(&self) -> String {
@@ -64,10 +76,14 @@ impl BookingSystem {
         &self.0.traps
     }
 
-    /// Opens a separate port for one process, so that each send can be assigned to its process. Returns the address.
+    /// Opens a separate port for one process, so that each send can be assigned to its process.
+    /// Returns the address.
     pub async fn listen(&self, process: &str) -> String {
         let state = (self.clone(), process.to_owned());
-        let port = mock::serve(&state, |(system, process), wire| async move { system.serve(wire, &process).await }).await;
+        let port = mock::serve(&state, |(system, process), wire| async move {
+            system.serve(wire, &process).await
+        })
+        .await;
         format!("127.0.0.1:{port}")
     }
 
@@ -80,7 +96,8 @@ impl BookingSystem {
         self.memory().bookings.clone()
     }
 
-    /// While `out` is set, bookings under this reference have no effect and their outcome stays unknown.
+    /// While `out` is set, bookings under this reference have no effect and their outcome stays
+    /// unknown.
     pub fn set_out_of_order(&self, reference: &str, out: bool) {
         let mut memory = self.memory();
         if out {
@@ -107,7 +124,8 @@ impl BookingSystem {
 
     /// Whether a request may still take effect.
     pub fn has_pending_effects(&self) -> bool {
-        self.0.pending_effects.load(Ordering::SeqCst) > 0 || self.memory().sends.has_pending_effects()
+        self.0.pending_effects.load(Ordering::SeqCst) > 0
+            || self.memory().sends.has_pending_effects()
     }
 
     /// All POSTs received so far.
@@ -135,8 +153,8 @@ impl BookingSystem {
         }
     }
 
-    /// Depends on the item and on the number of earlier requests for it. So a seed gives the same behaviour on a slow
-    /// machine, unless the queue is full.
+    /// Depends on the item and on the number of earlier requests for it. So a seed gives the same
+    /// behaviour on a slow machine, unless the queue is full.
     fn behaviour(&self, request: &BookingRequest) -> Behaviour {
         let (what, times) = self.memory().count_request(request);
         // This fault may outlast the storm. It ends by itself.
@@ -146,34 +164,55 @@ impl BookingSystem {
         if self.0.calm.load(Ordering::SeqCst) {
             return Behaviour::GOOD;
         }
-        let keeps_outcome_unknown =
-            |memory: &Memory| request.is_to_be_forgotten() && !memory.forgotten.contains(&request.text("reference"));
+        let keeps_outcome_unknown = |memory: &Memory| {
+            request.is_to_be_forgotten() && !memory.forgotten.contains(&request.text("reference"))
+        };
         if request.method == "POST"
-            && (self.memory().out_of_order.contains(&request.text("reference")) || keeps_outcome_unknown(&self.memory()))
+            && (self.memory().out_of_order.contains(&request.text("reference"))
+                || keeps_outcome_unknown(&self.memory()))
         {
             return Behaviour::OUT_OF_ORDER;
         }
-        let behaviour = Behaviour::roll(&mut Dice::of(self.0.seed, &format!("{what} {times}")), &request.method);
+        let behaviour = Behaviour::roll(
+            &mut Dice::of(self.0.seed, &format!("{what} {times}")),
+            &request.method,
+        );
         // `delay_until_forgotten` aims at a moment, which a queue would make it miss.
-        if self.memory().to_be_forgotten.contains(&request.reference) { behaviour } else { self.queue(behaviour) }
+        if self.memory().to_be_forgotten.contains(&request.reference) {
+            behaviour
+        } else {
+            self.queue(behaviour)
+        }
     }
 
     /// Adds the time in the queue and with a worker, or refuses the request.
     fn queue(&self, behaviour: Behaviour) -> Behaviour {
-        let Some((waits, in_all)) = self.0.capacity.lock().unwrap().accept() else { return Behaviour::QUEUE_FULL };
+        let Some((waits, in_all)) = self.0.capacity.lock().unwrap().accept() else {
+            return Behaviour::QUEUE_FULL;
+        };
         if !waits.is_zero() {
             self.0.ledger.count("checks", "calls that waited for a worker");
         }
         Behaviour { wait_ms: behaviour.wait_ms + in_all.as_millis() as u64, ..behaviour }
     }
 
-    /// Records an arriving request. Returns the true response, whether the request will take effect, and, for a POST,
-    /// whether its sender may assume that no earlier send is still under way.
-    fn record_arrival(&self, request: &BookingRequest, behaviour: Behaviour, process: &str) -> (Response, bool, bool) {
+    /// Records an arriving request. Returns the true response, whether the request will take
+    /// effect, and, for a POST, whether its sender may assume that no earlier send is still under
+    /// way.
+    fn record_arrival(
+        &self,
+        request: &BookingRequest,
+        behaviour: Behaviour,
+        process: &str,
+    ) -> (Response, bool, bool) {
         let mut memory = self.memory();
         let refused = request.is_refused(behaviour) && !memory.is_repeated(self.0.mode, request);
         // A lookup reports the state at its arrival, even if the response is delayed.
-        let truth = if refused { (409, json!({"error": "sold out"})) } else { memory.truth(self.0.mode, request) };
+        let truth = if refused {
+            (409, json!({"error": "sold out"}))
+        } else {
+            memory.truth(self.0.mode, request)
+        };
         let has_effect = request.method != "GET" && !refused && behaviour.effect != Effect::None;
         let is_conclusive = memory.sends.is_conclusive(&request.text("reference"));
         match request.method.as_str() {
@@ -182,11 +221,21 @@ impl BookingSystem {
                     memory.to_be_forgotten.insert(request.text("reference"));
                 }
                 let outcome_unknown = !refused && !behaviour.reports_no_effect();
-                if let Some(violation) = memory.sends.record_send(self.0.mode, request, process, has_effect, outcome_unknown) {
+                if let Some(violation) = memory.sends.record_send(
+                    self.0.mode,
+                    request,
+                    process,
+                    has_effect,
+                    outcome_unknown,
+                ) {
                     self.0.ledger.violation(violation);
                 }
             }
-            "GET" if self.0.mode.looks_up && truth.0 == 404 && behaviour.response == ResponseKind::Truthful => {
+            "GET"
+                if self.0.mode.looks_up
+                    && truth.0 == 404
+                    && behaviour.response == ResponseKind::Truthful =>
+            {
                 memory.sends.record_not_found(&request.reference)
             }
             _ => {}
@@ -195,8 +244,15 @@ impl BookingSystem {
     }
 
     /// Handles a request. Returns whether the connection stays open.
-    async fn respond(&self, wire: &mut Wire, request: &BookingRequest, behaviour: Behaviour, process: &str) -> std::io::Result<bool> {
-        let (mut truth, has_effect, is_conclusive) = self.record_arrival(request, behaviour, process);
+    async fn respond(
+        &self,
+        wire: &mut Wire,
+        request: &BookingRequest,
+        behaviour: Behaviour,
+        process: &str,
+    ) -> std::io::Result<bool> {
+        let (mut truth, has_effect, is_conclusive) =
+            self.record_arrival(request, behaviour, process);
         if request.method != "GET" {
             let lease = lease::check_send(&self.0.database, &self.0.ledger, request, process).await;
             if self.0.mode.forgets && request.method == "POST" && !is_conclusive {
@@ -208,7 +264,10 @@ impl BookingSystem {
             self.delay_until_forgotten(&request.reference).await;
         }
         if request.method == "POST" {
-            self.0.traps.reach(&Moment::Sent { reference: reference.clone() }, &reference, process).await;
+            self.0
+                .traps
+                .reach(&Moment::Sent { reference: reference.clone() }, &reference, process)
+                .await;
             if behaviour.fails_silently() && self.0.mode.deduplicates {
                 self.0.traps.reach(&Moment::Unknown, &reference, process).await;
             }
@@ -225,7 +284,9 @@ impl BookingSystem {
         if request.method == "POST" && behaviour.response == ResponseKind::Truthful {
             match truth.0 {
                 200 | 201 => self.0.traps.reach(&Moment::Booked, &reference, process).await,
-                _ if request.is_scarce() => self.0.traps.reach(&Moment::Refused, &reference, process).await,
+                _ if request.is_scarce() => {
+                    self.0.traps.reach(&Moment::Refused, &reference, process).await
+                }
                 _ => {}
             }
         }
@@ -237,11 +298,16 @@ impl BookingSystem {
                 wire.write(&whole[..whole.len() - body.len() / 2]).await?;
                 return Ok(false);
             }
-            ResponseKind::Garbage => (truth.0, "application/json", b"{\"booking_id\": \xff".to_vec()),
-            ResponseKind::Status(status) => (status, "application/json", b"{\"error\": \"chaos\"}".to_vec()),
+            ResponseKind::Garbage => {
+                (truth.0, "application/json", b"{\"booking_id\": \xff".to_vec())
+            }
+            ResponseKind::Status(status) => {
+                (status, "application/json", b"{\"error\": \"chaos\"}".to_vec())
+            }
             ResponseKind::Page(status) => (status, "text/html", b"<html>gateway</html>".to_vec()),
             ResponseKind::Silence => {
-                // This is longer than any caller waits. It still ends, so that the connection is closed.
+                // This is longer than any caller waits. It still ends, so that the connection is
+                // closed.
                 tokio::time::sleep(Duration::from_secs(5)).await;
                 return Ok(false);
             }
@@ -251,7 +317,11 @@ impl BookingSystem {
                 return Ok(false);
             }
         };
-        let headers: &[_] = if matches!(behaviour.response, ResponseKind::Status(_)) { &[("Retry-After", "1")] } else { &[] };
+        let headers: &[_] = if matches!(behaviour.response, ResponseKind::Status(_)) {
+            &[("Retry-After", "1")]
+        } else {
+            &[]
+        };
         wire.write(&response(status, media_type, headers, &body)).await?;
         if request.method == "POST" && behaviour.response == ResponseKind::Truthful {
             self.memory().sends.answered(&reference);
@@ -259,9 +329,11 @@ impl BookingSystem {
         Ok(true)
     }
 
-    /// Delays the response to a lookup until the service may no longer rely on the key being remembered.
+    /// Delays the response to a lookup until the service may no longer rely on the key being
+    /// remembered.
     async fn delay_until_forgotten(&self, reference: &str) {
-        let age_ms = self.0.database.lease(reference).await.ok().flatten().map(|lease| lease.age_ms);
+        let age_ms =
+            self.0.database.lease(reference).await.ok().flatten().map(|lease| lease.age_ms);
         if let Some(pause) = age_ms.and_then(forgotten::delay_for) {
             self.memory().forgotten.insert(reference.to_owned());
             tokio::time::sleep(pause).await;

@@ -18,9 +18,15 @@ impl BookingRequest {
     pub fn new(message: &Message) -> Self {
         let mut words = message.start_line.split(' ');
         let method = words.next().unwrap_or_default().to_owned();
-        let reference = words.next().and_then(|path| path.rsplit('/').next()).unwrap_or_default().to_owned();
+        let reference =
+            words.next().and_then(|path| path.rsplit('/').next()).unwrap_or_default().to_owned();
         let key = message.header("idempotency-key").unwrap_or_default().to_owned();
-        Self { method, reference, key, body: serde_json::from_slice(&message.body).unwrap_or_default() }
+        Self {
+            method,
+            reference,
+            key,
+            body: serde_json::from_slice(&message.body).unwrap_or_default(),
+        }
     }
 
     pub fn text(&self, name: &str) -> String {
@@ -39,7 +45,10 @@ impl BookingRequest {
     /// Sold-out items are always refused, and scarce ones sometimes.
     pub fn is_refused(&self, behaviour: Behaviour) -> bool {
         match self.method.as_str() {
-            "POST" => self.text("item_code").starts_with("SOLD-OUT") || (self.is_scarce() && behaviour.is_out_of_stock),
+            "POST" => {
+                self.text("item_code").starts_with("SOLD-OUT")
+                    || (self.is_scarce() && behaviour.is_out_of_stock)
+            }
             "PATCH" => self.body["quantity"] == 13,
             _ => false,
         }

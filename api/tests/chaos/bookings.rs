@@ -40,12 +40,17 @@ pub struct Memory {
 pub type Response = (u16, Value);
 
 impl Memory {
-    /// Identifies a request independently of the run, and counts it. It uses the item, because references differ
-    /// between runs.
+    /// Identifies a request independently of the run, and counts it. It uses the item, because
+    /// references differ between runs.
     pub fn count_request(&mut self, request: &BookingRequest) -> (String, u64) {
         let item = match request.method.as_str() {
             "POST" => request.text("item_code"),
-            _ => self.bookings.iter().find(|b| b.reference == request.reference).map(|b| b.item_code.clone()).unwrap_or_default(),
+            _ => self
+                .bookings
+                .iter()
+                .find(|b| b.reference == request.reference)
+                .map(|b| b.item_code.clone())
+                .unwrap_or_default(),
         };
         let what = format!("{} {item}", request.method);
         let times = self.request_counts.entry(what.clone()).or_default();
@@ -68,24 +73,35 @@ impl Memory {
     }
 
     /// Applies a request. Returns the response, and a violation if there is one.
-    pub fn carry_out(&mut self, mode: Mode, request: &BookingRequest) -> (Response, Option<String>) {
+    pub fn carry_out(
+        &mut self,
+        mode: Mode,
+        request: &BookingRequest,
+    ) -> (Response, Option<String>) {
         if request.method == "POST" {
             self.sends.took_effect(&request.text("reference"));
             return self.book(mode, request);
         }
         let repeated = !self.changed.insert(request.key.clone()) && mode.deduplicates;
-        let Some(booking) = self.bookings.iter_mut().find(|b| b.reference == request.reference) else { return (not_found(), None) };
+        let Some(booking) = self.bookings.iter_mut().find(|b| b.reference == request.reference)
+        else {
+            return (not_found(), None);
+        };
         match request.method.as_str() {
             "DELETE" => booking.cancelled = true,
             _ if booking.cancelled => return (not_found(), None),
             _ if repeated => {}
-            _ => ["quantity", "note"].iter().for_each(|name| booking.details[*name] = request.body[*name].clone()),
+            _ => ["quantity", "note"]
+                .iter()
+                .for_each(|name| booking.details[*name] = request.body[*name].clone()),
         }
         ((200, to_json(booking)), None)
     }
 
     fn book(&mut self, mode: Mode, request: &BookingRequest) -> (Response, Option<String>) {
-        if let Some(earlier) = self.bookings.iter().find(|b| mode.deduplicates && b.key == request.key) {
+        if let Some(earlier) =
+            self.bookings.iter().find(|b| mode.deduplicates && b.key == request.key)
+        {
             return ((200, to_json(earlier)), None);
         }
         let booking = Booking {
@@ -97,10 +113,12 @@ impl Memory {
             key: request.key.clone(),
         };
         // Each item belongs to one key.
-        let second = self.bookings.iter().find(|b| b.item_code == booking.item_code).map(|earlier| {
-            let (item, first, second) = (&booking.item_code, &earlier.reference, &booking.reference);
-            format!("a second booking for one key: {item} under {first}, then under {second}")
-        });
+        let second =
+            self.bookings.iter().find(|b| b.item_code == booking.item_code).map(|earlier| {
+                let (item, first, second) =
+                    (&booking.item_code, &earlier.reference, &booking.reference);
+                format!("a second booking for one key: {item} under {first}, then under {second}")
+            });
         let response = (201, to_json(&booking));
         self.bookings.push(booking);
         (response, second)

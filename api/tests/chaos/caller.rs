@@ -1,5 +1,5 @@
-//! A caller that follows `docs/clients.md`: it creates one key per intent, keeps it across its own crashes, and obeys
-//! `retry`.
+//! A caller that follows `docs/clients.md`: it creates one key per intent, keeps it across its own
+//! crashes, and obeys `retry`.
 
 use std::time::{Duration, Instant};
 
@@ -44,7 +44,8 @@ pub async fn run(world: &World, name: &str) {
 /// Creates a reservation, and may change and cancel it.
 async fn reserve(world: &World, dice: &mut Dice, name: &str) {
     let forgotten = if world.forgets() { 12 } else { 0 };
-    let kinds = [(forgotten, "FORGOTTEN"), (65 - forgotten, "ITEM"), (5, "SOLD-OUT"), (30, "SCARCE")];
+    let kinds =
+        [(forgotten, "FORGOTTEN"), (65 - forgotten, "ITEM"), (5, "SOLD-OUT"), (30, "SCARCE")];
     let item = format!("{}-{name}", dice.weighted(&kinds));
     if dice.percent(25) {
         return orders::ensure(world, dice, &item).await;
@@ -87,7 +88,8 @@ async fn reserve(world: &World, dice: &mut Dice, name: &str) {
         }
     }
     if !world.is_calm() && dice.percent(60) {
-        let cancel = Intent { method: "DELETE", target, key: None, if_match: None, body: String::new() };
+        let cancel =
+            Intent { method: "DELETE", target, key: None, if_match: None, body: String::new() };
         match retry_until_final(world, dice, &cancel).await {
             End::Final(reply) => last.cancelled = reply.status == 204,
             End::GivenUp => {}
@@ -102,17 +104,25 @@ pub async fn retry_until_final(world: &World, dice: &mut Dice, intent: &Intent) 
     retry(world, dice, intent, true).await
 }
 
-/// `sent_nothing`: no earlier request can have booked, so the caller may give up while it is told the same.
+/// `sent_nothing`: no earlier request can have booked, so the caller may give up while it is told
+/// the same.
 pub async fn retry(world: &World, dice: &mut Dice, intent: &Intent, mut sent_nothing: bool) -> End {
     world.ledger.record_intent(intent);
     let mut pause_ms = 100;
     while world.has_time() {
         let copies = if dice.percent(12) { dice.between(2, 3) } else { 1 };
-        let mut dice_of_copies: Vec<Dice> = (0..copies).map(|n| Dice::of(dice.between(0, u64::MAX - 1), &n.to_string())).collect();
-        let replies = futures_util::future::join_all(dice_of_copies.iter_mut().map(|dice| attempt(world, dice, intent))).await;
+        let mut dice_of_copies: Vec<Dice> =
+            (0..copies).map(|n| Dice::of(dice.between(0, u64::MAX - 1), &n.to_string())).collect();
+        let replies = futures_util::future::join_all(
+            dice_of_copies.iter_mut().map(|dice| attempt(world, dice, intent)),
+        )
+        .await;
         let mut wait = Duration::from_millis(dice.between(pause_ms / 2, pause_ms));
-        sent_nothing &=
-            replies.iter().all(|reply| reply.as_ref().is_some_and(|reply| reply.code().as_deref() == Some("storage-unavailable")));
+        sent_nothing &= replies.iter().all(|reply| {
+            reply
+                .as_ref()
+                .is_some_and(|reply| reply.code().as_deref() == Some("storage-unavailable"))
+        });
         if sent_nothing && !world.is_calm() && dice.percent(40) {
             world.ledger.record_given_up(intent);
             return End::GivenUp;
@@ -126,7 +136,9 @@ pub async fn retry(world: &World, dice: &mut Dice, intent: &Intent, mut sent_not
         pause_ms = (2 * pause_ms).min(1600);
         tokio::time::sleep(wait).await;
     }
-    world.ledger.violation(format!("a caller that retries as documented got no final response in time: {intent:?}"));
+    world.ledger.violation(format!(
+        "a caller that retries as documented got no final response in time: {intent:?}"
+    ));
     End::Unknown
 }
 
@@ -145,7 +157,10 @@ fn next_step(world: &World, intent: &Intent, reply: Option<Reply>) -> Next {
     match (text(&reply, "retry").as_deref(), after) {
         (Some("same_key"), Some(after)) => Next::Retry(after),
         // A late copy of the refused request holds the key of the order for a moment.
-        (Some("never"), None) if intent.body.contains("ITEM-instead-of-") && !reply.text().contains("\"reservation\":") => {
+        (Some("never"), None)
+            if intent.body.contains("ITEM-instead-of-")
+                && !reply.text().contains("\"reservation\":") =>
+        {
             Next::Retry(Duration::ZERO)
         }
         // Only an operator could settle this key, and the test has none.
@@ -162,7 +177,13 @@ fn next_step(world: &World, intent: &Intent, reply: Option<Reply>) -> Next {
 pub async fn expect_new_reservation(world: &World, process: &str, port: u16) {
     let item = format!("ITEM-after-{process}");
     let body = json!({"item_code": item, "quantity": 1, "reserved_by": "hanako"}).to_string();
-    let intent = Intent { method: "POST", target: "/reservations".into(), key: Some(new_key()), if_match: None, body };
+    let intent = Intent {
+        method: "POST",
+        target: "/reservations".into(),
+        key: Some(new_key()),
+        if_match: None,
+        body,
+    };
     world.ledger.record_intent(&intent);
     let began = Instant::now();
     let mut last = String::new();
@@ -176,7 +197,9 @@ pub async fn expect_new_reservation(world: &World, process: &str, port: u16) {
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
     }
-    world.ledger.violation(format!("{process} accepts no reservation {ACCEPTS_WITHIN:?} after the last fault: {last}"));
+    world.ledger.violation(format!(
+        "{process} accepts no reservation {ACCEPTS_WITHIN:?} after the last fault: {last}"
+    ));
 }
 
 /// Sends the request to one of the servers. Returns `None` if the connection or the caller fails.
@@ -184,10 +207,15 @@ async fn attempt(world: &World, dice: &mut Dice, intent: &Intent) -> Option<Repl
     let servers: Vec<_> = world.servers().collect();
     let (process, port) = *dice.one_of(&servers);
     // A caller that crashes returns later with the same key.
-    let timeout_ms = if dice.percent(12) && !world.is_calm() { dice.between(1, 400) } else { 8_000 };
-    let prefer = dice.weighted(&[(6, ""), (2, "Prefer: wait=1\r\n"), (1, "Prefer: respond-async\r\n")]);
-    let number = (intent.method == "POST").then(|| world.ledger.record_request(process, &item_of(intent)));
-    let reply = tokio::time::timeout(Duration::from_millis(timeout_ms), exchange(port, intent, prefer)).await;
+    let timeout_ms =
+        if dice.percent(12) && !world.is_calm() { dice.between(1, 400) } else { 8_000 };
+    let prefer =
+        dice.weighted(&[(6, ""), (2, "Prefer: wait=1\r\n"), (1, "Prefer: respond-async\r\n")]);
+    let number =
+        (intent.method == "POST").then(|| world.ledger.record_request(process, &item_of(intent)));
+    let reply =
+        tokio::time::timeout(Duration::from_millis(timeout_ms), exchange(port, intent, prefer))
+            .await;
     let kind = match &reply {
         Ok(Ok(reply)) => match reply.code() {
             Some(code) => format!("{} {code}", reply.status),
@@ -214,12 +242,16 @@ fn item_of(intent: &Intent) -> String {
 }
 
 pub async fn exchange(port: u16, intent: &Intent, more: &str) -> std::io::Result<Reply> {
-    let mut head = format!("{} {} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nConnection: close\r\n{more}", intent.method, intent.target);
+    let mut head = format!(
+        "{} {} HTTP/1.1\r\nHost: 127.0.0.1:{port}\r\nConnection: close\r\n{more}",
+        intent.method, intent.target
+    );
     if let Some(key) = &intent.key {
         head += &format!("Idempotency-Key: \"{key}\"\r\n");
     }
     if !intent.body.is_empty() {
-        head += &format!("Content-Type: application/json\r\nContent-Length: {}\r\n", intent.body.len());
+        head +=
+            &format!("Content-Type: application/json\r\nContent-Length: {}\r\n", intent.body.len());
     }
     if let Some(if_match) = &intent.if_match {
         head += &format!("If-Match: {if_match}\r\n");
@@ -231,7 +263,9 @@ pub async fn exchange(port: u16, intent: &Intent, more: &str) -> std::io::Result
 
 /// Returns a text member of the body.
 pub fn text(reply: &Reply, member: &str) -> Option<String> {
-    serde_json::from_slice::<serde_json::Value>(reply.body()).ok()?[member].as_str().map(str::to_owned)
+    serde_json::from_slice::<serde_json::Value>(reply.body()).ok()?[member]
+        .as_str()
+        .map(str::to_owned)
 }
 
 fn new_key() -> String {

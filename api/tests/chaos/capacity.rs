@@ -1,4 +1,5 @@
-//! The workers and the queue of the booking system. It serves its queue in order, even if the sender has gone.
+//! The workers and the queue of the booking system. It serves its queue in order, even if the
+//! sender has gone.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -6,7 +7,8 @@ use std::time::{Duration, Instant};
 
 use super::common::dice::Dice;
 
-/// No call spends more than 720 ms here: 18 calls, 2 workers, 80 ms each. `settings::PAUSE_MS` allows for that.
+/// No call spends more than 720 ms here: 18 calls, 2 workers, 80 ms each. `settings::PAUSE_MS`
+/// allows for that.
 pub struct Capacity {
     workers: usize,
     queue: usize,
@@ -18,17 +20,24 @@ pub struct Capacity {
 impl Capacity {
     pub fn roll(dice: &mut Dice) -> Self {
         let (workers, queue) = (dice.between(2, 4) as usize, dice.between(2, 16) as usize);
-        Self { workers, queue, takes: Duration::from_millis(dice.between(30, 80)), ends: VecDeque::new() }
+        Self {
+            workers,
+            queue,
+            takes: Duration::from_millis(dice.between(30, 80)),
+            ends: VecDeque::new(),
+        }
     }
 
-    /// Queues a call. Returns how long it waits for a worker, and how long it takes in all. `None` if the queue is full.
+    /// Queues a call. Returns how long it waits for a worker, and how long it takes in all. `None`
+    /// if the queue is full.
     pub fn accept(&mut self) -> Option<(Duration, Duration)> {
         let now = Instant::now();
         self.ends.retain(|end| *end > now);
         if self.ends.len() >= self.workers + self.queue {
             return None;
         }
-        let start = self.ends.len().checked_sub(self.workers).map_or(now, |before| self.ends[before]);
+        let start =
+            self.ends.len().checked_sub(self.workers).map_or(now, |before| self.ends[before]);
         self.ends.push_back(start + self.takes);
         Some((start - now, start - now + self.takes))
     }
@@ -36,6 +45,10 @@ impl Capacity {
 
 impl fmt::Display for Capacity {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} workers of {:?} per call, a queue of {}", self.workers, self.takes, self.queue)
+        write!(
+            f,
+            "{} workers of {:?} per call, a queue of {}",
+            self.workers, self.takes, self.queue
+        )
     }
 }

@@ -54,7 +54,12 @@ pub struct Reservation {
 
 impl Database {
     /// Creates the database on this server, or else on the one at `TEST_DATABASE_URL`.
-    pub async fn create(engine: Engine, folder: &Path, server: Option<&PrivateServer>, has_clock: bool) -> Self {
+    pub async fn create(
+        engine: Engine,
+        folder: &Path,
+        server: Option<&PrivateServer>,
+        has_clock: bool,
+    ) -> Self {
         let clock = (has_clock && engine == Engine::Sqlite).then(|| Clock::new(folder, "clock"));
         let database = match server {
             Some(server) => database::Database::create_on(server.url()).await,
@@ -82,7 +87,10 @@ impl Database {
 
     /// Ends every session (PostgreSQL). Returns false if the server is down.
     pub async fn end_sessions(&self) -> bool {
-        let sql = format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{}'", self.name());
+        let sql = format!(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{}'",
+            self.name()
+        );
         self.try_as_admin(&sql).await.is_ok()
     }
 
@@ -93,45 +101,66 @@ impl Database {
             Engine::Postgres => "(extract(epoch FROM statement_timestamp()) * 1000)::bigint",
         };
         let sql = format!(
-            "SELECT state, lease_until_ms - {now} AS left_ms, {now} - created_at_ms AS age_ms FROM idempotency_key WHERE reference = $1"
+            "SELECT state, lease_until_ms - {now} AS left_ms, {now} - created_at_ms AS age_ms FROM \
+             idempotency_key WHERE reference = $1"
         );
         let connection = self.shared.get_or_try_init(|| self.try_connect()).await?;
-        let row = connection.query_one_raw(Statement::from_sql_and_values(self.engine.backend(), sql, [reference.into()])).await?;
-        // This process reads the SQLite file with the real clock, but the services may have a stepped one.
+        let row = connection
+            .query_one_raw(Statement::from_sql_and_values(
+                self.engine.backend(),
+                sql,
+                [reference.into()],
+            ))
+            .await?;
+        // This process reads the SQLite file with the real clock, but the services may have a
+        // stepped one.
         let offset_ms = self.clock.as_ref().map_or(0, Clock::offset_ms);
         let read = |row: QueryResult| {
             let left_ms = row.try_get::<Option<i64>>("", "left_ms")?;
             let age_ms = row.try_get::<i64>("", "age_ms")? + offset_ms;
-            Ok(Lease { state: row.try_get("", "state")?, left_ms: left_ms.map(|left| left - offset_ms), age_ms })
+            Ok(Lease {
+                state: row.try_get("", "state")?,
+                left_ms: left_ms.map(|left| left - offset_ms),
+                age_ms,
+            })
         };
         row.map(read).transpose()
     }
 
     /// The number of unsettled keys, without those that only an operator can settle.
     pub async fn unsettled(&self) -> i64 {
-        let sql = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress' OR next_look_at_ms IS NOT NULL";
+        let sql = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress' OR \
+             next_look_at_ms IS NOT NULL";
         self.number(sql).await
     }
 
     /// State and reference of every key that is neither completed nor finally released.
     pub async fn open_keys(&self) -> Vec<(String, String)> {
-        let sql = "SELECT state, reference FROM idempotency_key WHERE state IN ('in_progress', 'outcome_unknown') \
+        let sql = "SELECT state, reference FROM idempotency_key WHERE state IN ('in_progress', \
+             'outcome_unknown') \
              OR next_look_at_ms IS NOT NULL";
         let text = |row: &QueryResult, column| row.try_get("", column).expect("a text");
-        self.rows(sql).await.iter().map(|row| (text(row, "state"), text(row, "reference"))).collect()
+        self.rows(sql)
+            .await
+            .iter()
+            .map(|row| (text(row, "state"), text(row, "reference")))
+            .collect()
     }
 
     /// Empty while the database is away.
     pub async fn unknown_keys(&self) -> Vec<UnknownKey> {
-        let sql = "SELECT reference, reservation_id, operation, change_to FROM idempotency_key WHERE state = 'outcome_unknown' \
+        let sql = "SELECT reference, reservation_id, operation, change_to FROM idempotency_key \
+             WHERE state = 'outcome_unknown' \
              AND (lease_until_ms IS NULL)";
         let text = |row: &QueryResult, column| row.try_get("", column).expect("a text");
         let read = |row| UnknownKey {
             reference: text(row, "reference"),
             reservation_id: text(row, "reservation_id"),
             operation: text(row, "operation"),
-            change_to: serde_json::from_slice(&row.try_get::<Option<Vec<u8>>>("", "change_to").ok().flatten().unwrap_or_default())
-                .unwrap_or_default(),
+            change_to: serde_json::from_slice(
+                &row.try_get::<Option<Vec<u8>>>("", "change_to").ok().flatten().unwrap_or_default(),
+            )
+            .unwrap_or_default(),
         };
         self.try_rows(sql).await.unwrap_or_default().iter().map(read).collect()
     }

@@ -18,18 +18,22 @@ pub enum Fault {
     Stop,
     /// SIGSTOP for longer than a lease, then SIGCONT.
     Pause,
-    /// Like `Pause`, but it starts while the process waits for its database. It lasts until the others assume that the
-    /// process sent nothing.
+    /// Like `Pause`, but it starts while the process waits for its database. It lasts until the
+    /// others assume that the process sent nothing.
     Sleep,
-    /// Nothing passes between a process and its database for longer than a lease. Then everything arrives.
+    /// Nothing passes between a process and its database for longer than a lease. Then everything
+    /// arrives.
     Silence,
-    /// A `jobs` process gets the responses of its database only after others have settled the keys that it took over.
+    /// A `jobs` process gets the responses of its database only after others have settled the keys
+    /// that it took over.
     Deaf,
-    /// A worker cannot store a refusal until another worker sends for the same key. Then it tries to store it.
+    /// A worker cannot store a refusal until another worker sends for the same key. Then it tries
+    /// to store it.
     LateRefusal,
     /// A worker loses its database connections at the moment when it learns that it has booked.
     CutWhenBooked,
-    /// A worker must send again and again, while its database does not respond for longer than its lease.
+    /// A worker must send again and again, while its database does not respond for longer than its
+    /// lease.
     SilentWhileTrying,
     /// The response to a booking is lost, and a gateway answers the lookups with its own 404 page.
     Gateway,
@@ -65,8 +69,8 @@ pub enum Damage {
     Disturb(Disturbance),
 }
 
-/// Every kind with its weight and its name in `FAULTS`. A kind with weight 0 runs only if it is named, because it can
-/// cause what `docs/guarantees.md` lists as a remaining risk.
+/// Every kind with its weight and its name in `FAULTS`. A kind with weight 0 runs only if it is
+/// named, because it can cause what `docs/guarantees.md` lists as a remaining risk.
 pub fn all() -> Vec<(u64, &'static str, Fault)> {
     let mut all = vec![
         (6, "kill", Fault::Kill),
@@ -119,21 +123,39 @@ impl Fault {
             | Self::Vanish => {
                 matches!(engine, Engine::Postgres)
             }
-            Self::Sessions | Self::Restart | Self::Wire(Side::Database, _) => matches!(engine, Engine::Postgres),
+            Self::Sessions | Self::Restart | Self::Wire(Side::Database, _) => {
+                matches!(engine, Engine::Postgres)
+            }
             // On PostgreSQL, the limit would hit the shared server.
             Self::Full => matches!(engine, Engine::Sqlite),
-            Self::Kill | Self::Stop | Self::Pause | Self::Gateway | Self::Lock | Self::Clock | Self::Wire(Side::Booking, _) => true,
+            Self::Kill
+            | Self::Stop
+            | Self::Pause
+            | Self::Gateway
+            | Self::Lock
+            | Self::Clock
+            | Self::Wire(Side::Booking, _) => true,
         }
     }
 
     /// How the fault affects a process.
     pub const fn kind(self) -> Kind {
         match self {
-            Self::Kill | Self::Stop | Self::Pause | Self::Sleep | Self::Vanish | Self::Gateway | Self::Wire(Side::Booking, _) => {
-                Kind::Sending
+            Self::Kill
+            | Self::Stop
+            | Self::Pause
+            | Self::Sleep
+            | Self::Vanish
+            | Self::Gateway
+            | Self::Wire(Side::Booking, _) => Kind::Sending,
+            Self::Sessions | Self::CutWhenBooked | Self::Wire(Side::Database, Damage::Cut) => {
+                Kind::Sudden
             }
-            Self::Sessions | Self::CutWhenBooked | Self::Wire(Side::Database, Damage::Cut) => Kind::Sudden,
-            Self::Silence | Self::Deaf | Self::LateRefusal | Self::SilentWhileTrying | Self::Wire(Side::Database, _) => Kind::Storing,
+            Self::Silence
+            | Self::Deaf
+            | Self::LateRefusal
+            | Self::SilentWhileTrying
+            | Self::Wire(Side::Database, _) => Kind::Storing,
             Self::Lock | Self::Restart | Self::Full => Kind::Storing,
             // Nothing that concerns a lease depends on the wall clock.
             Self::WallClock => Kind::Sudden,
@@ -143,10 +165,19 @@ impl Fault {
 
     /// Whether the fault hits all processes of a world.
     pub const fn hits_all(self) -> bool {
-        matches!(self, Self::Lock | Self::Sessions | Self::Restart | Self::Full | Self::Clock | Self::WallClock)
+        matches!(
+            self,
+            Self::Lock
+                | Self::Sessions
+                | Self::Restart
+                | Self::Full
+                | Self::Clock
+                | Self::WallClock
+        )
     }
 
-    /// Whether the fault hits the processes of all worlds, because they share one PostgreSQL server.
+    /// Whether the fault hits the processes of all worlds, because they share one PostgreSQL
+    /// server.
     pub const fn hits_all_worlds(self, engine: Engine) -> bool {
         matches!((self, engine), (Self::Restart | Self::Clock, Engine::Postgres))
     }
@@ -154,13 +185,16 @@ impl Fault {
 
 /// Starts faults until the storm is over, and returns when all of them have ended.
 pub async fn run(world: &Arc<World>, kinds: &[(u64, &'static str, Fault)]) {
-    let kinds: Vec<_> = kinds.iter().filter(|(_, _, fault)| fault.applies(world.database.engine)).collect();
+    let kinds: Vec<_> =
+        kinds.iter().filter(|(_, _, fault)| fault.applies(world.database.engine)).collect();
     let mut dice = Dice::of(world.seed, "faults");
     let mut running = tokio::task::JoinSet::new();
     while !world.is_calm() && !kinds.is_empty() {
-        let choice: Vec<_> = kinds.iter().enumerate().map(|(at, (weight, ..))| (*weight, at)).collect();
+        let choice: Vec<_> =
+            kinds.iter().enumerate().map(|(at, (weight, ..))| (*weight, at)).collect();
         let (_, name, fault) = *kinds[dice.weighted(&choice)];
-        let (world_of_fault, mut own) = (Arc::clone(world), Dice::of(dice.between(0, u64::MAX - 1), name));
+        let (world_of_fault, mut own) =
+            (Arc::clone(world), Dice::of(dice.between(0, u64::MAX - 1), name));
         running.spawn(async move {
             if strike(&world_of_fault, &mut own, fault).await {
                 world_of_fault.ledger.count("faults", name);

@@ -1,4 +1,5 @@
-//! Checks sends to a booking system that forgets keys. A later send must follow a conclusive lookup.
+//! Checks sends to a booking system that forgets keys. A later send must follow a conclusive
+//! lookup.
 
 use std::time::{Duration, Instant};
 
@@ -13,14 +14,15 @@ const LATE_MS: i64 = 250;
 /// How long ago a fault may have started that delays a send or makes two clocks differ.
 const BEFORE: Duration = Duration::from_secs(4);
 
-/// From this age of a reference on, a worker may no longer rely on its key being remembered, because its send may be
-/// under way for `SETTLES_AFTER`.
+/// From this age of a reference on, a worker may no longer rely on its key being remembered,
+/// because its send may be under way for `SETTLES_AFTER`.
 fn limit_ms() -> i64 {
-    i64::try_from(REMEMBERED_MS).unwrap_or(i64::MAX) - i64::try_from(SETTLES_AFTER.as_millis()).unwrap_or(i64::MAX)
+    i64::try_from(REMEMBERED_MS).unwrap_or(i64::MAX)
+        - i64::try_from(SETTLES_AFTER.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// How long to delay the response to a lookup, so that the key is still remembered when the lookup arrives but not when
-/// the response does. `None` if the caller would not wait that long.
+/// How long to delay the response to a lookup, so that the key is still remembered when the lookup
+/// arrives but not when the response does. `None` if the caller would not wait that long.
 pub fn delay_for(age_ms: i64) -> Option<Duration> {
     const AFTER_MS: i64 = LATE_MS + 30;
     const MOST_MS: i64 = 600;
@@ -40,5 +42,8 @@ pub fn check_send(ledger: &Ledger, request: &BookingRequest, process: &str, leas
         return ledger.count("checks", "late sends during a fault");
     }
     let (reference, age_ms) = (request.text("reference"), lease.age_ms);
-    ledger.violation(format!("{reference} was sent again by {process} when its key may be forgotten: it is {age_ms} ms old"));
+    ledger.violation(format!(
+        "{reference} was sent again by {process} when its key may be forgotten: it is {age_ms} \
+             ms old"
+    ));
 }

@@ -7,17 +7,23 @@ use super::database::{Database, Lease};
 use super::ledger::Ledger;
 use super::troubles::Kind;
 
-/// Allowance for the time between the worker's check and the arrival of its send. The worker makes sure that 200 ms of
-/// its lease are left (`BOOKING_CONNECT_TIMEOUT`).
+/// Allowance for the time between the worker's check and the arrival of its send. The worker makes
+/// sure that 200 ms of its lease are left (`BOOKING_CONNECT_TIMEOUT`).
 const LATE_MS: i64 = 300;
 /// If the database takes longer, skip the check. Another worker may have the key by then.
 const SOON: Duration = Duration::from_millis(150);
 /// How long ago a fault may have started that delays a send.
 const BEFORE: Duration = Duration::from_secs(2);
 
-/// Checks the lease of a send. A worker checks its lease just before it sends, so it must have one unless a fault
-/// delayed the send. Returns the lease, or `None` if the database did not respond in time.
-pub async fn check_send(database: &Database, ledger: &Ledger, request: &BookingRequest, process: &str) -> Option<Lease> {
+/// Checks the lease of a send. A worker checks its lease just before it sends, so it must have one
+/// unless a fault delayed the send. Returns the lease, or `None` if the database did not respond in
+/// time.
+pub async fn check_send(
+    database: &Database,
+    ledger: &Ledger,
+    request: &BookingRequest,
+    process: &str,
+) -> Option<Lease> {
     let arrived = Instant::now();
     let reference = request.key.trim_matches('"');
     let Ok(Ok(lease)) = tokio::time::timeout(SOON, database.lease(reference)).await else {
@@ -28,7 +34,13 @@ pub async fn check_send(database: &Database, ledger: &Ledger, request: &BookingR
     lease
 }
 
-fn compare(ledger: &Ledger, request: &BookingRequest, process: &str, arrived: Instant, lease: Option<&Lease>) {
+fn compare(
+    ledger: &Ledger,
+    request: &BookingRequest,
+    process: &str,
+    arrived: Instant,
+    lease: Option<&Lease>,
+) {
     let reference = request.key.trim_matches('"');
     let (state, left_ms) = match lease {
         Some(lease) => (lease.state.as_str(), lease.left_ms),
@@ -44,5 +56,8 @@ fn compare(ledger: &Ledger, request: &BookingRequest, process: &str, arrived: In
     if ledger.troubles.hit(&[Kind::Stepped], process, arrived, arrived) {
         return ledger.count("checks", "leases ended by a clock step");
     }
-    ledger.violation(format!("{} {reference} was sent by {process} without a lease: {state}, left {left_ms:?} ms", request.method));
+    ledger.violation(format!(
+        "{} {reference} was sent by {process} without a lease: {state}, left {left_ms:?} ms",
+        request.method
+    ));
 }

@@ -32,7 +32,8 @@ struct Seen {
     given_up: Vec<Intent>,
     /// The expected final state of each reservation.
     last: BTreeMap<String, Last>,
-    /// References whose worker lost its database connections just before it learned that it had booked.
+    /// References whose worker lost its database connections just before it learned that it had
+    /// booked.
     cut_when_booked: Vec<String>,
     requests: Requests,
 }
@@ -90,7 +91,10 @@ impl Ledger {
         let stored = reply.stored_part();
         let other = {
             let mut seen = self.seen();
-            let Some((_, known)) = intent.key.as_ref().and_then(|key| seen.intents.get_mut(key)) else { return };
+            let Some((_, known)) = intent.key.as_ref().and_then(|key| seen.intents.get_mut(key))
+            else {
+                return;
+            };
             match known {
                 Some(first) if *first != stored => Some(first.clone()),
                 Some(_) => None,
@@ -101,7 +105,11 @@ impl Ledger {
             }
         };
         if let Some(first) = other {
-            self.violation(format!("different final responses for one key, {intent:?}: {} and {}", show(&first), show(&stored)));
+            self.violation(format!(
+                "different final responses for one key, {intent:?}: {} and {}",
+                show(&first),
+                show(&stored)
+            ));
         }
     }
 

@@ -1,9 +1,10 @@
-//! Chaos tests. They run several `api` and `jobs` processes on one database, with a faulty booking system, broken
-//! connections, killed and paused processes, and callers that retry as documented. After each storm the faults stop,
-//! and the test compares the bookings, the database and every response.
+//! Chaos tests. They run several `api` and `jobs` processes on one database, with a faulty booking
+//! system, broken connections, killed and paused processes, and callers that retry as documented.
+//! After each storm the faults stop, and the test compares the bookings, the database and every
+//! response.
 //!
-//! `make chaos` runs a short storm on each database, or longer ones on request. `docs/testing.md` explains the checks and
-//! the results.
+//! `make chaos` runs a short storm on each database, or longer ones on request. `docs/testing.md`
+//! explains the checks and the results.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
@@ -68,8 +69,8 @@ struct Total {
     faults: u64,
     requests: u64,
     bookings: u64,
-    /// Workers that lost their connections just before the finalize: how many stored their response with a retry, and
-    /// how many did not.
+    /// Workers that lost their connections just before the finalize: how many stored their response
+    /// with a retry, and how many did not.
     finalize_retries: (u64, u64),
     violations: Vec<String>,
 }
@@ -84,7 +85,8 @@ struct Environment {
 }
 
 impl Environment {
-    /// Removes faults that are impossible on this machine from the arguments, and prints a line for each.
+    /// Removes faults that are impossible on this machine from the arguments, and prints a line for
+    /// each.
     async fn prepare(engine: Engine, arguments: &mut Arguments) -> Self {
         // Without faults of the clock, nobody needs a clock of its own.
         let has_clocks = arguments.kinds.iter().any(|(_, _, fault)| *fault == Fault::Clock);
@@ -93,32 +95,53 @@ impl Environment {
             Engine::Postgres => PrivateServer::start(has_clocks).await,
         };
         if engine == Engine::Postgres && server.is_none() {
-            let why = "PostgreSQL's server programs are missing (Debian: apt-get install postgresql)";
+            let why =
+                "PostgreSQL's server programs are missing (Debian: apt-get install postgresql)";
             arguments.remove(Fault::Restart, engine, why);
             arguments.remove(Fault::Clock, engine, why);
         }
-        Self { engine, has_clocks, server: server.map(Arc::new), fault_limit: Arc::new(FaultLimit::new(arguments.max_faults)) }
+        Self {
+            engine,
+            has_clocks,
+            server: server.map(Arc::new),
+            fault_limit: Arc::new(FaultLimit::new(arguments.max_faults)),
+        }
     }
 }
 
 fn run(engine: Engine) {
     let mut arguments = Arguments::read();
     let database = engine.name();
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+        .expect("a runtime");
     let environment = runtime.block_on(Environment::prepare(engine, &mut arguments));
     let (first, mut total) = (arguments.seed, Total::default());
     for seed in (0..arguments.storms).map(|n| first.wrapping_add(n)) {
         let repeat_command = arguments.repeat_command(database, seed);
         let (arguments_of_storm, environment_of_storm) = (arguments.clone(), environment.clone());
-        // A panic is an error of this test program or its environment and says nothing about the service. Violations of
-        // the service are collected in `total`.
-        match runtime.block_on(runtime.spawn(async move { storm(&environment_of_storm, seed, &arguments_of_storm).await })) {
+        // A panic is an error of this test program or its environment and says nothing about the
+        // service. Violations of the service are collected in `total`.
+        match runtime.block_on(
+            runtime.spawn(
+                async move { storm(&environment_of_storm, seed, &arguments_of_storm).await },
+            ),
+        ) {
             Ok(storm) => total.add(storm),
-            Err(panicked) => panic!("HARNESS FAULT, no result for the service: {panicked}\nrepeat with: {repeat_command}"),
+            Err(panicked) => panic!(
+                "HARNESS FAULT, no result for the service: {panicked}\nrepeat with: \
+                 {repeat_command}"
+            ),
         }
         let last = total.summary(database, first, seed);
         println!("{last}");
-        assert!(total.violations.is_empty(), "{last}\nrepeat with: {repeat_command}\n{}", total.violations.join("\n"));
+        assert!(
+            total.violations.is_empty(),
+            "{last}\nrepeat with: {repeat_command}\n{}",
+            total.violations.join("\n")
+        );
         if environment.fault_limit.is_reached() {
             break;
         }
@@ -133,14 +156,20 @@ fn run(engine: Engine) {
 async fn storm(environment: &Environment, seed: u64, arguments: &Arguments) -> Total {
     let engine = environment.engine;
     let modes = [(true, true), (true, false), (false, true), (false, false)];
-    let shared = &Arc::new(Shared::new(modes.len(), environment.server.clone(), Arc::clone(&environment.fault_limit)));
+    let shared = &Arc::new(Shared::new(
+        modes.len(),
+        environment.server.clone(),
+        Arc::clone(&environment.fault_limit),
+    ));
     let worlds = modes.into_iter().enumerate().map(async |(number, (deduplicates, looks_up))| {
-        // Odd seeds use a booking system that forgets keys. Even seeds use one that remembers them, so that a takeover
-        // may send again.
+        // Odd seeds use a booking system that forgets keys. Even seeds use one that remembers them,
+        // so that a takeover may send again.
         let forgets = deduplicates && looks_up && seed % 2 == 1;
         let seed = seed.wrapping_mul(4).wrapping_add(number as u64);
         let (mode, ledger) = (Mode { deduplicates, looks_up, forgets }, &shared.ledgers[number]);
-        let world = Arc::new(World::create(engine, mode, seed, ledger, shared, environment.has_clocks).await);
+        let world = Arc::new(
+            World::create(engine, mode, seed, ledger, shared, environment.has_clocks).await,
+        );
         world.run(arguments.storm, &arguments.kinds).await;
         world
     });
@@ -170,19 +199,30 @@ impl Total {
         self.finalize_retries.0 += other.finalize_retries.0;
         self.finalize_retries.1 += other.finalize_retries.1;
         self.violations.extend(other.violations);
-        // A single worker may run out of time, but most must succeed. These cases are rare, so count them over all
-        // storms of a run.
+        // A single worker may run out of time, but most must succeed. These cases are rare, so
+        // count them over all storms of a run.
         let (stored, not_stored) = self.finalize_retries;
         if not_stored >= 3 && stored < not_stored {
-            let what = format!("{not_stored} of {} responses were never stored after a lost connection", stored + not_stored);
+            let what = format!(
+                "{not_stored} of {} responses were never stored after a lost connection",
+                stored + not_stored
+            );
             self.violations.push(what);
         }
     }
 
     fn summary(&self, database: &str, first: u64, last: u64) -> String {
-        let Self { storms, faults, requests, bookings, finalize_retries: (stored, not_stored), violations } = self;
+        let Self {
+            storms,
+            faults,
+            requests,
+            bookings,
+            finalize_retries: (stored, not_stored),
+            violations,
+        } = self;
         format!(
-            "TOTAL {database}: {storms} storms (seeds {first} to {last}), {faults} faults injected, {requests} requests, {bookings} bookings, \
+            "TOTAL {database}: {storms} storms (seeds {first} to {last}), {faults} faults \
+             injected, {requests} requests, {bookings} bookings, \
              {} violations; finalize retries: {stored} stored, {not_stored} not stored",
             violations.len()
         )

@@ -27,14 +27,23 @@ async fn settle(world: &World, key: &UnknownKey) {
     let bookings = world.booking.bookings();
     let booking = bookings.iter().find(|booking| booking.reference == key.reservation_id);
     let Some(done) = booking.filter(|booking| was_done(key, booking)) else {
-        // A lookup of a cancellation that was not made finds the booking. Somebody in a hurry then says "booked".
+        // A lookup of a cancellation that was not made finds the booking. Somebody in a hurry then
+        // says "booked".
         let found = booking.filter(|_| key.operation == "cancelReservation" && world.looks_up());
         if let Some(found) = found
             && say(world, key, &["--booking-id", &found.booking_id]).await
         {
             // It may have been cancelled since.
-            if world.booking.bookings().iter().any(|booking| booking.reference == found.reference && !booking.cancelled) {
-                world.ledger.violation(format!("an operator's word cancelled a reservation whose booking exists: {}", found.reference));
+            if world
+                .booking
+                .bookings()
+                .iter()
+                .any(|booking| booking.reference == found.reference && !booking.cancelled)
+            {
+                world.ledger.violation(format!(
+                    "an operator's word cancelled a reservation whose booking exists: {}",
+                    found.reference
+                ));
             }
             return;
         }
@@ -57,10 +66,17 @@ fn was_done(key: &UnknownKey, booking: &Booking) -> bool {
 /// Returns whether the service believed it.
 async fn say(world: &World, key: &UnknownKey, finding: &[&str]) -> bool {
     let mut command = Command::new(binary("jobs"));
-    command.args(["keys", "resolve", &key.reference, "--reason", "storm"]).args(finding).env_clear().envs(&world.settings_of_operator);
+    command
+        .args(["keys", "resolve", &key.reference, "--reason", "storm"])
+        .args(finding)
+        .env_clear()
+        .envs(&world.settings_of_operator);
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
     let status = tokio::task::spawn_blocking(move || command.status()).await;
     let believed = status.is_ok_and(|status| status.is_ok_and(|status| status.success()));
-    world.ledger.count("checks", if believed { "settled by the operator" } else { "the operator was not believed" });
+    world.ledger.count(
+        "checks",
+        if believed { "settled by the operator" } else { "the operator was not believed" },
+    );
     believed
 }

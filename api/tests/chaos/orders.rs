@@ -1,4 +1,5 @@
-//! A shop that keeps nothing but its order numbers. It calls `ensure` again and again while the keys of its orders expire.
+//! A shop that keeps nothing but its order numbers. It calls `ensure` again and again while the
+//! keys of its orders expire.
 //!
 //! The booking system reports a second booking of an item, and each order has an item of its own.
 
@@ -15,34 +16,62 @@ const TARGET: &str = "/reservations/ensure";
 
 pub async fn ensure(world: &World, dice: &mut Dice, item: &str) {
     let intent = |item_code: &str| {
-        let body = json!({"item_code": item_code, "quantity": 1, "reserved_by": "hanako", "client_reference": item}).to_string();
+        let body = json!(
+            {
+                "item_code": item_code,
+                "quantity": 1,
+                "reserved_by": "hanako",
+                "client_reference": item
+            }
+        )
+        .to_string();
         Intent { method: "POST", target: TARGET.into(), key: None, if_match: None, body }
     };
     let mut item_code = item.to_owned();
-    let End::Final(mut first) = retry_until_final(world, dice, &intent(&item_code)).await else { return };
+    let End::Final(mut first) = retry_until_final(world, dice, &intent(&item_code)).await else {
+        return;
+    };
     if first.status == 422 {
         world.ledger.count("checks", "refused orders");
-        // Only this item is refused every time. Another one could still be booked by a late copy of its request.
+        // Only this item is refused every time. Another one could still be booked by a late copy of
+        // its request.
         if !item.starts_with("SOLD-OUT") {
             return;
         }
         item_code = format!("ITEM-instead-of-{item}");
-        let End::Final(corrected) = retry_until_final(world, dice, &intent(&item_code)).await else { return };
+        let End::Final(corrected) = retry_until_final(world, dice, &intent(&item_code)).await
+        else {
+            return;
+        };
         first = corrected;
     }
     let Some(id) = text(&first, "id") else { return };
-    if !world.booking.bookings().iter().any(|booking| booking.reference == id && booking.item_code == item_code) {
+    if !world
+        .booking
+        .bookings()
+        .iter()
+        .any(|booking| booking.reference == id && booking.item_code == item_code)
+    {
         world.ledger.violation(format!("the order {item} has no booking, but got {first:?}"));
     }
     for _ in 0..2 {
-        // The cleanup jobs and the next claim race for the expired key. This fails while the database is away.
-        let expire = format!("UPDATE idempotency_key SET expires_at_ms = 1 WHERE reservation_id = '{id}' AND state = 'completed'");
+        // The cleanup jobs and the next claim race for the expired key. This fails while the
+        // database is away.
+        let expire = format!(
+            "UPDATE idempotency_key SET expires_at_ms = 1 WHERE reservation_id = '{id}' AND state \
+             = 'completed'"
+        );
         let has_expired = world.database.try_rows(&expire).await.is_ok();
         tokio::time::sleep(Duration::from_millis(dice.between(0, 700))).await;
-        let End::Final(again) = retry(world, dice, &intent(&item_code), false).await else { return };
+        let End::Final(again) = retry(world, dice, &intent(&item_code), false).await else {
+            return;
+        };
         if (again.status, again.body()) != (200, first.body()) {
             world.ledger.violation(format!("the order {item} got {first:?}, and then {again:?}"));
         }
-        world.ledger.count("checks", if has_expired { "orders after their key expired" } else { "orders again" });
+        world.ledger.count(
+            "checks",
+            if has_expired { "orders after their key expired" } else { "orders again" },
+        );
     }
 }

@@ -86,7 +86,8 @@ impl Drop for Process {
 pub struct Commits(Arc<Mutex<Option<oneshot::Sender<()>>>>);
 
 impl Commits {
-    /// Waits until the process wants to commit a transaction, and keeps this from the server. Returns false if it does not in time.
+    /// Waits until the process wants to commit a transaction, and keeps this from the server.
+    /// Returns false if it does not in time.
     pub async fn stop_next(&self, timeout: Duration) -> bool {
         let (sender, stopped) = oneshot::channel();
         *self.0.lock().unwrap() = Some(sender);
@@ -100,7 +101,11 @@ impl Commits {
         let inspect = move |is_request: bool, piece: &[u8]| {
             let commits = is_request && piece.windows(6).any(|word| word == b"COMMIT");
             let stopped = if commits { all.0.lock().unwrap().take() } else { None };
-            if stopped.is_some_and(|stopped| stopped.send(()).is_ok()) { Verdict::Keep } else { Verdict::Pass }
+            if stopped.is_some_and(|stopped| stopped.send(()).is_ok()) {
+                Verdict::Keep
+            } else {
+                Verdict::Pass
+            }
         };
         Proxy::inspected(database, move || Box::new(inspect.clone())).await
     }

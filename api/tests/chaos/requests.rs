@@ -1,4 +1,5 @@
-//! Records the requests to each process. A request that got `storage-unavailable` must not cause a send later.
+//! Records the requests to each process. A request that got `storage-unavailable` must not cause a
+//! send later.
 
 use std::time::Instant;
 
@@ -20,7 +21,12 @@ pub struct Number(usize);
 
 impl Requests {
     pub fn record(&mut self, process: &str, item: &str) -> Number {
-        self.0.push(Request { process: process.to_owned(), item: item.to_owned(), left: Instant::now(), sent_nothing: false });
+        self.0.push(Request {
+            process: process.to_owned(),
+            item: item.to_owned(),
+            left: Instant::now(),
+            sent_nothing: false,
+        });
         Number(self.0.len() - 1)
     }
 
@@ -30,6 +36,8 @@ impl Requests {
 
     /// Whether a recorded request explains a send for this item by this process at this time.
     pub fn explains_send(&self, process: &str, item: &str, arrived: Instant) -> bool {
-        self.0.iter().any(|r| !r.sent_nothing && r.left <= arrived && r.process == process && r.item == item)
+        self.0
+            .iter()
+            .any(|r| !r.sent_nothing && r.left <= arrived && r.process == process && r.item == item)
     }
 }

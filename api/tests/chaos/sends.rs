@@ -34,8 +34,8 @@ struct Reference {
 pub struct Sends(BTreeMap<String, Reference>);
 
 impl Sends {
-    /// Records an arriving POST and returns the violated rule, if any. Without deduplication, a repeated send must
-    /// follow a conclusive lookup. Without lookup, it is never allowed.
+    /// Records an arriving POST and returns the violated rule, if any. Without deduplication, a
+    /// repeated send must follow a conclusive lookup. Without lookup, it is never allowed.
     pub fn record_send(
         &mut self,
         mode: Mode,
@@ -49,25 +49,38 @@ impl Sends {
         let violation = match (entry.sent.is_empty(), mode.deduplicates, mode.looks_up) {
             (true, ..) | (_, true, _) => None,
             // Only an operator knows that nothing was booked.
-            (false, false, false) => (!entry.not_found).then_some("sent twice without deduplication or lookup"),
-            (false, false, true) => (!entry.not_found).then_some("sent again without a conclusive lookup"),
+            (false, false, false) => {
+                (!entry.not_found).then_some("sent twice without deduplication or lookup")
+            }
+            (false, false, true) => {
+                (!entry.not_found).then_some("sent again without a conclusive lookup")
+            }
         };
-        let violation = violation.map(|rule| format!("{rule}: {reference} by {process}, before by {:?}", entry.sent));
+        let violation = violation
+            .map(|rule| format!("{rule}: {reference} by {process}, before by {:?}", entry.sent));
         entry.not_found = false;
         entry.pending_effects += usize::from(has_effect);
         if outcome_unknown {
             entry.unknown_since = Some(Instant::now());
         }
-        entry.sent.push(Sent { item, process: process.to_owned(), arrived: Instant::now(), answered: None });
+        entry.sent.push(Sent {
+            item,
+            process: process.to_owned(),
+            arrived: Instant::now(),
+            answered: None,
+        });
         violation
     }
 
-    /// Whether the sender may assume that no earlier send is under way, because a lookup got 404 long after the last
-    /// unknown send. Half of the required time is enough here, so that delays on the way do not matter.
+    /// Whether the sender may assume that no earlier send is under way, because a lookup got 404
+    /// long after the last unknown send. Half of the required time is enough here, so that delays
+    /// on the way do not matter.
     pub fn is_conclusive(&self, reference: &str) -> bool {
         let Some(entry) = self.0.get(reference) else { return true };
         let Some(sent) = entry.unknown_since else { return true };
-        entry.not_found_at.is_some_and(|lookup| lookup.saturating_duration_since(sent) >= SETTLES_AFTER / 2)
+        entry
+            .not_found_at
+            .is_some_and(|lookup| lookup.saturating_duration_since(sent) >= SETTLES_AFTER / 2)
     }
 
     pub fn all(&self) -> impl Iterator<Item = &Sent> {

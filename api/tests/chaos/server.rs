@@ -11,9 +11,11 @@ use super::common::clock::Clock;
 use super::common::ports::free_port;
 use super::common::postgres::{Programs, Server};
 
-/// The shortest time between restarts. With less, there would be little data that a restart could lose.
+/// The shortest time between restarts. With less, there would be little data that a restart could
+/// lose.
 const UP: Duration = Duration::from_secs(1);
-/// Enough for four worlds of at most five processes with four connections each, and for the test itself.
+/// Enough for four worlds of at most five processes with four connections each, and for the test
+/// itself.
 const CONNECTIONS: u16 = 300;
 
 pub struct PrivateServer {
@@ -34,10 +36,17 @@ impl PrivateServer {
         let mut server = Server::new(&programs, folder.path(), "server", free_port(), CONNECTIONS);
         server.init().await;
         let clock = has_clock.then(|| Clock::new(folder.path(), "clock"));
-        server.wrapper = clock.as_ref().map(|clock| clock.wrapper_of(&programs.path_of("postgres")));
+        server.wrapper =
+            clock.as_ref().map(|clock| clock.wrapper_of(&programs.path_of("postgres")));
         let guard = guard(&programs, &server.data(), folder.path());
         server.start().await;
-        Some(Self { server, clock, up_since: Mutex::new(Instant::now()), _guard: guard, _folder: folder })
+        Some(Self {
+            server,
+            clock,
+            up_since: Mutex::new(Instant::now()),
+            _guard: guard,
+            _folder: folder,
+        })
     }
 
     /// The address in the form of `TEST_DATABASE_URL`.
@@ -50,8 +59,8 @@ impl PrivateServer {
         self.server.stop("fast").await;
     }
 
-    /// Stops the server (see `Server::stop` for the modes), waits, and starts it again. Returns false if a restart is
-    /// under way or has just ended.
+    /// Stops the server (see `Server::stop` for the modes), waits, and starts it again. Returns
+    /// false if a restart is under way or has just ended.
     pub async fn restart(&self, mode: &str, length: Duration) -> bool {
         let Ok(mut up_since) = self.up_since.try_lock() else { return false };
         if up_since.elapsed() < UP {
@@ -65,13 +74,24 @@ impl PrivateServer {
     }
 }
 
-/// Starts a shell that stops the server and removes its folder when this program ends. Long runs are often interrupted,
-/// and the server would keep running. The shell notices the end of the program because its input is closed.
+/// Starts a shell that stops the server and removes its folder when this program ends. Long runs
+/// are often interrupted, and the server would keep running. The shell notices the end of the
+/// program because its input is closed.
 fn guard(programs: &Programs, data: &str, folder: &Path) -> Child {
     let mut stop = programs.command("pg_ctl");
     stop.args(["-D", data, "-m", "immediate", "-w", "stop"]);
     let line = "trap '' INT TERM HUP; read -r _; \"$@\"; rm -rf \"$0\"";
     let mut guard = Command::new("sh");
-    guard.args(["-c", line]).arg(folder).arg(stop.get_program()).args(stop.get_args()).current_dir("/");
-    guard.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().expect("a shell")
+    guard
+        .args(["-c", line])
+        .arg(folder)
+        .arg(stop.get_program())
+        .args(stop.get_args())
+        .current_dir("/");
+    guard
+        .stdin(Stdio::piped())
+        .stdout(Stdio::null())
+        .stderr(Stdio::null())
+        .spawn()
+        .expect("a shell")
 }

@@ -8,16 +8,17 @@ use super::booking::Mode;
 /// The server that also runs the jobs.
 pub const WITH_EMBEDDED_JOBS: &str = "api-1";
 pub const LEASE_MS: u64 = 1200;
-/// A pause lasts longer than a lease. Without deduplication, a process that is paused between its lease check and its
-/// send can book twice, if it sleeps until a 404 is believed. `docs/guarantees.md` lists this as a remaining risk, so
-/// no pause is that long. A pause, a delayed connection, the queue (`capacity.rs`) and a late effect
-/// (`behaviour::LATEST_MS`) add up to 4220 ms (1700 + 800 + 720 + 1000). `BOOKING_TIMEOUT` + `ABSENT_AFTER` are 5700 ms.
+/// A pause lasts longer than a lease. Without deduplication, a process that is paused between its
+/// lease check and its send can book twice, if it sleeps until a 404 is believed.
+/// `docs/guarantees.md` lists this as a remaining risk, so no pause is that long. A pause, a
+/// delayed connection, the queue (`capacity.rs`) and a late effect (`behaviour::LATEST_MS`) add up
+/// to 4220 ms (1700 + 800 + 720 + 1000). `BOOKING_TIMEOUT` + `ABSENT_AFTER` are 5700 ms.
 /// The difference allows for a slow machine.
 pub const PAUSE_MS: (u64, u64) = (LEASE_MS + 100, 1700);
 pub const HOLD_MS: (u64, u64) = (100, 800);
-/// The connection of a process to its database is silent for longer than a lease, so everything arrives too late in
-/// both directions. The process itself keeps running and keeps checking its lease. So this may last until the others
-/// assume that it sent nothing.
+/// The connection of a process to its database is silent for longer than a lease, so everything
+/// arrives too late in both directions. The process itself keeps running and keeps checking its
+/// lease. So this may last until the others assume that it sent nothing.
 pub const SILENCE_MS: (u64, u64) = (LEASE_MS, 4000);
 /// Only the responses of the database are late. They arrive after the others have settled the key.
 pub const DEAF_MS: (u64, u64) = (7000, 10_000);
@@ -29,7 +30,8 @@ pub const FULL_MS: (u64, u64) = (1000, 4000);
 /// How long the fault `sleep` stops a process.
 pub const SLEEP_MS: u64 = 9000;
 
-/// `BOOKING_TIMEOUT` + `ABSENT_AFTER`. After this time, the service assumes that an unknown send is over.
+/// `BOOKING_TIMEOUT` + `ABSENT_AFTER`. After this time, the service assumes that an unknown send is
+/// over.
 pub const SETTLES_AFTER: Duration = Duration::from_millis(5700);
 /// `BOOKING_KEY_RETENTION` of a booking system that forgets keys.
 pub const REMEMBERED_MS: u64 = 7000;

@@ -1,4 +1,5 @@
-//! What the four worlds of a storm share: their start and end, and the PostgreSQL server with its faults.
+//! What the four worlds of a storm share: their start and end, and the PostgreSQL server with its
+//! faults.
 
 use std::sync::Arc;
 
@@ -17,19 +18,24 @@ pub struct Shared {
 }
 
 impl Shared {
-    pub fn new(worlds: usize, server: Option<Arc<PrivateServer>>, fault_limit: Arc<FaultLimit>) -> Self {
+    pub fn new(
+        worlds: usize,
+        server: Option<Arc<PrivateServer>>,
+        fault_limit: Arc<FaultLimit>,
+    ) -> Self {
         let ledgers = (0..worlds).map(|_| Arc::new(Ledger::new())).collect();
         Self { server, ledgers, fault_limit, barrier: Barrier::new(worlds) }
     }
 
-    /// Waits until every world has reached this point. A fault of the shared server must not hit a world during its
-    /// setup or its final checks.
+    /// Waits until every world has reached this point. A fault of the shared server must not hit a
+    /// world during its setup or its final checks.
     pub async fn wait_for_all(&self) {
         self.barrier.wait().await;
     }
 }
 
-/// Counts the faults that have hit a process in all storms of a run, and holds the limit of `MAX_FAULTS`.
+/// Counts the faults that have hit a process in all storms of a run, and holds the limit of
+/// `MAX_FAULTS`.
 pub struct FaultLimit {
     hits: watch::Sender<u64>,
     limit: Option<u64>,

@@ -6,7 +6,9 @@ use super::common::dice::Dice;
 use super::common::proxy::{Disturbance, Proxy};
 use super::faults::{Damage, Fault, Side};
 use super::process::{Control, Process};
-use super::settings::{DEAF_MS, FULL_MS, HOLD_MS, LEASE_MS, PAUSE_MS, SILENCE_MS, SLEEP_MS, STEP_MS};
+use super::settings::{
+    DEAF_MS, FULL_MS, HOLD_MS, LEASE_MS, PAUSE_MS, SILENCE_MS, SLEEP_MS, STEP_MS,
+};
 use super::traps::Moment;
 use super::world::World;
 
@@ -17,16 +19,28 @@ const TAKEN_OVER: Duration = Duration::from_secs(12);
 
 /// Runs one fault. Returns false if it hit no process.
 pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
-    // A server without responses from its database serves no requests, so only `jobs` processes are interesting.
-    let choice: Vec<_> = world.processes.iter().filter(|process| fault != Fault::Deaf || process.port.is_none()).collect();
+    // A server without responses from its database serves no requests, so only `jobs` processes are
+    // interesting.
+    let choice: Vec<_> = world
+        .processes
+        .iter()
+        .filter(|process| fault != Fault::Deaf || process.port.is_none())
+        .collect();
     let process = *dice.one_of(&choice);
     let hold = Duration::from_millis(dice.between(HOLD_MS.0, HOLD_MS.1));
     let mut length = |(least, most)| Duration::from_millis(dice.between(least, most));
     // These faults wait for their moment and record the trouble themselves.
-    let waits_for_moment = matches!(fault, Fault::LateRefusal | Fault::CutWhenBooked | Fault::SilentWhileTrying | Fault::Gateway);
+    let waits_for_moment = matches!(
+        fault,
+        Fault::LateRefusal | Fault::CutWhenBooked | Fault::SilentWhileTrying | Fault::Gateway
+    );
     let affected = (!fault.hits_all()).then_some(process.name.as_str());
-    let _troubles: Vec<_> =
-        world.ledgers_of(fault).iter().filter(|_| !waits_for_moment).map(|ledger| ledger.troubles.begin(fault.kind(), affected)).collect();
+    let _troubles: Vec<_> = world
+        .ledgers_of(fault)
+        .iter()
+        .filter(|_| !waits_for_moment)
+        .map(|ledger| ledger.troubles.begin(fault.kind(), affected))
+        .collect();
     match (fault, process.database_link.as_ref()) {
         (Fault::Kill | Fault::Stop | Fault::Pause, _) => {
             let pause = length(PAUSE_MS);
@@ -46,7 +60,9 @@ pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
             true
         }
         (Fault::Silence, Some(proxy)) => proxy.disturb(Disturbance::Hold, length(SILENCE_MS)).await,
-        (Fault::Deaf, Some(proxy)) => proxy.disturb(Disturbance::HoldResponses, length(DEAF_MS)).await,
+        (Fault::Deaf, Some(proxy)) => {
+            proxy.disturb(Disturbance::HoldResponses, length(DEAF_MS)).await
+        }
         (Fault::LateRefusal, Some(_)) => refuse_late(world).await,
         (Fault::CutWhenBooked, Some(_)) => cut_when_booked(world).await,
         (Fault::SilentWhileTrying, Some(_)) => silence_while_trying(world).await,
@@ -54,7 +70,9 @@ pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
         (Fault::Lock, _) => world.database.block_writes(hold * 3).await,
         (Fault::Sessions, _) => world.database.end_sessions().await,
         (Fault::Restart, _) => match &world.shared.server {
-            Some(server) => server.restart(if dice.percent(50) { "fast" } else { "immediate" }, hold).await,
+            Some(server) => {
+                server.restart(if dice.percent(50) { "fast" } else { "immediate" }, hold).await
+            }
             None => false,
         },
         (Fault::Full, _) => fill_the_disk(world, length(FULL_MS)).await,
@@ -74,8 +92,12 @@ pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
             }
             vanishes
         }
-        (Fault::Wire(Side::Booking, damage), _) => disturb_proxy(&process.booking_link, damage, hold).await,
-        (Fault::Wire(Side::Database, damage), Some(proxy)) => disturb_proxy(proxy, damage, hold).await,
+        (Fault::Wire(Side::Booking, damage), _) => {
+            disturb_proxy(&process.booking_link, damage, hold).await
+        }
+        (Fault::Wire(Side::Database, damage), Some(proxy)) => {
+            disturb_proxy(proxy, damage, hold).await
+        }
         (_, None) => false,
     }
 }
@@ -99,14 +121,16 @@ async fn disturb_process(control: &Control<'_>, fault: Fault, hold: Duration, pa
     }
 }
 
-/// The worker stores a refusal after its lease has lapsed. The database must reject this. Otherwise the refusal would
-/// complete a key that another worker is just booking.
+/// The worker stores a refusal after its lease has lapsed. The database must reject this. Otherwise
+/// the refusal would complete a key that another worker is just booking.
 async fn refuse_late(world: &World) -> bool {
     // Without deduplication and lookup, nothing is sent again, so the moment never comes.
     if world.needs_operator() {
         return false;
     }
-    let Some(caught) = world.booking.traps().wait(Moment::Refused, SOON).await else { return false };
+    let Some(caught) = world.booking.traps().wait(Moment::Refused, SOON).await else {
+        return false;
+    };
     let Some((process, proxy)) = database_proxy(world, &caught.process) else { return false };
     let _trouble = world.ledger.troubles.begin(Fault::LateRefusal.kind(), Some(&process.name));
     let sent_again = async {
@@ -114,7 +138,9 @@ async fn refuse_late(world: &World) -> bool {
         drop(caught);
         world.booking.traps().wait(Moment::Sent { reference }, TAKEN_OVER).await
     };
-    let Some(another) = proxy.disturb_until(Disturbance::Hold, sent_again).await else { return false };
+    let Some(another) = proxy.disturb_until(Disturbance::Hold, sent_again).await else {
+        return false;
+    };
     // Give the first worker time to store the refusal before the second one gets a response.
     tokio::time::sleep(Duration::from_millis(500)).await;
     another.is_some()
@@ -130,12 +156,15 @@ async fn cut_when_booked(world: &World) -> bool {
     true
 }
 
-/// The worker cannot renew its lease. It must stop sending when the lease lapses (`lease.rs` checks this), even before
-/// `ANSWER_WITHIN`.
+/// The worker cannot renew its lease. It must stop sending when the lease lapses (`lease.rs` checks
+/// this), even before `ANSWER_WITHIN`.
 async fn silence_while_trying(world: &World) -> bool {
-    let Some(caught) = world.booking.traps().wait(Moment::Unknown, SOON).await else { return false };
+    let Some(caught) = world.booking.traps().wait(Moment::Unknown, SOON).await else {
+        return false;
+    };
     let Some((process, proxy)) = database_proxy(world, &caught.process) else { return false };
-    let _trouble = world.ledger.troubles.begin(Fault::SilentWhileTrying.kind(), Some(&process.name));
+    let _trouble =
+        world.ledger.troubles.begin(Fault::SilentWhileTrying.kind(), Some(&process.name));
     let reference = caught.reference.clone();
     world.booking.set_out_of_order(&reference, true);
     let trying = async {
@@ -162,7 +191,8 @@ async fn hide_behind_a_gateway(world: &World) -> bool {
 async fn fill_the_disk(world: &World, length: Duration) -> bool {
     let Some(_disk) = world.take_disk() else { return false };
     // This fails for a process that has ended, which does not matter.
-    let set_full = |full| world.processes.iter().for_each(|process| _ = process.process.set_disk_full(full));
+    let set_full =
+        |full| world.processes.iter().for_each(|process| _ = process.process.set_disk_full(full));
     set_full(true);
     tokio::time::sleep(length).await;
     set_full(false);

@@ -12,7 +12,8 @@ pub enum Moment {
     Booked,
     /// A process is about to learn that a scarce item is sold out.
     Refused,
-    /// A send had no effect, but its outcome will stay unknown to the process, which may send again.
+    /// A send had no effect, but its outcome will stay unknown to the process, which may send
+    /// again.
     Unknown,
     /// A process has booked, but the response will be lost.
     Lost,
@@ -48,7 +49,14 @@ impl Traps {
         };
         let Some((_, sender)) = waiting else { return };
         let (resume, resumed) = oneshot::channel();
-        if sender.send(Caught { reference: reference.to_owned(), process: process.to_owned(), _resume: resume }).is_ok() {
+        if sender
+            .send(Caught {
+                reference: reference.to_owned(),
+                process: process.to_owned(),
+                _resume: resume,
+            })
+            .is_ok()
+        {
             let _ = tokio::time::timeout(Duration::from_secs(1), resumed).await;
         }
     }

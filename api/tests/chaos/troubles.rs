@@ -1,4 +1,5 @@
-//! Records which faults hit which process and when. The checks use this to ignore what a fault explains.
+//! Records which faults hit which process and when. The checks use this to ignore what a fault
+//! explains.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
@@ -6,7 +7,8 @@ use std::time::{Duration, Instant};
 /// How a fault affects a process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
-    /// The process is paused or dead, its connection to the booking system is disturbed, or the machine has stalled.
+    /// The process is paused or dead, its connection to the booking system is disturbed, or the
+    /// machine has stalled.
     /// Its sends may arrive late.
     Sending,
     /// The process cannot reach its database.
@@ -36,19 +38,29 @@ pub struct Lasting<'a>(&'a Troubles, usize);
 impl Troubles {
     pub fn begin(&self, kind: Kind, affected: Option<&str>) -> Lasting<'_> {
         let mut all = self.0.lock().unwrap();
-        all.push(Trouble { kind, affected: affected.map(str::to_owned), from: Instant::now(), to: None });
+        all.push(Trouble {
+            kind,
+            affected: affected.map(str::to_owned),
+            from: Instant::now(),
+            to: None,
+        });
         Lasting(self, all.len() - 1)
     }
 
     /// Whether one of these kinds hit the process in this period.
     pub fn hit(&self, kinds: &[Kind], process: &str, from: Instant, to: Instant) -> bool {
         let overlaps = |t: &Trouble| t.from <= to && t.to.is_none_or(|end| end >= from);
-        let hits_process = |t: &Trouble| t.affected.as_deref().is_none_or(|affected| affected == process);
-        self.0.lock().unwrap().iter().any(|t| kinds.contains(&t.kind) && hits_process(t) && overlaps(t))
+        let hits_process =
+            |t: &Trouble| t.affected.as_deref().is_none_or(|affected| affected == process);
+        self.0
+            .lock()
+            .unwrap()
+            .iter()
+            .any(|t| kinds.contains(&t.kind) && hits_process(t) && overlaps(t))
     }
 
-    /// Records when the machine stalls, because then the processes stall, too. Passes every delay to `report` and never
-    /// returns.
+    /// Records when the machine stalls, because then the processes stall, too. Passes every delay
+    /// to `report` and never returns.
     pub async fn watch_for_stalls(&self, report: impl Fn(Duration)) {
         const TICK: Duration = Duration::from_millis(50);
         const STALL: Duration = Duration::from_millis(150);
@@ -58,7 +70,12 @@ impl Troubles {
             let late = from.elapsed().saturating_sub(TICK);
             if late > STALL {
                 let to = Some(Instant::now());
-                self.0.lock().unwrap().push(Trouble { kind: Kind::Sending, affected: None, from, to });
+                self.0.lock().unwrap().push(Trouble {
+                    kind: Kind::Sending,
+                    affected: None,
+                    from,
+                    to,
+                });
             }
             report(late);
         }

@@ -1,5 +1,5 @@
-//! A world consists of a database, a booking system, several processes of the service, and callers. It goes through a
-//! storm of faults, a quiet time, and the final checks.
+//! A world consists of a database, a booking system, several processes of the service, and callers.
+//! It goes through a storm of faults, a quiet time, and the final checks.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -23,8 +23,8 @@ use super::process::{Commits, Process};
 use super::shared::Shared;
 use super::{caller, operator, oracle, settings};
 
-/// How long callers and jobs may take to settle everything after the storm. This is a multiple of the storm, because
-/// the pauses between rechecks grow and the machine may be slow.
+/// How long callers and jobs may take to settle everything after the storm. This is a multiple of
+/// the storm, because the pauses between rechecks grow and the machine may be slow.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(150);
 const CALLERS: u64 = 16;
 
@@ -50,29 +50,55 @@ pub struct World {
 
 impl World {
     /// Starts everything. The faults begin later.
-    pub async fn create(engine: Engine, mode: Mode, seed: u64, ledger: &Arc<Ledger>, shared: &Arc<Shared>, has_clocks: bool) -> Self {
+    pub async fn create(
+        engine: Engine,
+        mode: Mode,
+        seed: u64,
+        ledger: &Arc<Ledger>,
+        shared: &Arc<Shared>,
+        has_clocks: bool,
+    ) -> Self {
         let folder = TempDir::with_prefix("reservation-chaos-").expect("a folder");
         let (ledger, shared) = (Arc::clone(ledger), Arc::clone(shared));
-        let database = Arc::new(Database::create(engine, folder.path(), shared.server.as_deref(), has_clocks).await);
+        let database = Arc::new(
+            Database::create(engine, folder.path(), shared.server.as_deref(), has_clocks).await,
+        );
         let booking = BookingSystem::new(mode, seed, Arc::clone(&ledger), Arc::clone(&database));
         let mut dice = Dice::of(seed, "world");
         let (servers, jobs) = (dice.between(2, 3), dice.between(1, 2));
         let rebooks = dice.percent(50);
-        let wall_clock = (has_clocks && engine == Engine::Postgres).then(|| Clock::new(folder.path(), "wall-clock"));
+        let wall_clock = (has_clocks && engine == Engine::Postgres)
+            .then(|| Clock::new(folder.path(), "wall-clock"));
         let mut processes = Vec::new();
         for (program, count) in [("api", servers), ("jobs", jobs)] {
             for number in 1..=count {
-                processes.push(start(program, number, (mode, rebooks), &database, &booking, wall_clock.as_ref(), folder.path()).await);
+                processes.push(
+                    start(
+                        program,
+                        number,
+                        (mode, rebooks),
+                        &database,
+                        &booking,
+                        wall_clock.as_ref(),
+                        folder.path(),
+                    )
+                    .await,
+                );
             }
         }
         let link = booking.listen("operator").await;
-        let mut settings_of_operator =
-            settings::for_process(mode, rebooks, link.rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or_default());
+        let mut settings_of_operator = settings::for_process(
+            mode,
+            rebooks,
+            link.rsplit(':').next().and_then(|port| port.parse().ok()).unwrap_or_default(),
+        );
         settings_of_operator.insert("DATABASE_URL".into(), database.url(None));
         if let Some(clock) = &database.clock {
-            settings_of_operator.extend(clock.environment().map(|(name, value)| (name.to_owned(), value)));
+            settings_of_operator
+                .extend(clock.environment().map(|(name, value)| (name.to_owned(), value)));
         }
-        let (calm_since, settled_after, longest_stall_ms) = (OnceLock::new(), OnceLock::new(), AtomicU64::default());
+        let (calm_since, settled_after, longest_stall_ms) =
+            (OnceLock::new(), OnceLock::new(), AtomicU64::default());
         let disk = tokio::sync::Mutex::default();
         Self {
             seed,
@@ -99,7 +125,9 @@ impl World {
             () = self.keep_alive() => {}
             () = operator::run(self) => {}
             () = self.ledger.troubles.watch_for_stalls(|late| {
-                self.longest_stall_ms.fetch_max(u64::try_from(late.as_millis()).unwrap_or(u64::MAX), Ordering::Relaxed);
+                self.longest_stall_ms.fetch_max(
+                    u64::try_from(late.as_millis()).unwrap_or(u64::MAX), Ordering::Relaxed
+                );
             }) => {}
         }
         let _ = self.settled_after.set(self.ledger.started.elapsed());
@@ -124,7 +152,10 @@ impl World {
         };
         tokio::join!(clock, faults::run(self, kinds));
         self.shared.wait_for_all().await;
-        futures_util::future::join_all(self.servers().map(|(name, port)| caller::expect_new_reservation(self, name, port))).await;
+        futures_util::future::join_all(
+            self.servers().map(|(name, port)| caller::expect_new_reservation(self, name, port)),
+        )
+        .await;
         for ended in callers.await {
             ended.expect("a caller does not panic");
         }
@@ -136,7 +167,11 @@ impl World {
 
     /// The ledgers of all worlds that a fault hits.
     pub fn ledgers_of(&self, fault: Fault) -> &[Arc<Ledger>] {
-        if fault.hits_all_worlds(self.database.engine) { &self.shared.ledgers } else { std::slice::from_ref(&self.ledger) }
+        if fault.hits_all_worlds(self.database.engine) {
+            &self.shared.ledgers
+        } else {
+            std::slice::from_ref(&self.ledger)
+        }
     }
 
     /// The clock of the database, if it can be changed.
@@ -159,7 +194,9 @@ impl World {
     }
 
     fn time_left(&self) -> Duration {
-        self.calm_since.get().map_or(SETTLE_TIMEOUT, |since| SETTLE_TIMEOUT.saturating_sub(since.elapsed()))
+        self.calm_since
+            .get()
+            .map_or(SETTLE_TIMEOUT, |since| SETTLE_TIMEOUT.saturating_sub(since.elapsed()))
     }
 
     /// Whether only an operator could settle an unknown outcome. The test has no operator.
@@ -191,7 +228,11 @@ impl World {
         self.processes.iter().for_each(Process::shut_down);
         self.database.remove().await;
         if std::env::var_os("KEEP_LOGS").is_some() || !self.ledger.violations().is_empty() {
-            let kept = std::env::temp_dir().join(format!("chaos-logs-{}-{}", std::process::id(), self.seed));
+            let kept = std::env::temp_dir().join(format!(
+                "chaos-logs-{}-{}",
+                std::process::id(),
+                self.seed
+            ));
             if std::fs::rename(self.folder.path(), &kept).is_ok() {
                 println!("  logs: {}", kept.display());
             }
@@ -203,21 +244,26 @@ impl World {
         let names: Vec<_> = self.processes.iter().map(|process| process.name.as_str()).collect();
         let counted = |what| format!("  {what}: {}", self.ledger.summary(what));
         let mut lines = vec![format!(
-            "BOOKING_IDEMPOTENT={deduplicates}{} BOOKING_LOOKUP={looks_up}, processes {}, settled after {:.1} s, longest stall {} ms",
+            "BOOKING_IDEMPOTENT={deduplicates}{} BOOKING_LOOKUP={looks_up}, processes {}, settled \
+             after {:.1} s, longest stall {} ms",
             if forgets { " (forgets)" } else { "" },
             names.join(" "),
             self.settled_after.get().map_or(f64::NAN, Duration::as_secs_f64),
             self.longest_stall_ms.load(Ordering::Relaxed),
         )];
         lines.push(format!("  capacity: {}", self.booking.describe_capacity()));
-        lines.extend(["faults", "checks", "responses", "booking system", "final states", "finalize retries"].map(counted));
+        lines.extend(
+            ["faults", "checks", "responses", "booking system", "final states", "finalize retries"]
+                .map(counted),
+        );
         for violation in self.ledger.violations() {
             lines.push(format!("  VIOLATION {violation}"));
         }
         lines.join("\n")
     }
 
-    /// Waits until every server is ready. Otherwise returns the name and the last log lines of one that is not.
+    /// Waits until every server is ready. Otherwise returns the name and the last log lines of one
+    /// that is not.
     async fn find_unready_server(&self, timeout: Duration) -> Option<String> {
         let end = Instant::now() + timeout;
         for process in &self.processes {
@@ -232,7 +278,8 @@ impl World {
         None
     }
 
-    /// Restarts processes that could not start because the database was down, as a supervisor would.
+    /// Restarts processes that could not start because the database was down, as a supervisor
+    /// would.
     async fn keep_alive(&self) {
         loop {
             for process in &self.processes {
@@ -249,8 +296,15 @@ impl World {
 }
 
 async fn is_ready(port: u16) -> bool {
-    let ask = Intent { method: "GET", target: "/health/ready".into(), key: None, if_match: None, body: String::new() };
-    let reply = tokio::time::timeout(Duration::from_secs(5), caller::exchange(port, &ask, "")).await;
+    let ask = Intent {
+        method: "GET",
+        target: "/health/ready".into(),
+        key: None,
+        if_match: None,
+        body: String::new(),
+    };
+    let reply =
+        tokio::time::timeout(Duration::from_secs(5), caller::exchange(port, &ask, "")).await;
     matches!(reply, Ok(Ok(reply)) if reply.status == 200)
 }
 
@@ -278,8 +332,19 @@ async fn start(
     let port = (program == "api").then(free_port);
     if let Some(port) = port {
         settings.insert("LISTEN".into(), format!("127.0.0.1:{port}"));
-        settings.insert("SCHEDULER".into(), if name == settings::WITH_EMBEDDED_JOBS { "embedded" } else { "off" }.into());
+        settings.insert(
+            "SCHEDULER".into(),
+            if name == settings::WITH_EMBEDDED_JOBS { "embedded" } else { "off" }.into(),
+        );
     }
     let program = Program::new(process::binary(program), settings, folder, &name);
-    Process { name, process: process::Process::start(program), port, database_link, commits, booking_link, is_taken: AtomicBool::default() }
+    Process {
+        name,
+        process: process::Process::start(program),
+        port,
+        database_link,
+        commits,
+        booking_link,
+        is_taken: AtomicBool::default(),
+    }
 }

@@ -1,5 +1,5 @@
-//! A wall clock of its own for a process. Its monotonic clocks stay right, unless `FAST_BOOT_CLOCK` is set: then the clock of leases and
-//! time limits counts a second for every microsecond.
+//! A wall clock of its own for a process. Its monotonic clocks stay right, unless `FAST_BOOT_CLOCK`
+//! is set: then the clock of leases and time limits counts a second for every microsecond.
 
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
@@ -7,8 +7,10 @@ use std::process::Command;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-/// Reads `since then speed` from `$CLOCK_FILE`: at the real time `since` it shows `then`, and it runs so many times as fast. All are milliseconds.
-/// Programs also ask for the time while they handle a signal, where only plain system calls are safe.
+/// Reads `since then speed` from `$CLOCK_FILE`: at the real time `since` it shows `then`, and it
+/// runs so many times as fast. All are milliseconds.
+/// Programs also ask for the time while they handle a signal, where only plain system calls are
+/// safe.
 const LIBRARY: &str = r#"
 #define _GNU_SOURCE
 #include <dlfcn.h>
@@ -57,9 +59,14 @@ pub struct Clock {
 impl Clock {
     /// Its files begin with this name.
     pub fn new(folder: &Path, name: &str) -> Self {
-        let (source, library) = (folder.join(format!("{name}.c")), folder.join(format!("{name}.so")));
+        let (source, library) =
+            (folder.join(format!("{name}.c")), folder.join(format!("{name}.so")));
         std::fs::write(&source, LIBRARY).unwrap();
-        let built = Command::new("cc").args(["-w", "-shared", "-fPIC", "-o"]).args([&library, &source]).arg("-ldl").status();
+        let built = Command::new("cc")
+            .args(["-w", "-shared", "-fPIC", "-o"])
+            .args([&library, &source])
+            .arg("-ldl")
+            .status();
         assert!(built.expect("a C compiler, which Rust needs too").success());
         let clock = Self { library, file: folder.join(name), offset_ms: AtomicI64::new(0) };
         clock.set(0);
@@ -78,7 +85,8 @@ impl Clock {
 
     /// Begins at this time and runs so many times as fast.
     pub fn run(&self, from: SystemTime, speed: u32) {
-        let [since, then] = [UNIX_EPOCH.elapsed(), from.duration_since(UNIX_EPOCH)].map(|at| at.expect("after 1970").as_millis() as i64);
+        let [since, then] = [UNIX_EPOCH.elapsed(), from.duration_since(UNIX_EPOCH)]
+            .map(|at| at.expect("after 1970").as_millis() as i64);
         self.write(since, then, speed);
     }
 
@@ -91,15 +99,24 @@ impl Clock {
 
     /// The environment variables for a process with this clock.
     pub fn environment(&self) -> [(&'static str, String); 2] {
-        [("LD_PRELOAD", self.library.display().to_string()), ("CLOCK_FILE", self.file.display().to_string())]
+        [
+            ("LD_PRELOAD", self.library.display().to_string()),
+            ("CLOCK_FILE", self.file.display().to_string()),
+        ]
     }
 
     /// Creates a script that starts a program with this clock.
     pub fn wrapper_of(&self, program: &Path) -> PathBuf {
         let wrapper = self.file.with_extension("sh");
-        let environment = self.environment().map(|(name, value)| format!("{name}='{value}'")).join(" ");
-        std::fs::write(&wrapper, format!("#!/bin/sh\nexec env {environment} '{}' \"$@\"\n", program.display())).expect("a wrapper");
-        std::fs::set_permissions(&wrapper, std::fs::Permissions::from_mode(0o755)).expect("a wrapper that runs");
+        let environment =
+            self.environment().map(|(name, value)| format!("{name}='{value}'")).join(" ");
+        std::fs::write(
+            &wrapper,
+            format!("#!/bin/sh\nexec env {environment} '{}' \"$@\"\n", program.display()),
+        )
+        .expect("a wrapper");
+        std::fs::set_permissions(&wrapper, std::fs::Permissions::from_mode(0o755))
+            .expect("a wrapper that runs");
         wrapper
     }
 }

@@ -2,7 +2,10 @@
 
 use std::path::Path;
 
-use sea_orm::{ConnectOptions, ConnectionTrait, Database as Sea, DatabaseConnection, DbBackend, DbErr, QueryResult, Statement};
+use sea_orm::{
+    ConnectOptions, ConnectionTrait, Database as Sea, DatabaseConnection, DbBackend, DbErr,
+    QueryResult, Statement,
+};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Engine {
@@ -38,18 +41,26 @@ impl Database {
     /// Creates a file in the folder, or a database on the server that `TEST_DATABASE_URL` names.
     pub async fn create(engine: Engine, folder: &Path) -> Self {
         match engine {
-            Engine::Sqlite => {
-                Self { engine, server: format!("sqlite://{}", folder.join("reservations.db").display()), name: String::new() }
-            }
+            Engine::Sqlite => Self {
+                engine,
+                server: format!("sqlite://{}", folder.join("reservations.db").display()),
+                name: String::new(),
+            },
             Engine::Postgres => Self::create_on(server_of_the_run()).await,
         }
     }
 
     /// Creates a database on this PostgreSQL server.
     pub async fn create_on(server: String) -> Self {
-        let database = Self { engine: Engine::Postgres, server, name: format!("test_{}", uuid::Uuid::new_v4().simple()) };
+        let database = Self {
+            engine: Engine::Postgres,
+            server,
+            name: format!("test_{}", uuid::Uuid::new_v4().simple()),
+        };
         // A template with open connections cannot be copied. Nobody can connect to template0.
-        database.run_as_admin(&format!("CREATE DATABASE {} TEMPLATE template0", database.name)).await;
+        database
+            .run_as_admin(&format!("CREATE DATABASE {} TEMPLATE template0", database.name))
+            .await;
         database
     }
 
@@ -92,7 +103,9 @@ impl Database {
     }
 
     pub async fn connect(&self) -> DatabaseConnection {
-        self.try_connect().await.unwrap_or_else(|e| panic!("the test cannot connect to {}: {e}", self.server))
+        self.try_connect()
+            .await
+            .unwrap_or_else(|e| panic!("the test cannot connect to {}: {e}", self.server))
     }
 
     /// Runs SQL that the service itself never runs.
@@ -104,7 +117,8 @@ impl Database {
 
     pub async fn try_rows(&self, sql: &str) -> Result<Vec<QueryResult>, DbErr> {
         let connection = self.try_connect().await?;
-        let rows = connection.query_all_raw(Statement::from_string(self.engine.backend(), sql)).await;
+        let rows =
+            connection.query_all_raw(Statement::from_string(self.engine.backend(), sql)).await;
         let _ = connection.close().await;
         rows
     }
@@ -139,8 +153,14 @@ pub async fn open(url: &str) -> Result<DatabaseConnection, DbErr> {
 /// `postgres://user:password@host:port`.
 fn server_of_the_run() -> String {
     let url = std::env::var("TEST_DATABASE_URL").ok().filter(|url| !url.is_empty());
-    let url = url.expect("PostgreSQL needs TEST_DATABASE_URL: run it as '.ci/with-postgres cargo test --workspace' (make does)");
+    let url = url.expect(
+        "PostgreSQL needs TEST_DATABASE_URL: run it as '.ci/with-postgres cargo test --workspace' \
+         (make does)",
+    );
     let (scheme, rest) = url.split_once("://").expect("TEST_DATABASE_URL is an address");
-    assert!(rest.contains('@'), "TEST_DATABASE_URL must look like postgres://user@host:port/postgres");
+    assert!(
+        rest.contains('@'),
+        "TEST_DATABASE_URL must look like postgres://user@host:port/postgres"
+    );
     format!("{scheme}://{}", rest.split('/').next().expect("a server"))
 }

@@ -1,4 +1,5 @@
-//! Repeatable random numbers. Each purpose has its own dice, so the order of events does not change the results.
+//! Repeatable random numbers. Each purpose has its own dice, so the order of events does not change
+//! the results.
 
 /// `SplitMix64`. A fixed algorithm keeps old seeds valid.
 #[derive(Clone)]
@@ -8,7 +9,9 @@ impl Dice {
     /// Creates the dice for one purpose.
     pub fn of(seed: u64, purpose: &str) -> Self {
         // FNV-1a
-        let hash = purpose.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3));
+        let hash = purpose.bytes().fold(0xcbf2_9ce4_8422_2325_u64, |hash, byte| {
+            (hash ^ u64::from(byte)).wrapping_mul(0x0100_0000_01b3)
+        });
         let mut dice = Self(seed ^ hash);
         dice.roll();
         dice

@@ -1,4 +1,5 @@
-//! Accepts connections for mocks of booking systems, gateways, collectors and receivers of webhooks. A mock only says how it answers.
+//! Accepts connections for mocks of booking systems, gateways, collectors and receivers of
+//! webhooks. A mock only says how it answers.
 
 use std::sync::{Arc, Mutex};
 
@@ -9,7 +10,10 @@ use super::wait::eventually;
 use super::wire::Wire;
 
 /// Serves on a new port until the test ends, and returns the port.
-pub async fn serve<S: Clone + Send + 'static, F: Future<Output = ()> + Send + 'static>(state: &S, answer: fn(S, Wire) -> F) -> u16 {
+pub async fn serve<S: Clone + Send + 'static, F: Future<Output = ()> + Send + 'static>(
+    state: &S,
+    answer: fn(S, Wire) -> F,
+) -> u16 {
     Server::default().open(0, state, answer).await
 }
 
@@ -32,7 +36,10 @@ impl Server {
         F: Future<Output = ()> + Send + 'static,
     {
         // A process that another test is starting holds copies of our closed sockets for a moment.
-        let listener = eventually("the port is free", move || async move { TcpListener::bind(("127.0.0.1", port)).await.ok() }).await;
+        let listener = eventually("the port is free", move || async move {
+            TcpListener::bind(("127.0.0.1", port)).await.ok()
+        })
+        .await;
         let port = listener.local_addr().expect("an address").port();
         let (tasks, state) = (Arc::clone(&self.0), state.clone());
         let listening = tokio::spawn(async move {

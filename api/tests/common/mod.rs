@@ -1,4 +1,5 @@
-//! What the black-box tests, the storms and the benchmarks share: our programs, their databases, and what is between them.
+//! What the black-box tests, the storms and the benchmarks share: our programs, their databases,
+//! and what is between them.
 #![expect(dead_code, reason = "each of these programs uses another part")]
 
 pub mod backlog;

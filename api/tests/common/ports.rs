@@ -22,14 +22,17 @@ pub fn free_port() -> u16 {
     panic!("no free port");
 }
 
-/// The port of a killed server is free for a moment. If another test run took it, callers would reach the wrong server. So each run reserves a
-/// block of ports by listening on the first one.
+/// The port of a killed server is free for a moment. If another test run took it, callers would
+/// reach the wrong server. So each run reserves a block of ports by listening on the first one.
 fn our_block() -> u16 {
     static GUARD: OnceLock<(u16, TcpListener)> = OnceLock::new();
     let (first, _) = GUARD.get_or_init(|| {
         let start = (std::process::id() % u32::from(BLOCKS)) as u16;
         let blocks = (0..BLOCKS).map(|n| FIRST + (start + n) % BLOCKS * BLOCK);
-        blocks.into_iter().find_map(|first| Some((first, listen(first)?))).expect("a free block of ports")
+        blocks
+            .into_iter()
+            .find_map(|first| Some((first, listen(first)?)))
+            .expect("a free block of ports")
     });
     *first
 }

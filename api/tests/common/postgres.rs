@@ -1,10 +1,12 @@
-//! A private PostgreSQL server that a test can stop and start, unlike the shared server of the test run.
+//! A private PostgreSQL server that a test can stop and start, unlike the shared server of the test
+//! run.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use tempfile::TempDir;
 
-/// The server programs. They refuse to run as root, so `owner` names another user if the tests run as root.
+/// The server programs. They refuse to run as root, so `owner` names another user if the tests run
+/// as root.
 #[derive(Clone)]
 pub struct Programs {
     folder: PathBuf,
@@ -12,16 +14,24 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Finds the newest version on this machine in the same way as `.ci/with-postgres`. Debian keeps them out of PATH.
+    /// Finds the newest version on this machine in the same way as `.ci/with-postgres`. Debian
+    /// keeps them out of PATH.
     pub fn find() -> Option<Self> {
         let run = |command: &str| {
             let output = Command::new("sh").args(["-c", command]).output().expect("a shell");
             String::from_utf8_lossy(&output.stdout).trim().to_owned()
         };
-        let newest = run("find /usr/lib/postgresql/*/bin -name initdb 2>/dev/null | sort -V | tail -n 1");
-        let initdb = if newest.is_empty() { run("readlink -f \"$(command -v initdb)\" 2>/dev/null") } else { newest };
+        let newest =
+            run("find /usr/lib/postgresql/*/bin -name initdb 2>/dev/null | sort -V | tail -n 1");
+        let initdb = if newest.is_empty() {
+            run("readlink -f \"$(command -v initdb)\" 2>/dev/null")
+        } else {
+            newest
+        };
         let folder = Path::new(&initdb).parent().filter(|_| !initdb.is_empty())?.to_owned();
-        let owner = (run("id -u") == "0").then(|| if run("id -u postgres 2>/dev/null").is_empty() { "nobody" } else { "postgres" }.into());
+        let owner = (run("id -u") == "0").then(|| {
+            if run("id -u postgres 2>/dev/null").is_empty() { "nobody" } else { "postgres" }.into()
+        });
         Some(Self { folder, owner })
     }
 
@@ -29,7 +39,8 @@ impl Programs {
     pub fn owned_folder(&self, prefix: &str) -> TempDir {
         let folder = TempDir::with_prefix(prefix).expect("a folder");
         if let Some(owner) = &self.owner {
-            let status = Command::new("chown").arg(owner).arg(folder.path()).status().expect("chown runs");
+            let status =
+                Command::new("chown").arg(owner).arg(folder.path()).status().expect("chown runs");
             assert!(status.success(), "the folder cannot be given to {owner}");
         }
         folder
@@ -69,13 +80,40 @@ pub struct Server {
 
 impl Server {
     /// Describes a server whose data will be in `folder/name`. It creates and starts nothing.
-    pub fn new(programs: &Programs, folder: &Path, name: &str, port: u16, connections: u16) -> Self {
-        Self { programs: programs.clone(), folder: folder.join(name), port, connections, wrapper: None }
+    pub fn new(
+        programs: &Programs,
+        folder: &Path,
+        name: &str,
+        port: u16,
+        connections: u16,
+    ) -> Self {
+        Self {
+            programs: programs.clone(),
+            folder: folder.join(name),
+            port,
+            connections,
+            wrapper: None,
+        }
     }
 
     /// Creates an empty cluster.
     pub async fn init(&self) {
-        self.run("initdb", &["-D", &self.data(), "-U", "postgres", "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync"]).await;
+        self.run(
+            "initdb",
+            &[
+                "-D",
+                &self.data(),
+                "-U",
+                "postgres",
+                "-A",
+                "trust",
+                "-E",
+                "UTF8",
+                "--locale=C",
+                "--no-sync",
+            ],
+        )
+        .await;
     }
 
     pub fn data(&self) -> String {
@@ -89,7 +127,8 @@ impl Server {
     /// Starts the server and waits until it accepts connections.
     pub async fn start(&self) {
         let options = format!(
-            "-p {} -c listen_addresses=127.0.0.1 -c unix_socket_directories='' -c max_connections={} -c fsync=off -c full_page_writes=off",
+            "-p {} -c listen_addresses=127.0.0.1 -c unix_socket_directories='' -c \
+             max_connections={} -c fsync=off -c full_page_writes=off",
             self.port, self.connections
         );
         let (data, log) = (self.data(), self.log());
@@ -100,8 +139,8 @@ impl Server {
         self.run("pg_ctl", &arguments).await;
     }
 
-    /// Stops the server. `fast` ends all sessions and writes everything. `immediate` is like a crash, so the next start
-    /// recovers.
+    /// Stops the server. `fast` ends all sessions and writes everything. `immediate` is like a
+    /// crash, so the next start recovers.
     pub async fn stop(&self, mode: &str) {
         self.run("pg_ctl", &["-D", &self.data(), "-m", mode, "-w", "stop"]).await;
     }
@@ -111,8 +150,16 @@ impl Server {
         let mut command = self.programs.command(program);
         // The server outlives `pg_ctl` and would keep an inherited pipe open.
         let folder = self.folder.parent().expect("a parent folder");
-        command.args(arguments).current_dir(folder).stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        let status = tokio::task::spawn_blocking(move || command.status()).await.expect("no panic").expect("a program");
+        command
+            .args(arguments)
+            .current_dir(folder)
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null());
+        let status = tokio::task::spawn_blocking(move || command.status())
+            .await
+            .expect("no panic")
+            .expect("a program");
         let log = std::fs::read_to_string(self.log()).unwrap_or_default();
         assert!(status.success(), "{program} {arguments:?}: {status}\n{log}");
     }
@@ -127,6 +174,11 @@ impl Drop for Server {
         let mut command = self.programs.command("pg_ctl");
         let stop = command.args(["-D", &self.data(), "-m", "immediate", "-w", "stop"]);
         // This fails if the server has already stopped.
-        let _ = stop.current_dir("/").stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).status();
+        let _ = stop
+            .current_dir("/")
+            .stdin(Stdio::null())
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .status();
     }
 }

@@ -15,14 +15,27 @@ pub struct Program {
     pub shell: Option<String>,
     pub settings: BTreeMap<String, String>,
     pub folder: PathBuf,
-    /// What it writes to standard error. Its standard output is beside it, with the extension `out`.
+    /// What it writes to standard error. Its standard output is beside it, with the extension
+    /// `out`.
     pub log: PathBuf,
 }
 
 impl Program {
     /// The program runs in `folder` and writes to the file `label.log` there.
-    pub fn new(path: PathBuf, settings: BTreeMap<String, String>, folder: &Path, label: &str) -> Self {
-        Self { path, arguments: Vec::new(), shell: None, settings, folder: folder.to_owned(), log: folder.join(format!("{label}.log")) }
+    pub fn new(
+        path: PathBuf,
+        settings: BTreeMap<String, String>,
+        folder: &Path,
+        label: &str,
+    ) -> Self {
+        Self {
+            path,
+            arguments: Vec::new(),
+            shell: None,
+            settings,
+            folder: folder.to_owned(),
+            log: folder.join(format!("{label}.log")),
+        }
     }
 }
 
@@ -76,7 +89,11 @@ impl Process {
         // The process cannot be reaped meanwhile, so nobody else gets the signal.
         let mut child = self.child.lock().unwrap();
         let runs = child.try_wait().unwrap().is_none();
-        runs && Command::new("sh").args(["-c", &format!("kill -{name} {}", child.id())]).status().expect("a shell").success()
+        runs && Command::new("sh")
+            .args(["-c", &format!("kill -{name} {}", child.id())])
+            .status()
+            .expect("a shell")
+            .success()
     }
 
     pub fn has_exited(&self) -> bool {
@@ -87,7 +104,8 @@ impl Process {
         self.child.lock().unwrap().try_wait().unwrap()
     }
 
-    /// Simulates a full disk: none of its files may grow. This also applies after a restart. Returns false if the process has ended.
+    /// Simulates a full disk: none of its files may grow. This also applies after a restart.
+    /// Returns false if the process has ended.
     pub fn set_disk_full(&self, full: bool) -> bool {
         let child = self.child.lock().unwrap();
         self.disk_is_full.store(full, Ordering::SeqCst);
@@ -97,7 +115,13 @@ impl Process {
     /// The highest memory use so far, or `None` if the system does not report it.
     pub fn peak_memory_kib(&self) -> Option<u64> {
         let status = std::fs::read_to_string(format!("/proc/{}/status", self.id())).ok()?;
-        status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?.split_whitespace().next()?.parse().ok()
+        status
+            .lines()
+            .find_map(|line| line.strip_prefix("VmHWM:"))?
+            .split_whitespace()
+            .next()?
+            .parse()
+            .ok()
     }
 }
 
@@ -109,22 +133,31 @@ impl Drop for Process {
 
 fn limit_files(process: u32, full: bool) -> bool {
     let limit = if full { "--fsize=0:" } else { "--fsize=unlimited:" };
-    let set = Command::new("prlimit").args(["--pid", &process.to_string(), limit]).stderr(Stdio::null()).status();
+    let set = Command::new("prlimit")
+        .args(["--pid", &process.to_string(), limit])
+        .stderr(Stdio::null())
+        .status();
     set.expect("prlimit (Debian: util-linux)").success()
 }
 
-/// The path of one of our binaries, in the folder `PROGRAMS` of `make chaos` or else as built. Cargo provides only the path of `api`; the others
-/// are in the same folder.
+/// The path of one of our binaries, in the folder `PROGRAMS` of `make chaos` or else as built.
+/// Cargo provides only the path of `api`; the others are in the same folder.
 pub fn binary(name: &str) -> PathBuf {
     let built = Path::new(env!("CARGO_BIN_EXE_api")).with_file_name(name);
     let other = std::env::var_os("CHAOS_PROGRAMS").filter(|folder| !folder.is_empty());
     let path = other.map_or(built, |folder| Path::new(&folder).join(name));
-    assert!(path.exists(), "{} is missing: build the whole workspace with this profile first (make does)", path.display());
+    assert!(
+        path.exists(),
+        "{} is missing: build the whole workspace with this profile first (make does)",
+        path.display()
+    );
     path
 }
 
 fn run(program: &Program) -> Child {
-    let append = |path: &Path| File::options().create(true).append(true).open(path).expect("the log file opens");
+    let append = |path: &Path| {
+        File::options().create(true).append(true).open(path).expect("the log file opens")
+    };
     let mut command = match &program.shell {
         None => Command::new(&program.path),
         Some(line) => {
@@ -139,15 +172,22 @@ fn run(program: &Program) -> Child {
             command.env(name, value);
         }
     }
-    // As in a small container image, which has no CA certificates. Only the exporter of traces needs some, even for plain HTTP.
+    // As in a small container image, which has no CA certificates. Only the exporter of traces
+    // needs some, even for plain HTTP.
     if !program.settings.keys().any(|name| name.starts_with("OTEL_")) {
         command.env("SSL_CERT_FILE", "/dev/null");
     }
-    command.envs(&program.settings).stdin(Stdio::null()).stdout(append(&program.log.with_extension("out"))).stderr(append(&program.log));
+    command
+        .envs(&program.settings)
+        .stdin(Stdio::null())
+        .stdout(append(&program.log.with_extension("out")))
+        .stderr(append(&program.log));
     command.spawn().unwrap_or_else(|e| panic!("{} does not start: {e}", program.path.display()))
 }
 
 /// Reads `NAME=VALUE` from the command line of a benchmark.
 pub fn pair(text: &str) -> Result<(String, String), String> {
-    text.split_once('=').map(|(name, value)| (name.to_owned(), value.to_owned())).ok_or_else(|| "a name, = and a value".into())
+    text.split_once('=')
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .ok_or_else(|| "a name, = and a value".into())
 }

@@ -1,4 +1,5 @@
-//! A TCP proxy between a process and its database or the booking system. It can cut, delay, half close, drop and forget its traffic.
+//! A TCP proxy between a process and its database or the booking system. It can cut, delay, half
+//! close, drop and forget its traffic.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -41,7 +42,8 @@ pub enum Verdict {
     Keep,
 }
 
-/// Sees each piece of data of one connection before it is passed on. `is_request` tells its direction.
+/// Sees each piece of data of one connection before it is passed on. `is_request` tells its
+/// direction.
 pub type Inspector = Box<dyn FnMut(bool, &[u8]) -> Verdict + Send>;
 
 /// The proxy. Clones share it.
@@ -61,7 +63,8 @@ struct Inner {
     /// Connections with a lower number are forgotten.
     forgotten_below: watch::Sender<u64>,
     next_number: AtomicU64,
-    /// Set during a fault that lasts. Only one at a time is allowed, so that their delays do not add up.
+    /// Set during a fault that lasts. Only one at a time is allowed, so that their delays do not
+    /// add up.
     taken: AtomicBool,
 }
 
@@ -70,7 +73,10 @@ impl Proxy {
         Self::inspected(target, || Box::new(|_, _| Verdict::Pass)).await
     }
 
-    pub async fn inspected(target: String, inspector: impl Fn() -> Inspector + Send + Sync + 'static) -> Self {
+    pub async fn inspected(
+        target: String,
+        inspector: impl Fn() -> Inspector + Send + Sync + 'static,
+    ) -> Self {
         let proxy = Self(Arc::new(Inner {
             port: free_port(),
             target: Mutex::new(target),
@@ -96,14 +102,22 @@ impl Proxy {
         self.0.disturbance.send_replace(disturbance);
     }
 
-    /// Disturbs the traffic until `end` completes. Connections that lost data are cut afterwards. Returns `None` if another fault is active.
-    pub async fn disturb_until<T>(&self, disturbance: Disturbance, end: impl Future<Output = T>) -> Option<T> {
+    /// Disturbs the traffic until `end` completes. Connections that lost data are cut afterwards.
+    /// Returns `None` if another fault is active.
+    pub async fn disturb_until<T>(
+        &self,
+        disturbance: Disturbance,
+        end: impl Future<Output = T>,
+    ) -> Option<T> {
         if self.0.taken.swap(true, Ordering::SeqCst) {
             return None;
         }
         self.set(disturbance);
         let ended = end.await;
-        if !matches!(disturbance, Disturbance::Hold | Disturbance::HoldResponses | Disturbance::Slow(_)) {
+        if !matches!(
+            disturbance,
+            Disturbance::Hold | Disturbance::HoldResponses | Disturbance::Slow(_)
+        ) {
             self.cut();
         }
         self.set(Disturbance::None);
@@ -116,7 +130,8 @@ impl Proxy {
         self.disturb_until(disturbance, tokio::time::sleep(length)).await.is_some()
     }
 
-    /// Cuts open connections and refuses new ones for this long. Returns false if another fault is active.
+    /// Cuts open connections and refuses new ones for this long. Returns false if another fault is
+    /// active.
     pub async fn take_down(&self, length: Duration) -> bool {
         if self.0.taken.swap(true, Ordering::SeqCst) {
             return false;
@@ -128,7 +143,8 @@ impl Proxy {
         true
     }
 
-    /// Forgets the open connections, as a firewall or a failover does: they stay open and carry nothing. New ones work.
+    /// Forgets the open connections, as a firewall or a failover does: they stay open and carry
+    /// nothing. New ones work.
     pub fn forget(&self) {
         self.0.forgotten_below.send_replace(self.0.next_number.load(Ordering::SeqCst));
         self.0.forgotten.lock().unwrap().append(&mut self.0.connections.lock().unwrap());
@@ -172,7 +188,8 @@ impl Proxy {
         let proxy = self.clone();
         let listening = tokio::spawn(async move {
             while let Ok((client, _)) = listener.accept().await {
-                let (carrying, number) = (proxy.clone(), proxy.0.next_number.fetch_add(1, Ordering::SeqCst));
+                let (carrying, number) =
+                    (proxy.clone(), proxy.0.next_number.fetch_add(1, Ordering::SeqCst));
                 let task = tokio::spawn(async move { carrying.carry(client, number).await });
                 let mut connections = proxy.0.connections.lock().unwrap();
                 connections.retain(|c| !c.is_finished());
@@ -191,7 +208,8 @@ impl Proxy {
         let (from_client, to_client) = client.into_split();
         let (from_server, to_server) = server.into_split();
         let inspector = Mutex::new((self.0.inspector)());
-        // Requests are forwarded even if their sender has gone. This is how a send takes effect late.
+        // Requests are forwarded even if their sender has gone. This is how a send takes effect
+        // late.
         let requests = self.forward(number, from_client, to_server, &inspector, true);
         let responses = self.forward(number, from_server, to_client, &inspector, false);
         let _ = tokio::try_join!(requests, responses);
@@ -212,8 +230,12 @@ impl Proxy {
         loop {
             let read = tokio::select! {
                 read = from.read(&mut piece) => read,
-                () = async { drop(disturbance.wait_for(|m| is_request && *m == Disturbance::HalfClose).await) } => Ok(0),
-                () = async { drop(forgotten_below.wait_for(|below| number < *below).await) } => Err(std::io::ErrorKind::NotConnected.into()),
+                () = async {
+                    drop(disturbance.wait_for(|m| is_request && *m == Disturbance::HalfClose).await)
+                } => Ok(0),
+                () = async {
+                    drop(forgotten_below.wait_for(|below| number < *below).await)
+                } => Err(std::io::ErrorKind::NotConnected.into()),
             };
             if number < *self.0.forgotten_below.borrow() {
                 std::future::pending::<()>().await;
@@ -222,7 +244,9 @@ impl Proxy {
             let now = *disturbance.borrow();
             match now {
                 Disturbance::Hold => drop(disturbance.wait_for(|m| *m != Disturbance::Hold).await),
-                Disturbance::HoldResponses if !is_request => drop(disturbance.wait_for(|m| *m != Disturbance::HoldResponses).await),
+                Disturbance::HoldResponses if !is_request => {
+                    drop(disturbance.wait_for(|m| *m != Disturbance::HoldResponses).await)
+                }
                 Disturbance::Slow(ms) => tokio::time::sleep(Duration::from_millis(ms)).await,
                 Disturbance::None
                 | Disturbance::HoldResponses
@@ -234,7 +258,10 @@ impl Proxy {
                 let mut inspect = inspector.lock().unwrap();
                 (*inspect)(is_request, &piece[..length])
             };
-            let lost = matches!((now, is_request), (Disturbance::LoseResponses, false) | (Disturbance::LoseRequests, true));
+            let lost = matches!(
+                (now, is_request),
+                (Disturbance::LoseResponses, false) | (Disturbance::LoseRequests, true)
+            );
             match verdict {
                 Verdict::Keep => std::future::pending().await,
                 Verdict::Cut => return Err(()),

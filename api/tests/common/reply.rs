@@ -30,7 +30,8 @@ impl Reply {
 
     /// The problem's code, or `None` if the response is not a problem document.
     pub fn code(&self) -> Option<String> {
-        let problem = self.header("content-type").is_some_and(|t| t.starts_with("application/problem+json"));
+        let problem =
+            self.header("content-type").is_some_and(|t| t.starts_with("application/problem+json"));
         let body: Value = serde_json::from_slice(self.body()).ok()?;
         problem.then(|| body["code"].as_str().map(str::to_owned)).flatten()
     }
@@ -47,7 +48,11 @@ impl Reply {
     /// The parts that must be identical in every replay.
     pub fn stored_part(&self) -> (u16, [Option<String>; 3], Vec<u8>) {
         let header = |name| self.header(name).map(str::to_owned);
-        (self.status, [header("content-type"), header("location"), header("etag")], self.body().to_vec())
+        (
+            self.status,
+            [header("content-type"), header("location"), header("etag")],
+            self.body().to_vec(),
+        )
     }
 }
 

@@ -15,7 +15,10 @@ pub async fn eventually<T>(what: &str, mut ask: impl AsyncFnMut() -> Option<T>) 
         }
         assert!(began.elapsed() < TIMEOUT, "timed out waiting until {what}");
         // Each question costs a connection, so a long wait asks less often.
-        tokio::time::sleep((began.elapsed() / 5).clamp(Duration::from_millis(50), Duration::from_millis(200))).await;
+        tokio::time::sleep(
+            (began.elapsed() / 5).clamp(Duration::from_millis(50), Duration::from_millis(200)),
+        )
+        .await;
     }
 }
 

@@ -1,4 +1,5 @@
-//! Minimal HTTP/1.1 for both ends. It merges, checks and repairs nothing, so that tests see the exact bytes.
+//! Minimal HTTP/1.1 for both ends. It merges, checks and repairs nothing, so that tests see the
+//! exact bytes.
 
 use std::io::{Error, ErrorKind, Result};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -20,8 +21,13 @@ impl Message {
 
 /// A whole response.
 pub fn response(status: u16, media_type: &str, headers: &[(&str, &str)], body: &[u8]) -> Vec<u8> {
-    let headers: String = headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
-    let head = format!("HTTP/1.1 {status} Scripted\r\nContent-Type: {media_type}\r\nContent-Length: {}\r\n{headers}\r\n", body.len());
+    let headers: String =
+        headers.iter().map(|(name, value)| format!("{name}: {value}\r\n")).collect();
+    let head = format!(
+        "HTTP/1.1 {status} Scripted\r\nContent-Type: {media_type}\r\nContent-Length: \
+         {}\r\n{headers}\r\n",
+        body.len()
+    );
     [head.as_bytes(), body].concat()
 }
 
@@ -64,11 +70,16 @@ impl Wire {
             if start_line.starts_with("HTTP/1.1 1") {
                 continue;
             }
-            let headers = lines.filter_map(|l| l.split_once(':')).map(|(n, v)| (n.to_owned(), v.trim().to_owned())).collect();
+            let headers = lines
+                .filter_map(|l| l.split_once(':'))
+                .map(|(n, v)| (n.to_owned(), v.trim().to_owned()))
+                .collect();
             break (start_line, headers);
         };
         let mut message = Message { start_line, headers, body: Vec::new() };
-        let without_body = [" 204", " 304"].iter().any(|s| message.start_line.starts_with("HTTP/") && message.start_line.contains(s));
+        let without_body = [" 204", " 304"]
+            .iter()
+            .any(|s| message.start_line.starts_with("HTTP/") && message.start_line.contains(s));
         if unframed == Unframed::NeverAny || without_body {
             return Ok(message);
         }
@@ -116,8 +127,8 @@ impl Wire {
         loop {
             let line = self.take_until(b"\r\n").await?;
             let size = String::from_utf8_lossy(&line);
-            let size =
-                usize::from_str_radix(size.split(';').next().unwrap_or_default().trim(), 16).map_err(|_| broken("invalid chunk size"))?;
+            let size = usize::from_str_radix(size.split(';').next().unwrap_or_default().trim(), 16)
+                .map_err(|_| broken("invalid chunk size"))?;
             if size == 0 {
                 // An empty line ends the trailers, even if there are none.
                 while !self.take_until(b"\r\n").await?.is_empty() {}

@@ -1,9 +1,13 @@
-//! Responses of the booking system. The client must classify each one as in the table of `docs/contract.md`, section 5.
+//! Responses of the booking system. The client must classify each one as in the table of
+//! `docs/contract.md`, section 5.
 
 use super::runner::{bytes, fuzz};
 use entity::tables::reservation::Details;
 use jobs::booking::http::HttpBookingSystem;
-use jobs::booking::{BookingSystem as _, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Refusal, SendResult, Unknown};
+use jobs::booking::{
+    BookingSystem as _, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Refusal,
+    SendResult, Unknown,
+};
 use proptest::prelude::*;
 use serde::de::IgnoredAny;
 use std::sync::{Arc, Mutex};
@@ -41,14 +45,38 @@ struct Script {
 }
 
 fn script() -> impl Strategy<Value = Script> {
-    let known = vec![200_u16, 201, 202, 204, 301, 307, 400, 401, 402, 403, 404, 405, 408, 409, 410, 418, 422, 425, 429, 500, 502, 503, 504];
+    let known = vec![
+        200_u16, 201, 202, 204, 301, 307, 400, 401, 402, 403, 404, 405, 408, 409, 410, 418, 422,
+        425, 429, 500, 502, 503, 504,
+    ];
     let status = prop_oneof![3 => prop::sample::select(known), 1 => 200..600_u16];
-    let content_type =
-        prop::sample::select(vec!["application/json", "application/problem+json", "text/html", "Application/JSON; charset=utf-8", ""]);
-    let retry_after = prop::sample::select(vec!["", "7", "0", "-1", "1e3", "99999999999", "Wed, 02 Dec 2026 05:00:00 GMT", "soon"]);
+    let content_type = prop::sample::select(vec![
+        "application/json",
+        "application/problem+json",
+        "text/html",
+        "Application/JSON; charset=utf-8",
+        "",
+    ]);
+    let retry_after = prop::sample::select(vec![
+        "",
+        "7",
+        "0",
+        "-1",
+        "1e3",
+        "99999999999",
+        "Wed, 02 Dec 2026 05:00:00 GMT",
+        "soon",
+    ]);
     let body = bytes(include_str!("corpus/answers.txt"), WORDS);
-    (status, content_type, retry_after, body, prop::bool::weighted(0.9))
-        .prop_map(|(status, content_type, retry_after, body, whole)| Script { status, content_type, retry_after, body, whole })
+    (status, content_type, retry_after, body, prop::bool::weighted(0.9)).prop_map(
+        |(status, content_type, retry_after, body, whole)| Script {
+            status,
+            content_type,
+            retry_after,
+            body,
+            whole,
+        },
+    )
 }
 
 impl Script {
@@ -57,8 +85,11 @@ impl Script {
     }
 
     fn encoded(&self) -> Vec<u8> {
-        let mut head = format!("HTTP/1.1 {} x\r\nContent-Length: {}\r\n", self.status, self.body.len());
-        for (name, value) in [("Content-Type", self.content_type), ("Retry-After", self.retry_after)] {
+        let mut head =
+            format!("HTTP/1.1 {} x\r\nContent-Length: {}\r\n", self.status, self.body.len());
+        for (name, value) in
+            [("Content-Type", self.content_type), ("Retry-After", self.retry_after)]
+        {
             if !value.is_empty() {
                 head += &format!("{name}: {value}\r\n");
             }
@@ -73,8 +104,8 @@ impl Script {
         response
     }
 
-    /// The booking id in the body, if it is readable. `must_name` requires our reference. A duplicate member makes the
-    /// body unreadable.
+    /// The booking id in the body, if it is readable. `must_name` requires our reference. A
+    /// duplicate member makes the body unreadable.
     fn booking_id(&self, must_name: bool) -> Option<String> {
         #[derive(serde::Deserialize)]
         struct Shown {
@@ -82,16 +113,22 @@ impl Script {
             reference: Option<String>,
         }
         // serde would also accept an array of the values in the right order.
-        let Shown { booking_id, reference } = serde_json::from_slice(&self.body).ok().filter(|_| self.body.contains(&b'{'))?;
-        let booking_id = booking_id.as_str().map(str::to_owned).or_else(|| Some(booking_id.as_u64()?.to_string()))?;
+        let Shown { booking_id, reference } =
+            serde_json::from_slice(&self.body).ok().filter(|_| self.body.contains(&b'{'))?;
+        let booking_id = booking_id
+            .as_str()
+            .map(str::to_owned)
+            .or_else(|| Some(booking_id.as_u64()?.to_string()))?;
         let named = reference.map_or(!must_name, |reference| reference == REFERENCE);
         let blank = booking_id.chars().all(char::is_whitespace);
         let length = booking_id.chars().count();
-        (named && !blank && length <= 255 && !booking_id.contains(char::is_control)).then_some(booking_id)
+        (named && !blank && length <= 255 && !booking_id.contains(char::is_control))
+            .then_some(booking_id)
     }
 
     fn is_json(&self) -> bool {
-        self.content_type.to_lowercase().contains("json") && serde_json::from_slice::<IgnoredAny>(&self.body).is_ok()
+        self.content_type.to_lowercase().contains("json")
+            && serde_json::from_slice::<IgnoredAny>(&self.body).is_ok()
     }
 }
 
@@ -130,7 +167,13 @@ fn every_response_is_classified_as_documented() {
     let url = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
     runtime.spawn(serve(listener, Arc::clone(&next)));
     let second = Duration::from_secs(10);
-    let settings = HttpSettings { url, token: None, timeout: second, connect_timeout: second, keep_connections: false };
+    let settings = HttpSettings {
+        url,
+        token: None,
+        timeout: second,
+        connect_timeout: second,
+        keep_connections: false,
+    };
     let system = HttpBookingSystem::new(&settings).unwrap();
     let details = Details {
         item_code: "A".into(),
@@ -160,7 +203,9 @@ fn every_response_is_classified_as_documented() {
             )
         });
         let id = |sent: &SendResult<Created>| match sent {
-            SendResult::Done { result: Created::Booked(booking), .. } => Some(booking.booking_id.clone()),
+            SendResult::Done { result: Created::Booked(booking), .. } => {
+                Some(booking.booking_id.clone())
+            }
             _ => None,
         };
         let done = SendResult::Done { status: script.status, result: () };
@@ -170,7 +215,10 @@ fn every_response_is_classified_as_documented() {
         let cut_head = !script.whole && (!script.has_body() || script.body.is_empty());
         if is_cut || cut_head {
             let unknown = SendResult::Unknown(Unknown::Disconnected);
-            prop_assert_eq!((booked, &changed, &cancelled), (SendResult::Unknown(Unknown::Disconnected), &unknown, &unknown));
+            prop_assert_eq!(
+                (booked, &changed, &cancelled),
+                (SendResult::Unknown(Unknown::Disconnected), &unknown, &unknown)
+            );
             prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Disconnected));
             return Ok(());
         }
@@ -179,11 +227,19 @@ fn every_response_is_classified_as_documented() {
                 Some(want) => prop_assert_eq!(id(&booked), Some(want)),
                 None => prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Unreadable)),
             },
-            409 if !script.retry_after.is_empty() => prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Status(409))),
-            400 | 402 | 409 | 410 | 422 => prop_assert_eq!(&booked, &SendResult::Refused(refused())),
-            401 | 403 | 404 | 405 | 407 => prop_assert_eq!(&booked, &SendResult::NoEffect(NoEffect::Misconfigured { status })),
+            409 if !script.retry_after.is_empty() => {
+                prop_assert_eq!(&booked, &SendResult::Unknown(Unknown::Status(409)))
+            }
+            400 | 402 | 409 | 410 | 422 => {
+                prop_assert_eq!(&booked, &SendResult::Refused(refused()))
+            }
+            401 | 403 | 404 | 405 | 407 => {
+                prop_assert_eq!(&booked, &SendResult::NoEffect(NoEffect::Misconfigured { status }))
+            }
             429 => {
-                let SendResult::NoEffect(NoEffect::Busy { retry_after_s }) = booked else { panic!("{booked:?}") };
+                let SendResult::NoEffect(NoEffect::Busy { retry_after_s }) = booked else {
+                    panic!("{booked:?}")
+                };
                 prop_assert!((1..=86_400).contains(&retry_after_s));
                 prop_assert!(script.retry_after != "7" || retry_after_s == 7);
             }
@@ -192,30 +248,49 @@ fn every_response_is_classified_as_documented() {
         let json = script.is_json();
         match (status, json) {
             (204, _) => prop_assert_eq!((&changed, &cancelled), (&done, &done)),
-            (200, _) if script.booking_id(true).is_some() => prop_assert_eq!((&changed, &cancelled), (&done, &done)),
+            (200, _) if script.booking_id(true).is_some() => {
+                prop_assert_eq!((&changed, &cancelled), (&done, &done))
+            }
             // A gateway may answer 200 with a page of its own.
             (200, _) => {
                 let unknown = SendResult::Unknown(Unknown::Unreadable);
                 prop_assert_eq!((&changed, &cancelled), (&unknown, &unknown));
             }
-            (404, true) => prop_assert_eq!((&changed, &cancelled), (&SendResult::Refused(refused()), &done)),
-            (410, true) => prop_assert_eq!((&changed, &cancelled), (&SendResult::Refused(refused()), &done)),
+            (404, true) => {
+                prop_assert_eq!((&changed, &cancelled), (&SendResult::Refused(refused()), &done))
+            }
+            (410, true) => {
+                prop_assert_eq!((&changed, &cancelled), (&SendResult::Refused(refused()), &done))
+            }
             // The page of a gateway says nothing about the booking.
             (404 | 410, false) => {
                 let unknown = SendResult::Unknown(Unknown::Status(status));
                 prop_assert_eq!((&changed, &cancelled), (&unknown, &unknown));
             }
             (400 | 402 | 409 | 422, _) if status != 409 || script.retry_after.is_empty() => {
-                prop_assert_eq!((&changed, &cancelled), (&SendResult::Refused(refused()), &SendResult::Refused(refused())))
+                prop_assert_eq!(
+                    (&changed, &cancelled),
+                    (&SendResult::Refused(refused()), &SendResult::Refused(refused()))
+                )
             }
             (401 | 403 | 405 | 407 | 429, _) => {
-                prop_assert!(matches!((&changed, &cancelled), (SendResult::NoEffect(_), SendResult::NoEffect(_))))
+                prop_assert!(matches!(
+                    (&changed, &cancelled),
+                    (SendResult::NoEffect(_), SendResult::NoEffect(_))
+                ))
             }
-            _ => prop_assert!(matches!((&changed, &cancelled), (SendResult::Unknown(_), SendResult::Unknown(_)))),
+            _ => prop_assert!(matches!(
+                (&changed, &cancelled),
+                (SendResult::Unknown(_), SendResult::Unknown(_))
+            )),
         }
         match (status, script.booking_id(true)) {
             (200, Some(want)) => {
-                prop_assert!(matches!(&lookup, LookupResult::Found(booking) if booking.booking_id == want), "{:?}", lookup)
+                prop_assert!(
+                    matches!(&lookup, LookupResult::Found(booking) if booking.booking_id == want),
+                    "{:?}",
+                    lookup
+                )
             }
             (200, None) => prop_assert_eq!(lookup, LookupResult::Unknown(Unknown::Unreadable)),
             (404, _) if json => prop_assert_eq!(lookup, LookupResult::NotFound),

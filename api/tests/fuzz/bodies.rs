@@ -61,7 +61,9 @@ fn members(value: &Value) -> usize {
 fn has_nul(value: &Value) -> bool {
     match value {
         Value::String(text) => text.contains('\0'),
-        Value::Object(object) => object.iter().any(|(name, value)| name.contains('\0') || has_nul(value)),
+        Value::Object(object) => {
+            object.iter().any(|(name, value)| name.contains('\0') || has_nul(value))
+        }
         Value::Array(items) => items.iter().any(has_nul),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
     }
@@ -100,14 +102,22 @@ fn any_bytes_are_a_request_or_a_list_of_errors() {
             Err(errors) => {
                 // Only U+0000 and duplicate members make this parser stricter than serde_json.
                 if let Ok(usual) = usual {
-                    prop_assert!(has_nul(&usual) || colons(&body) > members(&usual), "refused without a reason: {:?}", errors);
+                    prop_assert!(
+                        has_nul(&usual) || colons(&body) > members(&usual),
+                        "refused without a reason: {:?}",
+                        errors
+                    );
                 }
                 return are_bounded(&errors);
             }
         };
         let usual = usual.ok();
         prop_assert_eq!(Some(&value), usual.as_ref());
-        prop_assert!(!has_nul(&value) && colons(&body) == members(&value), "wrongly accepted: {}", value);
+        prop_assert!(
+            !has_nul(&value) && colons(&body) == members(&value),
+            "wrongly accepted: {}",
+            value
+        );
         match create(&value) {
             // The canonical form parses to the same request.
             Ok(details) => prop_assert_eq!(create(&json!(details)), Ok(details)),

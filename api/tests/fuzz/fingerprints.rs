@@ -1,4 +1,5 @@
-//! Fingerprints: all spellings of one request have the same one, and different requests have different ones.
+//! Fingerprints: all spellings of one request have the same one, and different requests have
+//! different ones.
 
 use super::runner::fuzz;
 use api::body::parse_strict;
@@ -14,7 +15,17 @@ use serde_json::json;
 /// Uses few values, so that two requests are often equal or differ in one member only.
 fn text() -> impl Strategy<Value = String> {
     prop_oneof![
-        prop::sample::select(vec!["A", "B", "a", "e\u{301}", "\u{e9}", "\u{1f600}/\"\\", "\u{7f}\u{1}", "1"]).prop_map(str::to_owned),
+        prop::sample::select(vec![
+            "A",
+            "B",
+            "a",
+            "e\u{301}",
+            "\u{e9}",
+            "\u{1f600}/\"\\",
+            "\u{7f}\u{1}",
+            "1"
+        ])
+        .prop_map(str::to_owned),
         "[^\0]{1,20}"
     ]
 }
@@ -28,11 +39,28 @@ fn instant() -> impl Strategy<Value = Timestamp> {
 fn details() -> impl Strategy<Value = Details> {
     let period = (prop::option::of(instant()), prop::option::of(instant()));
     let reference = prop::option::of("[^\\p{Cc}]{1,20}");
-    (text(), prop_oneof![1..4_i32, 1..=i32::MAX], text(), period, prop::option::of(prop_oneof![Just(String::new()), text()]), reference)
-        .prop_map(|(item_code, quantity, reserved_by, (starts_at, ends_at), note, client_reference)| {
-            let ends_at = ends_at.filter(|end| starts_at.is_none_or(|begin| begin < *end));
-            Details { item_code, quantity, reserved_by, starts_at, ends_at, note, client_reference }
-        })
+    (
+        text(),
+        prop_oneof![1..4_i32, 1..=i32::MAX],
+        text(),
+        period,
+        prop::option::of(prop_oneof![Just(String::new()), text()]),
+        reference,
+    )
+        .prop_map(
+            |(item_code, quantity, reserved_by, (starts_at, ends_at), note, client_reference)| {
+                let ends_at = ends_at.filter(|end| starts_at.is_none_or(|begin| begin < *end));
+                Details {
+                    item_code,
+                    quantity,
+                    reserved_by,
+                    starts_at,
+                    ends_at,
+                    note,
+                    client_reference,
+                }
+            },
+        )
 }
 
 /// A way to write a request. None of it may affect the fingerprint.
@@ -47,16 +75,15 @@ struct Spelling {
 }
 
 fn spelling() -> impl Strategy<Value = Spelling> {
-    (0..6_usize, "[ \t\r\n]{0,3}", any::<bool>(), any::<bool>(), -1439..=1439_i32, "[0-9]{0,9}").prop_map(
-        |(turn, space, escape, nulls, offset_minutes, beyond_micros)| Spelling {
+    (0..6_usize, "[ \t\r\n]{0,3}", any::<bool>(), any::<bool>(), -1439..=1439_i32, "[0-9]{0,9}")
+        .prop_map(|(turn, space, escape, nulls, offset_minutes, beyond_micros)| Spelling {
             turn,
             space,
             escape,
             nulls,
             offset_minutes,
             beyond_micros,
-        },
-    )
+        })
 }
 
 impl Spelling {
@@ -71,8 +98,10 @@ impl Spelling {
 
     fn instant(&self, at: Timestamp) -> String {
         let offset = FixedOffset::east_opt(self.offset_minutes * 60).unwrap();
-        let local =
-            DateTime::from_timestamp_micros(at.micros()).unwrap().with_timezone(&offset).to_rfc3339_opts(SecondsFormat::Micros, false);
+        let local = DateTime::from_timestamp_micros(at.micros())
+            .unwrap()
+            .with_timezone(&offset)
+            .to_rfc3339_opts(SecondsFormat::Micros, false);
         // The offset must not move the date beyond a four-digit year.
         let local = if local.starts_with(['+', '-']) { at.to_string() } else { local };
         let digits = local.find('.').map_or(local.len(), |dot| dot + 7);
@@ -88,8 +117,10 @@ impl Spelling {
         let n = members.len().max(1);
         members.rotate_left(self.turn % n);
         let space = &self.space;
-        let members: Vec<_> =
-            members.iter().map(|(name, value)| format!("{space}{}{space}:{space}{value}{space}", self.text(name))).collect();
+        let members: Vec<_> = members
+            .iter()
+            .map(|(name, value)| format!("{space}{}{space}:{space}{value}{space}", self.text(name)))
+            .collect();
         format!("{space}{{{}}}{space}", members.join(","))
     }
 
@@ -102,7 +133,14 @@ impl Spelling {
             ("starts_at", details.starts_at.map(|at| self.instant(at)).or_else(null)),
             ("ends_at", details.ends_at.map(|at| self.instant(at)).or_else(null)),
             ("note", details.note.as_ref().map(|note| self.text(note)).or_else(null)),
-            ("client_reference", details.client_reference.as_ref().map(|reference| self.text(reference)).or_else(null)),
+            (
+                "client_reference",
+                details
+                    .client_reference
+                    .as_ref()
+                    .map(|reference| self.text(reference))
+                    .or_else(null),
+            ),
         ];
         self.write(members.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
     }
@@ -113,35 +151,43 @@ impl Spelling {
             ("quantity", change.quantity.map(|quantity| quantity.to_string())),
             ("starts_at", change.starts_at.map(|at| or_null(at.map(|at| self.instant(at))))),
             ("ends_at", change.ends_at.map(|at| or_null(at.map(|at| self.instant(at))))),
-            ("note", change.note.as_ref().map(|note| or_null(note.as_ref().map(|note| self.text(note))))),
+            (
+                "note",
+                change.note.as_ref().map(|note| or_null(note.as_ref().map(|note| self.text(note)))),
+            ),
         ];
         self.write(members.into_iter().filter_map(|(name, value)| Some((name, value?))).collect())
     }
 }
 
 fn of_create(text: &str) -> (Details, Fingerprint) {
-    let details = create(&parse_strict(text.as_bytes()).unwrap()).unwrap_or_else(|faults| panic!("{faults:?}: {text}"));
+    let details = create(&parse_strict(text.as_bytes()).unwrap())
+        .unwrap_or_else(|faults| panic!("{faults:?}: {text}"));
     let fingerprint = fingerprints(Operation::Create, None, &canonical(&details))[0];
     (details, fingerprint)
 }
 
 fn of_change(id: &str, text: &str) -> (Change, Fingerprint) {
-    let change = change(&parse_strict(text.as_bytes()).unwrap()).unwrap_or_else(|faults| panic!("{faults:?}: {text}"));
+    let change = change(&parse_strict(text.as_bytes()).unwrap())
+        .unwrap_or_else(|faults| panic!("{faults:?}: {text}"));
     let fingerprint = fingerprints(Operation::Change, Some(id), &canonical(&change))[0];
     (change, fingerprint)
 }
 
 fn changes() -> impl Strategy<Value = Change> {
     let member = |keep: bool| keep;
-    (details(), any::<[bool; 4]>(), any::<[bool; 4]>()).prop_filter_map("nothing to change", move |(details, present, cleared)| {
-        let change = Change {
-            quantity: member(present[0]).then_some(details.quantity),
-            starts_at: present[1].then(|| details.starts_at.filter(|_| !cleared[1])),
-            ends_at: present[2].then(|| details.ends_at.filter(|_| !cleared[2])),
-            note: present[3].then(|| details.note.filter(|_| !cleared[3])),
-        };
-        (change != Change::default()).then_some(change)
-    })
+    (details(), any::<[bool; 4]>(), any::<[bool; 4]>()).prop_filter_map(
+        "nothing to change",
+        move |(details, present, cleared)| {
+            let change = Change {
+                quantity: member(present[0]).then_some(details.quantity),
+                starts_at: present[1].then(|| details.starts_at.filter(|_| !cleared[1])),
+                ends_at: present[2].then(|| details.ends_at.filter(|_| !cleared[2])),
+                note: present[3].then(|| details.note.filter(|_| !cleared[3])),
+            };
+            (change != Change::default()).then_some(change)
+        },
+    )
 }
 
 #[test]
@@ -161,7 +207,10 @@ fn only_equal_requests_have_equal_fingerprints() {
                 2 => near.reserved_by = other.reserved_by,
                 3 => near.note = other.note,
                 4 => (near.starts_at, near.ends_at) = (other.starts_at, None),
-                5 => (near.item_code, near.reserved_by) = (one.reserved_by.clone(), one.item_code.clone()),
+                5 => {
+                    (near.item_code, near.reserved_by) =
+                        (one.reserved_by.clone(), one.item_code.clone())
+                }
                 _ => near = other,
             }
             let (_, near_fingerprint) = of_create(&other_spelling.create(&near));
@@ -173,7 +222,12 @@ fn only_equal_requests_have_equal_fingerprints() {
 
 #[test]
 fn only_equal_changes_have_equal_fingerprints() {
-    let ids = || prop::sample::select(vec!["01900000-0000-7000-8000-000000000000", "01900000-0000-7000-8000-000000000001"]);
+    let ids = || {
+        prop::sample::select(vec![
+            "01900000-0000-7000-8000-000000000000",
+            "01900000-0000-7000-8000-000000000001",
+        ])
+    };
     fuzz(
         "fingerprints-change",
         (changes(), changes(), ids(), ids(), spelling(), spelling()),
@@ -183,7 +237,13 @@ fn only_equal_changes_have_equal_fingerprints() {
             prop_assert_eq!(of_change(id, &other_spelling.change(&one)), (read, fingerprint));
             for (near, near_id) in [(&other, id), (&one, other_id)] {
                 let (_, near_fingerprint) = of_change(near_id, &other_spelling.change(near));
-                prop_assert_eq!((near, near_id) == (&one, id), near_fingerprint == fingerprint, "{:?} of {}", near, near_id);
+                prop_assert_eq!(
+                    (near, near_id) == (&one, id),
+                    near_fingerprint == fingerprint,
+                    "{:?} of {}",
+                    near,
+                    near_id
+                );
             }
             Ok(())
         },

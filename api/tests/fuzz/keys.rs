@@ -1,4 +1,5 @@
-//! The header `Idempotency-Key`. Any bytes are either a key or malformed, and both syntaxes agree on the key.
+//! The header `Idempotency-Key`. Any bytes are either a key or malformed, and both syntaxes agree
+//! on the key.
 
 use super::runner::{bytes, fuzz};
 use api::idempotency::key::{KeySyntax, read};
@@ -6,25 +7,51 @@ use api::problem::Code;
 use poem::http::{HeaderMap, HeaderValue};
 use proptest::prelude::*;
 
-const WORDS: &[&str] =
-    &["\"", "\\\"", "\\\\", "\\", ";", ";a=1", "; b=\"x;y\"", ";c", ",", " ", "\t", "=", "?1", ":YQ==:", "(", ")", "k", "*"];
+const WORDS: &[&str] = &[
+    "\"",
+    "\\\"",
+    "\\\\",
+    "\\",
+    ";",
+    ";a=1",
+    "; b=\"x;y\"",
+    ";c",
+    ",",
+    " ",
+    "\t",
+    "=",
+    "?1",
+    ":YQ==:",
+    "(",
+    ")",
+    "k",
+    "*",
+];
 
 fn key(line: &[u8], syntax: KeySyntax) -> Option<Result<String, Code>> {
     let mut headers = HeaderMap::new();
     // Bytes that are no header value never reach the service.
     headers.append("idempotency-key", HeaderValue::from_bytes(line).ok()?);
-    Some(read(&headers, syntax).map(|key| key.as_str().to_owned()).map_err(|problem| problem.code()))
+    Some(
+        read(&headers, syntax).map(|key| key.as_str().to_owned()).map_err(|problem| problem.code()),
+    )
 }
 
-/// An independent parser. Returns `Some(None)` if the bytes are no key, and `None` if they have parameters, which it
-/// does not check.
+/// An independent parser. Returns `Some(None)` if the bytes are no key, and `None` if they have
+/// parameters, which it does not check.
 fn simple_parser(line: &[u8], syntax: KeySyntax) -> Option<Option<String>> {
     let text = line.trim_ascii();
-    let is_key = |key: &str| (1..=255).contains(&key.len()) && !key.starts_with(' ') && !key.ends_with(' ');
+    let is_key =
+        |key: &str| (1..=255).contains(&key.len()) && !key.starts_with(' ') && !key.ends_with(' ');
     let Some(inner) = text.strip_prefix(b"\"") else {
         let first = text.first().is_some_and(|b| b.is_ascii_alphanumeric() || b"_-".contains(b));
-        let bare = first && text.len() <= 255 && text.iter().all(|b| b.is_ascii_alphanumeric() || b"._~:/+=@-".contains(b));
-        return Some((bare && syntax == KeySyntax::Lenient).then(|| String::from_utf8(text.to_vec()).unwrap()));
+        let bare = first
+            && text.len() <= 255
+            && text.iter().all(|b| b.is_ascii_alphanumeric() || b"._~:/+=@-".contains(b));
+        return Some(
+            (bare && syntax == KeySyntax::Lenient)
+                .then(|| String::from_utf8(text.to_vec()).unwrap()),
+        );
     };
     let (mut key, mut rest) = (String::new(), inner.iter());
     loop {
@@ -56,11 +83,19 @@ fn any_bytes_are_a_key_or_malformed() {
             match &read {
                 Ok(text) => {
                     prop_assert!(
-                        (1..=255).contains(&text.len()) && text.bytes().all(|b| (b' '..=b'~').contains(&b)) && text.trim() == text
+                        (1..=255).contains(&text.len())
+                            && text.bytes().all(|b| (b' '..=b'~').contains(&b))
+                            && text.trim() == text
                     );
                     let quoted = format!("\"{}\"", text.replace('\\', "\\\\").replace('"', "\\\""));
-                    prop_assert_eq!(key(quoted.as_bytes(), KeySyntax::Strict), Some(Ok(text.clone())));
-                    prop_assert_eq!(key(quoted.as_bytes(), KeySyntax::Lenient), Some(Ok(text.clone())));
+                    prop_assert_eq!(
+                        key(quoted.as_bytes(), KeySyntax::Strict),
+                        Some(Ok(text.clone()))
+                    );
+                    prop_assert_eq!(
+                        key(quoted.as_bytes(), KeySyntax::Lenient),
+                        Some(Ok(text.clone()))
+                    );
                 }
                 Err(code) => prop_assert_eq!(*code, Code::KeyMalformed),
             }

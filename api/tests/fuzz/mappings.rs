@@ -6,8 +6,14 @@ use proptest::sample::Index;
 
 use crate::runner::{bytes, fuzz};
 
-const FILES: [&str; 2] = [include_str!("../../../mappings/json-server.toml"), include_str!("../../../mappings/pretix.toml")];
-const LINES: &str = concat!(include_str!("../../../mappings/json-server.toml"), include_str!("../../../mappings/pretix.toml"));
+const FILES: [&str; 2] = [
+    include_str!("../../../mappings/json-server.toml"),
+    include_str!("../../../mappings/pretix.toml"),
+];
+const LINES: &str = concat!(
+    include_str!("../../../mappings/json-server.toml"),
+    include_str!("../../../mappings/pretix.toml")
+);
 const WORDS: &[&str] = &[
     "= ",
     "\"",
@@ -49,7 +55,10 @@ fn any_text_is_a_mapping_or_a_mistake_with_its_line() {
         for (at, replaces, line) in edits {
             let (at, line) = (at.index(lines.len()), String::from_utf8_lossy(&line).into_owned());
             // The line with the same name, so that the mutation reaches the reader of its value.
-            let same = lines.iter().position(|old| old.split_once(" = ").is_some_and(|(name, _)| line.starts_with(&format!("{name} = "))));
+            let same = lines.iter().position(|old| {
+                old.split_once(" = ")
+                    .is_some_and(|(name, _)| line.starts_with(&format!("{name} = ")))
+            });
             match same {
                 Some(same) => lines[same] = line,
                 None if replaces => lines[at] = line,
@@ -58,7 +67,11 @@ fn any_text_is_a_mapping_or_a_mistake_with_its_line() {
         }
         let text = lines.join("\n");
         if let Err(mistake) = Mapping::parse(&text) {
-            prop_assert!((1..=text.split('\n').count()).contains(&mistake.line) && !mistake.message.is_empty(), "{mistake}");
+            prop_assert!(
+                (1..=text.split('\n').count()).contains(&mistake.line)
+                    && !mistake.message.is_empty(),
+                "{mistake}"
+            );
         }
         Ok(())
     });

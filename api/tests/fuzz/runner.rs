@@ -2,20 +2,31 @@
 
 use proptest::prelude::*;
 use proptest::sample::Index;
-use proptest::test_runner::{Config, FileFailurePersistence, RngAlgorithm, TestCaseError, TestRng, TestRunner};
+use proptest::test_runner::{
+    Config, FileFailurePersistence, RngAlgorithm, TestCaseError, TestRng, TestRunner,
+};
 use std::time::{Duration, Instant};
 
 /// The number of cases in a short run, and in each round of a long one.
 const CASES: u32 = 512;
 
-pub fn fuzz<S: Strategy>(target: &str, inputs: S, property: impl Fn(S::Value) -> Result<(), TestCaseError>) {
+pub fn fuzz<S: Strategy>(
+    target: &str,
+    inputs: S,
+    property: impl Fn(S::Value) -> Result<(), TestCaseError>,
+) {
     let seconds = std::env::var("FUZZ_SECONDS").ok().and_then(|s| s.parse().ok()).unwrap_or(0);
     let kept: &'static str = format!("tests/fuzz/regressions/{target}.txt").leak();
     let started = Instant::now();
     let mut executions = 0_u64;
     loop {
         let persistence = Some(Box::new(FileFailurePersistence::Direct(kept)) as Box<_>);
-        let config = Config { cases: CASES, failure_persistence: persistence, max_shrink_iters: 20_000, ..Config::default() };
+        let config = Config {
+            cases: CASES,
+            failure_persistence: persistence,
+            max_shrink_iters: 20_000,
+            ..Config::default()
+        };
         // A short run always uses the same cases. So a change fails only for cases that it breaks.
         let mut runner = match seconds {
             0 => TestRunner::new_with_rng(config, TestRng::deterministic_rng(RngAlgorithm::ChaCha)),
@@ -42,9 +53,12 @@ enum Mutation {
     Cut(Index),
 }
 
-/// Generates a line of the corpus with up to five mutations, or random bytes. `words` are tokens of the grammar to
-/// insert.
-pub fn bytes(corpus: &'static str, words: &'static [&'static str]) -> impl Strategy<Value = Vec<u8>> {
+/// Generates a line of the corpus with up to five mutations, or random bytes. `words` are tokens of
+/// the grammar to insert.
+pub fn bytes(
+    corpus: &'static str,
+    words: &'static [&'static str],
+) -> impl Strategy<Value = Vec<u8>> {
     let word = prop_oneof![
         3 => prop::sample::select(words).prop_map(|w| w.as_bytes().to_vec()),
         1 => prop::collection::vec(any::<u8>(), 1..4),
@@ -58,7 +72,9 @@ pub fn bytes(corpus: &'static str, words: &'static [&'static str]) -> impl Strat
     ];
     let lines: Vec<Vec<u8>> = corpus.lines().map(|line| line.as_bytes().to_vec()).collect();
     prop_oneof![
-        9 => (prop::sample::select(lines), prop::collection::vec(mutation, 0..6)).prop_map(|(line, mutations)| mutations.iter().fold(line, mutate)),
+        9 => (
+            prop::sample::select(lines), prop::collection::vec(mutation, 0..6)
+        ).prop_map(|(line, mutations)| mutations.iter().fold(line, mutate)),
         1 => prop::collection::vec(any::<u8>(), 0..300),
     ]
 }

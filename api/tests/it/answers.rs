@@ -17,9 +17,15 @@ fn is_uuid_v7(id: &str) -> bool {
 
 async fn a_booking_request_carries_the_key_the_token_and_all_members(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("BOOKING_TOKEN", "booking-token").set("TZ", "America/New_York").start().await;
+    let service = case
+        .api(&upstream)
+        .set("BOOKING_TOKEN", "booking-token")
+        .set("TZ", "America/New_York")
+        .start()
+        .await;
     let body = json!({
-        "item_code": "SEAT-7", "quantity": 3, "reserved_by": "\u{592a}\u{90ce}", "note": "\"window\"/a",
+        "item_code": "SEAT-7", "quantity": 3, "reserved_by": "\u{592a}\u{90ce}",
+        "note": "\"window\"/a",
         "starts_at": "2031-05-06T10:00:00+09:00", "ends_at": "2031-05-06T12:30:00+09:00",
     });
     let first = service.post(&case.key(), &body).await;
@@ -33,7 +39,10 @@ async fn a_booking_request_carries_the_key_the_token_and_all_members(case: &Case
         let time = reservation[name].as_str().unwrap();
         assert!(time.ends_with('Z') && time.contains('T'), "{name}: {time}");
     }
-    assert!(reservation["starts_at"].as_str().unwrap().starts_with("2031-05-06T01:00:00"), "{reservation}");
+    assert!(
+        reservation["starts_at"].as_str().unwrap().starts_with("2031-05-06T01:00:00"),
+        "{reservation}"
+    );
     assert!(first.header("location").unwrap().ends_with(&format!("/reservations/{id}")));
     assert!(first.etag().starts_with('"') && first.etag().ends_with('"') && first.etag().len() > 2);
     assert_eq!(first.header("content-type").unwrap().split(';').next(), Some("application/json"));
@@ -59,7 +68,13 @@ async fn a_booking_request_carries_the_key_the_token_and_all_members(case: &Case
 
 async fn a_key_in_progress_gets_409_for_its_request_and_422_for_any_other(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("LEASE", "7s").set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s").start().await;
+    let service = case
+        .api(&upstream)
+        .set("LEASE", "7s")
+        .set("BOOKING_TIMEOUT", "60s")
+        .set("ANSWER_WITHIN", "60s")
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
     let first = service.post(&key, &body).in_flight();
@@ -71,15 +86,24 @@ async fn a_key_in_progress_gets_409_for_its_request_and_422_for_any_other(case: 
     other.expect_problem(422, "key-reused");
     assert!(other.header("retry-after").is_none(), "{other:?}");
     let record = service.key_record(&key).await.unwrap();
-    assert_eq!((&record["state"], &record["attempt"], &record["reservation_id"]), (&json!("in_progress"), &json!(1), &reference));
-    assert!(record["lease_remaining_ms"].as_i64().is_some_and(|ms| (0..=7000).contains(&ms)), "{record}");
+    assert_eq!(
+        (&record["state"], &record["attempt"], &record["reservation_id"]),
+        (&json!("in_progress"), &json!(1), &reference)
+    );
+    assert!(
+        record["lease_remaining_ms"].as_i64().is_some_and(|ms| (0..=7000).contains(&ms)),
+        "{record}"
+    );
     assert_eq!(service.reservation(reference.as_str().unwrap()).await.json()["status"], "pending");
     upstream.open_gate("go on");
     let first = first.await.unwrap();
     assert_eq!(first.expect_created()["id"], reference);
     service.post(&key, &body).await.expect_replay_of(&first);
     let record = service.key_record(&key).await.unwrap();
-    assert_eq!((&record["state"], record["completed_at"].is_string(), record["expires_at"].is_string()), (&json!("completed"), true, true));
+    assert_eq!(
+        (&record["state"], record["completed_at"].is_string(), record["expires_at"].is_string()),
+        (&json!("completed"), true, true)
+    );
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
@@ -97,8 +121,17 @@ async fn the_next_retry_takes_over_a_lapsed_key(case: &Case) {
     assert!((1..=60).contains(&early.retry_after()), "{early:?}");
     case.lapse_leases().await;
     let reply = service.settle(&key, &body).await;
-    assert_eq!((reply.id(), reply.json()["booking_id"].as_str()), (booking.reference.clone(), Some(booking.booking_id.as_str())));
-    assert!(upstream.requests("GET").iter().any(|r| r.path == format!("/bookings/{}", booking.reference)), "the takeover made no lookup");
+    assert_eq!(
+        (reply.id(), reply.json()["booking_id"].as_str()),
+        (booking.reference.clone(), Some(booking.booking_id.as_str()))
+    );
+    assert!(
+        upstream
+            .requests("GET")
+            .iter()
+            .any(|r| r.path == format!("/bookings/{}", booking.reference)),
+        "the takeover made no lookup"
+    );
     assert!(service.key_record(&key).await.unwrap()["attempt"].as_i64().unwrap() >= 2);
 }
 
@@ -108,13 +141,17 @@ async fn a_released_request_runs_again_under_its_reference(case: &Case) {
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Silence], vec![Answer]]);
     let _connection = service.post(&key, &body).send().await.unwrap();
-    let reference = upstream.wait_for_post(&body).await.body["reference"].as_str().unwrap().to_owned();
+    let reference =
+        upstream.wait_for_post(&body).await.body["reference"].as_str().unwrap().to_owned();
     service.kill_9();
     case.lapse_leases().await;
     service.restart().await;
     service.wait_for_state(&key, "released").await;
     assert_eq!(service.reservation(&reference).await.json()["status"], "released");
-    service.post(&key, &changed(&body, json!({"quantity": 2}))).await.expect_problem(422, "key-reused");
+    service
+        .post(&key, &changed(&body, json!({"quantity": 2})))
+        .await
+        .expect_problem(422, "key-reused");
     let reply = service.settle(&key, &body).await;
     assert_eq!((reply.status, reply.id()), (201, reference.clone()));
     assert_eq!(upstream.posts(&body).len(), 2);
@@ -128,20 +165,35 @@ async fn an_unknown_outcome_is_reported_and_never_sent_twice(case: &Case) {
     upstream.on_post(&body, [vec![Book, Status(504)], vec![Answer]]);
     let pending = service.post(&key, &body).await;
     pending.expect_problem(503, "outcome-pending");
-    assert!(pending.json()["detail"].as_str().unwrap().ends_with("with the same key."), "{pending:?}");
+    assert!(
+        pending.json()["detail"].as_str().unwrap().ends_with("with the same key."),
+        "{pending:?}"
+    );
     service.wait_for_state(&key, "outcome_unknown").await;
     for _ in 0..3 {
         service.post(&key, &body).await.expect_problem(409, "outcome-unknown");
         sleep_ms(500).await;
     }
-    service.post(&key, &changed(&body, json!({"quantity": 2}))).await.expect_problem(422, "key-reused");
-    assert_eq!(service.reservation(&upstream.bookings()[0].reference).await.json()["status"], "pending");
+    service
+        .post(&key, &changed(&body, json!({"quantity": 2})))
+        .await
+        .expect_problem(422, "key-reused");
+    assert_eq!(
+        service.reservation(&upstream.bookings()[0].reference).await.json()["status"],
+        "pending"
+    );
     assert_eq!((upstream.posts(&body).len(), upstream.requests("GET").len()), (1, 0));
 }
 
 async fn a_caller_who_waits_too_long_gets_outcome_pending(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("LEASE", "20s").set("BOOKING_TIMEOUT", "1s").set("ANSWER_WITHIN", "1s").start().await;
+    let service = case
+        .api(&upstream)
+        .set("LEASE", "20s")
+        .set("BOOKING_TIMEOUT", "1s")
+        .set("ANSWER_WITHIN", "1s")
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Silence]]);
     upstream.on_lookup([vec![Silence], vec![Answer]]);

@@ -19,13 +19,18 @@ async fn run(case: &Case, command: &str, file: &Path) -> super::support::service
     case.program("jobs").arguments(["database", command, file.to_str().unwrap()]).run().await
 }
 
-/// Bookings go on during the backup. Then the process is killed, and its write-ahead log stays behind: it must not get into the restored file.
+/// Bookings go on during the backup. Then the process is killed, and its write-ahead log stays
+/// behind: it must not get into the restored file.
 async fn a_backup_under_load_is_restored_after_a_crash(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let book = async |count: usize| {
         let bodies: Vec<_> = (0..count).map(|_| (case.key(), case.body())).collect();
         let replies = together(bodies.iter().map(|(key, body)| service.post(key, body))).await;
-        bodies.into_iter().zip(replies).map(|((key, body), reply)| (key, body, reply)).collect::<Vec<_>>()
+        bodies
+            .into_iter()
+            .zip(replies)
+            .map(|((key, body), reply)| (key, body, reply))
+            .collect::<Vec<_>>()
     };
     let before = book(100).await;
     let file = case.folder().join("backup.db");
@@ -49,7 +54,14 @@ async fn a_backup_under_load_is_restored_after_a_crash(case: &Case) {
     let restored = run(case, "restore", &file).await;
     restored.expect_success();
     assert!(!case.folder().join("reservations.db-wal").exists());
-    assert_eq!(case.database.number("SELECT count(*) AS n FROM pragma_integrity_check WHERE integrity_check <> 'ok'").await, 0);
+    assert_eq!(
+        case.database
+            .number(
+                "SELECT count(*) AS n FROM pragma_integrity_check WHERE integrity_check <> 'ok'"
+            )
+            .await,
+        0
+    );
     service.restart().await;
     for (key, body, reply) in &before {
         service.post(key, body).await.expect_replay_of(reply);
@@ -83,7 +95,10 @@ async fn a_restore_refuses_what_would_lose_data(case: &Case) {
     let whole = std::fs::read(file("backup.db")).unwrap();
     let mut damaged = whole.clone();
     damaged[4096..12288].fill(7);
-    let other = sea_orm::Database::connect(format!("sqlite://{}?mode=rwc", file("other.db").display())).await.unwrap();
+    let other =
+        sea_orm::Database::connect(format!("sqlite://{}?mode=rwc", file("other.db").display()))
+            .await
+            .unwrap();
     other.execute_unprepared("CREATE TABLE note (text text)").await.unwrap();
     other.close().await.unwrap();
     for (name, bytes, reason) in [
@@ -96,7 +111,11 @@ async fn a_restore_refuses_what_would_lose_data(case: &Case) {
         let refused = run(case, "restore", &file(name)).await;
         assert!(refused.expect_refusal().stderr.contains(reason), "{refused:?}");
     }
-    for (name, reason) in [("other.db", "not a database"), ("missing.db", "No such file"), ("reservations.db", "is the database itself")] {
+    for (name, reason) in [
+        ("other.db", "not a database"),
+        ("missing.db", "No such file"),
+        ("reservations.db", "is the database itself"),
+    ] {
         let refused = run(case, "restore", &file(name)).await;
         assert!(refused.expect_refusal().stderr.contains(reason), "{refused:?}");
     }
@@ -109,14 +128,17 @@ async fn older_backup(case: &Case) -> PathBuf {
     case.program("migration").arguments(["up"]).run().await.expect_success();
     let file = case.folder().join("backup.db");
     run(case, "backup", &file).await.expect_success();
-    case.database.execute("INSERT INTO job_run (job, last_success_ms, worker) VALUES ('later', 1, 'w')").await;
+    case.database
+        .execute("INSERT INTO job_run (job, last_success_ms, worker) VALUES ('later', 1, 'w')")
+        .await;
     file
 }
 
 /// The database is on another disk, which may also have lost it.
 async fn a_restore_keeps_a_symbolic_link(case: &Case) {
     let backup = older_backup(case).await;
-    let (link, target) = (case.folder().join("reservations.db"), case.folder().join("disk/real.db"));
+    let (link, target) =
+        (case.folder().join("reservations.db"), case.folder().join("disk/real.db"));
     std::fs::create_dir(case.folder().join("disk")).unwrap();
     std::fs::rename(&link, &target).unwrap();
     std::os::unix::fs::symlink("disk/real.db", &link).unwrap();
@@ -135,7 +157,8 @@ async fn a_read_only_backup_is_restored(case: &Case) {
     case.database.execute("DELETE FROM job_run").await;
     std::fs::set_permissions(&backup, std::fs::Permissions::from_mode(0o400)).unwrap();
     // Root ignores file permissions, so drop its capabilities.
-    let without_root_rights = "if [ \"$(id -u)\" = 0 ]; then exec setpriv --inh-caps=-all --bounding-set=-all \"$@\"; else exec \"$@\"; fi";
+    let without_root_rights = "if [ \"$(id -u)\" = 0 ]; then exec setpriv --inh-caps=-all \
+         --bounding-set=-all \"$@\"; else exec \"$@\"; fi";
     let restore = case.program("jobs").arguments(["database", "restore", backup.to_str().unwrap()]);
     restore.wrapped_by(without_root_rights).run().await.expect_success();
     assert_eq!(case.database.number("SELECT count(*) AS n FROM job_run").await, 1);
@@ -147,7 +170,10 @@ async fn a_backup_without_room_names_its_own_file(case: &Case) {
     let backup = case.program("jobs").arguments(["database", "backup", file.to_str().unwrap()]);
     let ended = backup.wrapped_by("trap '' XFSZ; ulimit -f 80; exec \"$@\"").run().await;
     let message = &ended.expect_refusal().stderr;
-    assert!(message.contains("backup.db: it cannot be written") && !message.contains("reservations.db"), "{ended:?}");
+    assert!(
+        message.contains("backup.db: it cannot be written") && !message.contains("reservations.db"),
+        "{ended:?}"
+    );
     assert!(!file.exists());
 }
 

@@ -3,7 +3,10 @@
 use super::support::prelude::*;
 use std::sync::Arc;
 
-tests!(both [a_conflict_with_retry_after_is_no_refusal, an_unreadable_response_is_explained_without_its_values] sqlite [
+tests!(both [
+    a_conflict_with_retry_after_is_no_refusal,
+    an_unreadable_response_is_explained_without_its_values
+] sqlite [
     an_integer_is_a_booking_id,
 ]);
 
@@ -11,7 +14,8 @@ fn answer(body: &Value) -> Vec<Step> {
     vec![Packed("identity", Arc::new(body.to_string().into_bytes()))]
 }
 
-/// A proxy has sent the request twice. The first copy is still running, so the lookup finds nothing yet.
+/// A proxy has sent the request twice. The first copy is still running, so the lookup finds nothing
+/// yet.
 async fn a_conflict_with_retry_after_is_no_refusal(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let body = case.body();
@@ -40,8 +44,13 @@ async fn an_unreadable_response_is_explained_without_its_values(case: &Case) {
         let body = case.body();
         upstream.on_post(&body, [answer(&response)]);
         service.settle(&case.key(), &body).await.expect_reserved();
-        let in_journal = format!("SELECT count(*) AS n FROM attempt_journal WHERE result LIKE '%{cause}%'");
-        eventually(cause, async || (service.log().contains(cause) && case.database.number(&in_journal).await > 0).then_some(())).await;
+        let in_journal =
+            format!("SELECT count(*) AS n FROM attempt_journal WHERE result LIKE '%{cause}%'");
+        eventually(cause, async || {
+            (service.log().contains(cause) && case.database.number(&in_journal).await > 0)
+                .then_some(())
+        })
+        .await;
     }
     assert!(!service.log().contains("Yamada") && case.database.rows_with("Yamada").await == 0);
 }

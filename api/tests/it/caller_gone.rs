@@ -16,7 +16,8 @@ tests!(both [
 async fn work_continues_when_the_caller_hangs_up(case: &Case) {
     let upstream = case.upstream().await;
     // The lease outlasts the test, so only the first attempt can complete the key.
-    let service = case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
+    let service =
+        case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
     for reset in [false, true] {
         let (key, body) = (case.key(), case.body());
         let gate = if reset { "after the reset" } else { "after the close" };
@@ -37,12 +38,13 @@ async fn work_continues_when_the_caller_hangs_up(case: &Case) {
     }
 }
 
-/// A proxy in front of the service loses its patience, responds with 504 and its own page, and hangs up. A retry through it gets the stored
-/// response.
+/// A proxy in front of the service loses its patience, responds with 504 and its own page, and
+/// hangs up. A retry through it gets the stored response.
 async fn a_proxy_timeout_does_not_stop_the_work(case: &Case) {
     let upstream = case.upstream().await;
     // The lease outlasts the test, so only the first attempt can complete the key.
-    let service = case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
+    let service =
+        case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Gate("after the proxy timeout"), Answer]]);
     let impatient = watch::Sender::new(false);
@@ -52,7 +54,11 @@ async fn a_proxy_timeout_does_not_stop_the_work(case: &Case) {
     upstream.wait_for_post(&body).await;
     impatient.send_replace(true);
     let timed_out = timed_out.await.unwrap();
-    assert_eq!((timed_out.status, timed_out.header("content-type")), (504, Some("text/html")), "{timed_out:?}");
+    assert_eq!(
+        (timed_out.status, timed_out.header("content-type")),
+        (504, Some("text/html")),
+        "{timed_out:?}"
+    );
     impatient.send_replace(false);
     // Retries do not start a running key again.
     let busy = request.clone().await;
@@ -72,7 +78,8 @@ async fn a_proxy_timeout_does_not_stop_the_work(case: &Case) {
 
 /// Starts a proxy that waits for responses unless it is impatient. Returns its port.
 async fn proxy(to: u16, impatient: &watch::Sender<bool>) -> u16 {
-    const PAGE: &str = "HTTP/1.1 504 Gateway Timeout\r\nContent-Type: text/html\r\nConnection: close\r\n\r\n<p>Timeout</p>";
+    const PAGE: &str = "HTTP/1.1 504 Gateway Timeout\r\nContent-Type: text/html\r\nConnection: \
+         close\r\n\r\n<p>Timeout</p>";
     let listener = TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
     let (port, impatient) = (listener.local_addr().unwrap().port(), impatient.subscribe());
     tokio::spawn(async move {
@@ -94,7 +101,8 @@ async fn proxy(to: u16, impatient: &watch::Sender<bool>) -> u16 {
 
 async fn work_continues_at_whatever_moment_the_caller_hangs_up(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
+    let service =
+        case.api(&upstream).set("LEASE", "60s").set("BOOKING_TIMEOUT", "20s").start().await;
     let requests: Vec<_> = (0..24).map(|_| (case.key(), case.body())).collect();
     together(requests.iter().enumerate().map(|(n, (key, body))| {
         let service = &service;
@@ -108,7 +116,8 @@ async fn work_continues_at_whatever_moment_the_caller_hangs_up(case: &Case) {
     }))
     .await;
     for (key, body) in &requests {
-        // If the service had read the request, it finished it. Otherwise this is the first request under the key.
+        // If the service had read the request, it finished it. Otherwise this is the first request
+        // under the key.
         let reply = service.settle(key, body).await;
         assert_eq!((reply.status, upstream.posts(body).len()), (201, 1));
     }
@@ -117,8 +126,13 @@ async fn work_continues_at_whatever_moment_the_caller_hangs_up(case: &Case) {
 /// They give their claims up after `DATABASE_ACQUIRE_TIMEOUT`, like callers who wait.
 async fn callers_who_hang_up_during_an_outage_are_not_served_after_it(case: &Case) {
     let upstream = case.upstream().await;
-    let setup = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "60s").set("SCHEDULER", "off");
-    // Every request tries to claim. One that waited for its turn would be sent away with the first claim that fails.
+    let setup = case
+        .api(&upstream)
+        .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
+        .set("LEASE", "60s")
+        .set("SCHEDULER", "off");
+    // Every request tries to claim. One that waited for its turn would be sent away with the first
+    // claim that fails.
     let service = setup.set("BOOKING_CONCURRENCY", "off").start().await;
     let blocked = case.database.block_writes().await;
     for _ in 0..20 {
@@ -131,7 +145,8 @@ async fn callers_who_hang_up_during_an_outage_are_not_served_after_it(case: &Cas
     blocked.release().await;
     service.terminate();
     assert_eq!(service.wait_for_exit().await, Some(0), "{}", service.log());
-    let job = case.jobs(&upstream).set("ON_ABSENT", "rebook").arguments(["--once", "--job", "release"]);
+    let job =
+        case.jobs(&upstream).set("ON_ABSENT", "rebook").arguments(["--once", "--job", "release"]);
     job.run().await.expect_success();
     assert_eq!(upstream.request_count(), 0, "a caller who had gone was served");
 }

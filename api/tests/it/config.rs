@@ -65,7 +65,10 @@ async fn a_bad_setting_stops_the_start_and_is_named(case: &Case) {
         let ended = case.api(&upstream).set(name, value).run().await;
         let flag = format!("--{}", name.to_lowercase().replace('_', "-"));
         let stderr = &ended.expect_refusal().stderr;
-        assert!(stderr.contains(name) || stderr.contains(&flag), "{name}={value} is not named: {stderr}");
+        assert!(
+            stderr.contains(name) || stderr.contains(&flag),
+            "{name}={value} is not named: {stderr}"
+        );
     }
     // A server without tokens may only listen on loopback.
     let ended = case.api(&upstream).set("LISTEN", format!("0.0.0.0:{}", free_port())).run().await;
@@ -100,10 +103,17 @@ async fn a_failed_start_prints_no_secret(case: &Case) {
             quick(case.program("migration").arguments(["up"])),
         ] {
             let ended = setup.run().await;
-            assert!(!ended.stderr.contains("s3") && !ended.stdout.contains("s3"), "{name}: {ended:?}");
+            assert!(
+                !ended.stderr.contains("s3") && !ended.stdout.contains("s3"),
+                "{name}: {ended:?}"
+            );
             if value.contains(&unused_port.to_string()) {
                 let stderr = &ended.expect_refusal().stderr;
-                assert!(stderr.contains(&format!("127.0.0.1:{unused_port}")) && stderr.contains("refused"), "{stderr}");
+                assert!(
+                    stderr.contains(&format!("127.0.0.1:{unused_port}"))
+                        && stderr.contains("refused"),
+                    "{stderr}"
+                );
             }
         }
         let help = case.program("api").set(name, &value).arguments(["--help"]).run().await;
@@ -124,7 +134,8 @@ async fn a_read_only_database_stops_the_start(case: &Case) {
 
 async fn a_port_in_use_stops_the_start(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let ended = case.api(&upstream).set("LISTEN", format!("127.0.0.1:{}", service.port())).run().await;
+    let ended =
+        case.api(&upstream).set("LISTEN", format!("127.0.0.1:{}", service.port())).run().await;
     assert!(ended.expect_refusal().stderr.contains(&service.port().to_string()), "{ended:?}");
     service.post(&case.key(), &case.body()).await.expect_created();
 }
@@ -132,43 +143,91 @@ async fn a_port_in_use_stops_the_start(case: &Case) {
 /// With `BOOKING_ULR` alone, the service would book in its sandbox.
 async fn a_misspelt_setting_stops_the_start(case: &Case) {
     let upstream = case.upstream().await;
-    for (setting, misspelt) in [("BOOKING_URL", "BOOKING_ULR"), ("ABSENT_AFTER", "ABSENT_AFTR"), ("DATABASE_URL", "DATABASE_URI")] {
-        let refused = case.api(&upstream).unset(setting).set(misspelt, "http://127.0.0.1:1").run().await;
+    for (setting, misspelt) in [
+        ("BOOKING_URL", "BOOKING_ULR"),
+        ("ABSENT_AFTER", "ABSENT_AFTR"),
+        ("DATABASE_URL", "DATABASE_URI"),
+    ] {
+        let refused =
+            case.api(&upstream).unset(setting).set(misspelt, "http://127.0.0.1:1").run().await;
         let line = format!("api: {misspelt} is not a setting; did you mean {setting}?");
         assert_eq!(refused.expect_refusal().stderr.trim(), line);
     }
     // The right one counts, and other programs have variables, too.
-    case.api(&upstream).set("BOOKING_ULR", "x").set("RELEASE", "7").set("LISTEN_FDS", "1").start().await;
+    case.api(&upstream)
+        .set("BOOKING_ULR", "x")
+        .set("RELEASE", "7")
+        .set("LISTEN_FDS", "1")
+        .start()
+        .await;
     let service = case.api(&upstream).set("API_TOKEN", "s3cret").start().await;
-    assert!(service.log().contains("API_TOKEN is not a setting and is ignored") && !service.log().contains("s3cret"), "{}", service.log());
-    case.api(&upstream).unset("BOOKING_URL").set("API_TOKEN", "x").set("BOOKING_ULR", "x").run().await.expect_refusal();
+    assert!(
+        service.log().contains("API_TOKEN is not a setting and is ignored")
+            && !service.log().contains("s3cret"),
+        "{}",
+        service.log()
+    );
+    case.api(&upstream)
+        .unset("BOOKING_URL")
+        .set("API_TOKEN", "x")
+        .set("BOOKING_ULR", "x")
+        .run()
+        .await
+        .expect_refusal();
 }
 
 /// `--help` and the tables in `docs/settings.md` have the same settings and defaults.
 async fn help_lists_every_setting(case: &Case) {
     let help = case.program("api").arguments(["--help"]).run().await;
     help.expect_success();
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md")).unwrap();
-    let name = |text: &str| text.chars().take_while(|c| c.is_ascii_uppercase() || *c == '_').collect::<String>();
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md"))
+        .unwrap();
+    let name = |text: &str| {
+        text.chars().take_while(|c| c.is_ascii_uppercase() || *c == '_').collect::<String>()
+    };
     let mut rows: BTreeSet<String> = page.split("\n| `").map(name).collect();
     for setting in help.stdout.split("[env: ").skip(1) {
         let name = name(setting);
         assert!(rows.remove(&name), "{name} is not in the page");
-        let default = setting.split_once(']').and_then(|(_, rest)| rest.trim_start().strip_prefix("[default: ")?.split_once(']'));
+        let default = setting
+            .split_once(']')
+            .and_then(|(_, rest)| rest.trim_start().strip_prefix("[default: ")?.split_once(']'));
         if let Some((default, _)) = default.filter(|(default, _)| *default != "\"\"") {
             let row = format!("| `{name}` | `{}` |", default.trim_matches('"'));
             assert!(page.contains(&row), "the page lacks {row}");
         }
     }
     // The settings of the log are no flags.
-    assert!(rows.iter().eq(["", "LOG_FORMAT", "OTEL_EXPORTER_OTLP_ENDPOINT", "RUST_LOG"]), "{rows:?}");
+    assert!(
+        rows.iter().eq(["", "LOG_FORMAT", "OTEL_EXPORTER_OTLP_ENDPOINT", "RUST_LOG"]),
+        "{rows:?}"
+    );
     for program in ["jobs", "migration"] {
-        assert!(case.program(program).arguments(["--help"]).run().await.expect_success().stdout.contains("DATABASE_URL"), "{program}");
+        assert!(
+            case.program(program)
+                .arguments(["--help"])
+                .run()
+                .await
+                .expect_success()
+                .stdout
+                .contains("DATABASE_URL"),
+            "{program}"
+        );
     }
 }
 
 async fn a_flag_overrides_the_environment(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("KEY_SYNTAX", "lenient").arguments(["--key-syntax", "strict"]).start().await;
-    service.request("POST", "/reservations").raw_key("bare").json(&case.body()).await.expect_problem(400, "key-malformed");
+    let service = case
+        .api(&upstream)
+        .set("KEY_SYNTAX", "lenient")
+        .arguments(["--key-syntax", "strict"])
+        .start()
+        .await;
+    service
+        .request("POST", "/reservations")
+        .raw_key("bare")
+        .json(&case.body())
+        .await
+        .expect_problem(400, "key-malformed");
 }

@@ -1,4 +1,5 @@
-//! The booking system, or a gateway in front of it, may compress its responses (RFC 9110, section 8.4).
+//! The booking system, or a gateway in front of it, may compress its responses (RFC 9110, section
+//! 8.4).
 
 use std::io::{Read, repeat};
 use std::sync::Arc;
@@ -26,24 +27,37 @@ async fn a_compressed_response_is_read_for_every_operation(case: &Case) {
         let changed = service.patch(&first.id(), &case.key(), "*", &json!({"quantity": 2})).await;
         assert_eq!(changed.status, 200, "{coding}: {changed:?}");
         service.delete(&first.id()).await.expect_no_content();
-        // Responses to lookups are compressed, too, both for a booking that exists and for one that does not.
+        // Responses to lookups are compressed, too, both for a booking that exists and for one that
+        // does not.
         let (found, absent) = (case.body(), case.body());
         upstream.on_lookup([vec![Coded(coding)]]);
         upstream.on_post(&found, [vec![Book, Close]]);
         upstream.on_post(&absent, [vec![Close], vec![Answer]]);
         service.post(&case.key(), &found).await.expect_created();
         service.post(&case.key(), &absent).await.expect_created();
-        assert_eq!((upstream.posts(&body).len(), upstream.posts(&found).len(), upstream.posts(&absent).len()), (1, 1, 2), "{coding}");
+        assert_eq!(
+            (
+                upstream.posts(&body).len(),
+                upstream.posts(&found).len(),
+                upstream.posts(&absent).len()
+            ),
+            (1, 1, 2),
+            "{coding}"
+        );
     }
     for method in ["POST", "GET", "PATCH", "DELETE"] {
-        let accepts_all = upstream.requests(method).iter().all(|r| r.head.header("accept-encoding") == Some("gzip, deflate, br, zstd"));
+        let accepts_all = upstream
+            .requests(method)
+            .iter()
+            .all(|r| r.head.header("accept-encoding") == Some("gzip, deflate, br, zstd"));
         assert!(accepts_all, "{method}");
     }
 }
 
 async fn an_unknown_content_coding_is_logged_and_recovered_from(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("ANSWER_WITHIN", "1s").set("BOOKING_TIMEOUT", "1s").start().await;
+    let service =
+        case.api(&upstream).set("ANSWER_WITHIN", "1s").set("BOOKING_TIMEOUT", "1s").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Coded("compress-x")]]);
     upstream.on_lookup([vec![Coded("compress-y")]]);
@@ -52,14 +66,18 @@ async fn an_unknown_content_coding_is_logged_and_recovered_from(case: &Case) {
     for coding in ["compress-x", "compress-y"] {
         assert!(service.log().contains(coding), "{}", service.log());
         eventually("the journal names the coding", async || {
-            let keys_show = case.jobs(&upstream).arguments(["keys", "show", &reference]).run().await.stdout;
+            let keys_show =
+                case.jobs(&upstream).arguments(["keys", "show", &reference]).run().await.stdout;
             keys_show.contains(coding).then_some(())
         })
         .await;
     }
     upstream.on_lookup([vec![Answer]]);
     let settled = service.settle(&key, &body).await;
-    assert_eq!((settled.status, settled.id(), upstream.bookings_of(&body).len()), (201, reference, 1));
+    assert_eq!(
+        (settled.status, settled.id(), upstream.bookings_of(&body).len()),
+        (201, reference, 1)
+    );
 }
 
 async fn decompression_bombs_cost_no_memory(case: &Case) {
@@ -71,9 +89,14 @@ async fn decompression_bombs_cost_no_memory(case: &Case) {
             upstream.on_post(body, [vec![Packed(coding, Arc::clone(&bomb))], vec![Answer]]);
         }
         upstream.on_lookup([vec![Packed(coding, bomb)], vec![Answer]]);
-        let replies = together(requests.iter().map(|(key, body)| Box::pin(service.settle(key, body)))).await;
+        let replies =
+            together(requests.iter().map(|(key, body)| Box::pin(service.settle(key, body)))).await;
         for ((_, body), reply) in requests.iter().zip(replies) {
-            assert_eq!((reply.status, upstream.bookings_of(body).len()), (201, 1), "{coding}: {reply:?}");
+            assert_eq!(
+                (reply.status, upstream.bookings_of(body).len()),
+                (201, 1),
+                "{coding}: {reply:?}"
+            );
         }
     }
     if let Some(peak) = service.peak_memory_kib() {

@@ -1,5 +1,5 @@
-//! Kills the service before the booking call, during it, and before the finalize. Then either a retry or the release
-//! job recovers.
+//! Kills the service before the booking call, during it, and before the finalize. Then either a
+//! retry or the release job recovers.
 
 use super::support::prelude::*;
 
@@ -31,7 +31,10 @@ async fn killed_before_the_call(case: &Case, upstream: &Upstream) -> Killed {
     let (key, body) = (case.key(), case.body());
     upstream.stop_reading();
     let _connection = service.post(&key, &body).send().await.unwrap();
-    eventually("the service connects to the booking system", async || (upstream.connections() > 0).then_some(())).await;
+    eventually("the service connects to the booking system", async || {
+        (upstream.connections() > 0).then_some(())
+    })
+    .await;
     service.kill_9();
     case.lapse_leases().await;
     upstream.resume_reading();
@@ -85,16 +88,23 @@ async fn run_release_job(case: &Case, upstream: &Upstream, on_absent: &str) {
     setup.arguments(["--once", "--job", "release"]).run().await.expect_success();
 }
 
-/// Expects that the job has confirmed the reservation before any retry, and stored the response that the first caller
-/// would have received.
+/// Expects that the job has confirmed the reservation before any retry, and stored the response
+/// that the first caller would have received.
 async fn expect_completed_by_job(case: &Case, upstream: &Upstream, killed: Killed) {
     let Killed { service, key, body } = killed;
     let booking = upstream.bookings_of(&body).remove(0);
     service.restart().await;
     let read = service.reservation(&booking.reference).await;
-    assert_eq!((&read.json()["status"], &read.json()["booking_id"]), (&json!("confirmed"), &json!(booking.booking_id)));
+    assert_eq!(
+        (&read.json()["status"], &read.json()["booking_id"]),
+        (&json!("confirmed"), &json!(booking.booking_id))
+    );
     let reply = service.post(&key, &body).await;
-    assert_eq!((reply.status, reply.is_replay(), reply.json(), reply.etag()), (201, true, read.json(), read.etag()), "{reply:?}");
+    assert_eq!(
+        (reply.status, reply.is_replay(), reply.json(), reply.etag()),
+        (201, true, read.json(), read.etag()),
+        "{reply:?}"
+    );
     assert!(reply.header("location").unwrap().ends_with(&booking.reference));
     case.expect_no_orphans(upstream, &service).await;
 }
@@ -149,11 +159,17 @@ async fn killed_before_the_finalize_the_job_finds_the_booking(case: &Case) {
     expect_completed_by_job(case, &upstream, killed).await;
 }
 
-/// A process is paused while another one takes over its key. It then resumes and receives a response for the old
-/// attempt.
+/// A process is paused while another one takes over its key. It then resumes and receives a
+/// response for the old attempt.
 async fn a_worker_paused_beyond_its_lease_changes_nothing(case: &Case) {
     let upstream = case.upstream().await;
-    let setup = || case.api(&upstream).set("LEASE", "2s").set("BOOKING_TIMEOUT", "10s").set("ANSWER_WITHIN", "20s").set("SCHEDULER", "off");
+    let setup = || {
+        case.api(&upstream)
+            .set("LEASE", "2s")
+            .set("BOOKING_TIMEOUT", "10s")
+            .set("ANSWER_WITHIN", "20s")
+            .set("SCHEDULER", "off")
+    };
     let (one, two) = (setup().start().await, setup().start().await);
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Gate("answer the paused process"), Answer], vec![Answer]]);

@@ -1,8 +1,8 @@
-//! The service may crash at any statement or call, and crash there again during recovery. It still loses nothing and
-//! books once.
+//! The service may crash at any statement or call, and crash there again during recovery. It still
+//! loses nothing and books once.
 //!
-//! The test learns the crash points from the service. It first runs each scenario with a process that records every
-//! crash point it passes.
+//! The test learns the crash points from the service. It first runs each scenario with a process
+//! that records every crash point it passes.
 
 use super::support::Engine;
 use super::support::prelude::*;
@@ -12,19 +12,32 @@ use std::time::{Duration, Instant};
 
 tests!(both[a_crash_at_any_point_and_again_there_books_once]);
 
-/// The number of scenarios that run at the same time. They mostly wait for leases, so they need little CPU.
+/// The number of scenarios that run at the same time. They mostly wait for leases, so they need
+/// little CPU.
 const AT_ONCE: usize = 6;
 
 /// Together, the scenarios must pass all of these.
-const TRANSITIONS: [&str; 11] =
-    ["claim", "renew", "end lease", "finalize", "unclaim", "take over", "mark unknown", "recheck", "expire", "book", "look up"];
+const TRANSITIONS: [&str; 11] = [
+    "claim",
+    "renew",
+    "end lease",
+    "finalize",
+    "unclaim",
+    "take over",
+    "mark unknown",
+    "recheck",
+    "expire",
+    "book",
+    "look up",
+];
 
-/// How often to repeat a scenario for crash points that it missed. Whether it passes a renewal or a recheck depends on
-/// timing.
+/// How often to repeat a scenario for crash points that it missed. Whether it passes a renewal or a
+/// recheck depends on timing.
 const ROUNDS: usize = 4;
 
 /// Every machine must crash at these within [`ROUNDS`].
-const CERTAIN: [&str; 8] = ["claim", "finalize", "unclaim", "end lease", "take over", "expire", "book", "look up"];
+const CERTAIN: [&str; 8] =
+    ["claim", "finalize", "unclaim", "end lease", "take over", "expire", "book", "look up"];
 
 /// What the caller does. Together, the scenarios pass every transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,7 +48,8 @@ enum Scenario {
     Unanswered,
     /// The booking system is busy, so the key is unclaimed. A retry books.
     Busy,
-    /// The booking system neither deduplicates nor responds. The outcome is unknown until `ABSENT_AFTER`.
+    /// The booking system neither deduplicates nor responds. The outcome is unknown until
+    /// `ABSENT_AFTER`.
     Unknown,
     /// The caller books, changes and cancels.
     Changed,
@@ -43,8 +57,14 @@ enum Scenario {
     Expired,
 }
 
-const SCENARIOS: [Scenario; 6] =
-    [Scenario::Plain, Scenario::Unanswered, Scenario::Busy, Scenario::Unknown, Scenario::Changed, Scenario::Expired];
+const SCENARIOS: [Scenario; 6] = [
+    Scenario::Plain,
+    Scenario::Unanswered,
+    Scenario::Busy,
+    Scenario::Unknown,
+    Scenario::Changed,
+    Scenario::Expired,
+];
 
 /// One run of a scenario, through several processes.
 struct Run {
@@ -71,10 +91,18 @@ impl Run {
     }
 
     fn process(&self, setting: Option<(&str, &str)>) -> Service {
-        let setup = self.case.api(&self.upstream).set("LEASE", "900ms").set("BOOKING_TIMEOUT", "400ms").set("ANSWER_WITHIN", "800ms");
+        let setup = self
+            .case
+            .api(&self.upstream)
+            .set("LEASE", "900ms")
+            .set("BOOKING_TIMEOUT", "400ms")
+            .set("ANSWER_WITHIN", "800ms");
         let setup = setup
             .set("KEY_RETENTION", if self.scenario == Scenario::Expired { "1400ms" } else { "1h" })
-            .set("ABSENT_AFTER", if self.scenario == Scenario::Unknown { "1500ms" } else { "300ms" });
+            .set(
+                "ABSENT_AFTER",
+                if self.scenario == Scenario::Unknown { "1500ms" } else { "300ms" },
+            );
         match setting {
             Some((name, value)) => setup.set(name, value).spawn(),
             None => setup.spawn(),
@@ -82,7 +110,11 @@ impl Run {
     }
 
     /// Retries until a response is final. Returns false if the process has exited.
-    async fn until_final(&self, service: &Service, request: impl Fn() -> super::support::client::Request) -> bool {
+    async fn until_final(
+        &self,
+        service: &Service,
+        request: impl Fn() -> super::support::client::Request,
+    ) -> bool {
         let end = Instant::now() + Duration::from_secs(120);
         while Instant::now() < end {
             if service.has_exited() {
@@ -91,8 +123,13 @@ impl Run {
             match request().attempt().await {
                 Ok(reply) if reply.status < 300 => return true,
                 Ok(reply) if matches!(reply.status, 409 | 429 | 502 | 503) => {}
-                // An earlier process has already made the change, and this request uses the version after it.
-                Ok(reply) if self.scenario == Scenario::Changed && matches!(reply.status, 412 | 422) => return true,
+                // An earlier process has already made the change, and this request uses the version
+                // after it.
+                Ok(reply)
+                    if self.scenario == Scenario::Changed && matches!(reply.status, 412 | 422) =>
+                {
+                    return true;
+                }
                 Ok(reply) => panic!("{:?}: {reply:?}", self.scenario),
                 Err(_) => {}
             }
@@ -103,10 +140,15 @@ impl Run {
 
     /// Runs the scenario until it ends or the process exits.
     async fn run_scenario(&self, service: &Service) {
-        if !self.until_final(service, || service.post(&self.key, &self.body)).await || self.scenario != Scenario::Changed {
+        if !self.until_final(service, || service.post(&self.key, &self.body)).await
+            || self.scenario != Scenario::Changed
+        {
             return;
         }
-        let Some(id) = self.upstream.bookings_of(&self.body).first().map(|b| b.reference.clone()) else { return };
+        let Some(id) = self.upstream.bookings_of(&self.body).first().map(|b| b.reference.clone())
+        else {
+            return;
+        };
         let Ok(read) = service.reservation(&id).attempt().await else { return };
         let etag = read.header("etag").unwrap_or_default().to_owned();
         let change = json!({"quantity": 2});
@@ -115,18 +157,25 @@ impl Run {
         }
     }
 
-    /// Runs the scenario with this setting and gives the jobs time to finish. Returns whether the process crashed.
+    /// Runs the scenario with this setting and gives the jobs time to finish. Returns whether the
+    /// process crashed.
     async fn run_with(&self, name: &str, value: &str) -> bool {
         let service = self.process(Some((name, value)));
         for _ in 0..100 {
-            let ready = service.get("/health/ready").unchecked().attempt().await.is_ok_and(|reply| reply.status == 200);
+            let ready = service
+                .get("/health/ready")
+                .unchecked()
+                .attempt()
+                .await
+                .is_ok_and(|reply| reply.status == 200);
             if ready || service.has_exited() {
                 break;
             }
             sleep_ms(50).await;
         }
         self.run_scenario(&service).await;
-        // This is long enough for a lapsed lease, a final check, an expiry and the runs of the jobs.
+        // This is long enough for a lapsed lease, a final check, an expiry and the runs of the
+        // jobs.
         for _ in 0..40 {
             if service.has_exited() {
                 return true;
@@ -153,7 +202,8 @@ async fn crash_points_of(engine: Engine, scenario: Scenario) -> Vec<(Scenario, S
     crash_points
 }
 
-/// Runs the scenario with up to two crashes at `crash_point`, then finishes it. Returns the number of crashes.
+/// Runs the scenario with up to two crashes at `crash_point`, then finishes it. Returns the number
+/// of crashes.
 async fn crash_twice_and_finish(engine: Engine, scenario: Scenario, crash_point: &str) -> u32 {
     let run = Run::new(engine, scenario).await;
     let mut crashes = 0;
@@ -187,41 +237,62 @@ async fn a_crash_at_any_point_and_again_there_books_once(case: &Case) {
     // The scenarios that pass each crash point. A slow machine passes some by chance.
     let mut crash_points: BTreeMap<String, Vec<Scenario>> = BTreeMap::new();
     for _ in 0..ROUNDS {
-        let passed: Vec<_> = stream::iter(SCENARIOS).map(|scenario| crash_points_of(engine, scenario)).buffered(AT_ONCE).collect().await;
+        let passed: Vec<_> = stream::iter(SCENARIOS)
+            .map(|scenario| crash_points_of(engine, scenario))
+            .buffered(AT_ONCE)
+            .collect()
+            .await;
         for (scenario, crash_point) in passed.into_iter().flatten() {
             crash_points.entry(crash_point).or_default().push(scenario);
         }
-        if TRANSITIONS.iter().all(|transition| crash_points.contains_key(&format!("{transition}:before"))) {
+        if TRANSITIONS
+            .iter()
+            .all(|transition| crash_points.contains_key(&format!("{transition}:before")))
+        {
             break;
         }
     }
     for transition in TRANSITIONS {
-        assert!(crash_points.contains_key(&format!("{transition}:before")), "no scenario passes {transition}: {crash_points:?}");
+        assert!(
+            crash_points.contains_key(&format!("{transition}:before")),
+            "no scenario passes {transition}: {crash_points:?}"
+        );
     }
     let (mut crashed, mut crashed_again) = (0, 0);
     let mut missed: Vec<&str> = crash_points.keys().map(String::as_str).collect();
     for round in 0..ROUNDS {
         // Repeat the missed ones with less and less running beside them.
-        let scenario = |crash_point: &str| crash_points[crash_point][round % crash_points[crash_point].len()];
+        let scenario =
+            |crash_point: &str| crash_points[crash_point][round % crash_points[crash_point].len()];
         let crashes: Vec<(&str, u32)> = stream::iter(missed)
-            .map(async |crash_point| (crash_point, crash_twice_and_finish(engine, scenario(crash_point), crash_point).await))
+            .map(async |crash_point| {
+                (
+                    crash_point,
+                    crash_twice_and_finish(engine, scenario(crash_point), crash_point).await,
+                )
+            })
             .buffer_unordered(AT_ONCE >> round.min(2))
             .collect()
             .await;
         crashed += crashes.iter().filter(|(_, n)| *n > 0).count();
         crashed_again += crashes.iter().filter(|(_, n)| *n == 2).count();
-        missed =
-            crashes.into_iter().filter(|(crash_point, n)| *n == 0 && is_certain(crash_point)).map(|(crash_point, _)| crash_point).collect();
+        missed = crashes
+            .into_iter()
+            .filter(|(crash_point, n)| *n == 0 && is_certain(crash_point))
+            .map(|(crash_point, _)| crash_point)
+            .collect();
     }
     eprintln!(
-        "{} crash points on {engine:?}: crashed at {crashed}, and at {crashed_again} of them again during recovery",
+        "{} crash points on {engine:?}: crashed at {crashed}, and at {crashed_again} of them again \
+         during recovery",
         crash_points.len()
     );
     assert!(missed.is_empty(), "passed in the first run, but never again: {missed:?}");
 }
 
-/// Only a slow machine passes some crash points, such as a renewal. The test may miss those, but not the ones in
-/// [`CERTAIN`].
+/// Only a slow machine passes some crash points, such as a renewal. The test may miss those, but
+/// not the ones in [`CERTAIN`].
 fn is_certain(crash_point: &str) -> bool {
-    CERTAIN.contains(&crash_point.rsplit_once(':').map_or(crash_point, |(transition, _)| transition))
+    CERTAIN
+        .contains(&crash_point.rsplit_once(':').map_or(crash_point, |(transition, _)| transition))
 }

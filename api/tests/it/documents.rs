@@ -26,16 +26,30 @@ async fn the_served_and_the_committed_document_are_the_same(case: &Case) {
     let served = service.get("/openapi.yaml").await;
     assert_eq!(served.status, 200);
     let printed = case.program("api").arguments(["openapi"]).run().await;
-    assert_eq!(printed.expect_success().stdout.trim(), served.text().trim(), "`api openapi` and /openapi.yaml differ");
-    let committed = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../openapi.yaml")).unwrap_or_default();
-    assert!(committed.trim() == served.text().trim(), "openapi.yaml is out of date: run 'make openapi' and commit it");
+    assert_eq!(
+        printed.expect_success().stdout.trim(),
+        served.text().trim(),
+        "`api openapi` and /openapi.yaml differ"
+    );
+    let committed =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../openapi.yaml"))
+            .unwrap_or_default();
+    assert!(
+        committed.trim() == served.text().trim(),
+        "openapi.yaml is out of date: run 'make openapi' and commit it"
+    );
 }
 
 async fn the_document_has_everything_that_generators_need(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let document = service.get("/openapi.json").await.json();
     assert!(document["openapi"].as_str().unwrap().starts_with("3."));
-    let operations: Vec<_> = document["paths"].as_object().unwrap().values().flat_map(|path| path.as_object().unwrap().values()).collect();
+    let operations: Vec<_> = document["paths"]
+        .as_object()
+        .unwrap()
+        .values()
+        .flat_map(|path| path.as_object().unwrap().values())
+        .collect();
     let mut keyed = 0;
     for operation in &operations {
         let name = operation["operationId"].as_str().expect("an operationId");
@@ -49,25 +63,45 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
             if header == "idempotency-key" {
                 keyed += 1;
                 for member in ["example", "examples", "default", "const", "enum"] {
-                    assert!(parameter[member].is_null() && parameter["schema"][member].is_null(), "{name}: the key has {member}");
+                    assert!(
+                        parameter[member].is_null() && parameter["schema"][member].is_null(),
+                        "{name}: the key has {member}"
+                    );
                 }
             }
         }
         if operation["security"] != json!([]) {
             for status in ["401", "403"] {
-                assert!(operation["responses"][status].is_object(), "{name} does not declare {status}");
+                assert!(
+                    operation["responses"][status].is_object(),
+                    "{name} does not declare {status}"
+                );
             }
         }
         for (status, response) in operation["responses"].as_object().unwrap() {
-            assert!(response["description"].as_str().is_some_and(|d| !d.is_empty()), "{name} {status} has no description");
+            assert!(
+                response["description"].as_str().is_some_and(|d| !d.is_empty()),
+                "{name} {status} has no description"
+            );
             if status.as_str() >= "400" {
-                assert!(response["content"]["application/problem+json"].is_object(), "{name} {status}: no problem document");
+                assert!(
+                    response["content"]["application/problem+json"].is_object(),
+                    "{name} {status}: no problem document"
+                );
             }
         }
     }
-    // Strict generated clients refuse a member that a later release adds, unless the schema allows it.
-    for (name, schema) in document["components"]["schemas"].as_object().unwrap().iter().filter(|(_, schema)| schema["type"] == "object") {
-        let is_request = ["CreateReservation", "EnsureReservation", "CreateContact", "ChangeReservation"].contains(&name.as_str());
+    // Strict generated clients refuse a member that a later release adds, unless the schema allows
+    // it.
+    for (name, schema) in document["components"]["schemas"]
+        .as_object()
+        .unwrap()
+        .iter()
+        .filter(|(_, schema)| schema["type"] == "object")
+    {
+        let is_request =
+            ["CreateReservation", "EnsureReservation", "CreateContact", "ChangeReservation"]
+                .contains(&name.as_str());
         assert_eq!(schema["additionalProperties"], !is_request, "{name}");
     }
     assert_eq!(keyed, 2, "createReservation and changeReservation take a key");
@@ -75,24 +109,43 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
     let required = document["components"]["schemas"]["Reservation"]["required"].as_array().unwrap();
     assert!(required.contains(&json!("booking_id")), "a member that may be null is always there");
     let cancel = &document["paths"]["/reservations/{id}"]["delete"];
-    assert!(cancel["responses"]["422"]["headers"]["Idempotent-Replayed"].is_null(), "the response to a cancellation is never stored");
+    assert!(
+        cancel["responses"]["422"]["headers"]["Idempotent-Replayed"].is_null(),
+        "the response to a cancellation is never stored"
+    );
     let create = &document["paths"]["/reservations"]["post"];
     assert_eq!(create["operationId"], "createReservation");
-    for status in ["201", "202", "400", "401", "408", "409", "413", "415", "422", "429", "500", "502", "503"] {
-        assert!(create["responses"][status].is_object(), "createReservation does not declare {status}");
+    for status in
+        ["201", "202", "400", "401", "408", "409", "413", "415", "422", "429", "500", "502", "503"]
+    {
+        assert!(
+            create["responses"][status].is_object(),
+            "createReservation does not declare {status}"
+        );
     }
-    let key = create["parameters"].as_array().unwrap().iter().find(|p| p["name"] == "Idempotency-Key").expect("the key is a parameter");
+    let key = create["parameters"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|p| p["name"] == "Idempotency-Key")
+        .expect("the key is a parameter");
     assert_eq!((&key["required"], &key["schema"]["type"]), (&json!(true), &json!("string")));
     for header in ["Location", "ETag", "Idempotent-Replayed"] {
         let declared = create["responses"]["201"]["headers"].as_object().unwrap();
-        assert!(declared.keys().any(|name| name.eq_ignore_ascii_case(header)), "{header} is not declared");
+        assert!(
+            declared.keys().any(|name| name.eq_ignore_ascii_case(header)),
+            "{header} is not declared"
+        );
     }
 }
 
 async fn the_docs_page_loads_nothing_from_other_hosts(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let root = service.get("/").await;
-    assert!((301..=308).contains(&root.status) && root.header("location").unwrap().ends_with("/docs"), "{root:?}");
+    assert!(
+        (301..=308).contains(&root.status) && root.header("location").unwrap().ends_with("/docs"),
+        "{root:?}"
+    );
     let mut path = "/docs".to_owned();
     let mut page = service.get(&path).await;
     for _ in 0..3 {
@@ -101,13 +154,22 @@ async fn the_docs_page_loads_nothing_from_other_hosts(case: &Case) {
             page = service.get(&path).await;
         }
     }
-    assert_eq!((page.status, page.header("content-type").unwrap().split(';').next()), (200, Some("text/html")));
+    assert_eq!(
+        (page.status, page.header("content-type").unwrap().split(';').next()),
+        (200, Some("text/html"))
+    );
     let text = page.text();
     // A browser loads what `src` and `href` of a tag name. Addresses inside scripts do not matter.
-    for tag in text.split('<').filter(|t| ["script ", "link ", "img ", "iframe "].iter().any(|name| t.starts_with(name))) {
+    for tag in text
+        .split('<')
+        .filter(|t| ["script ", "link ", "img ", "iframe "].iter().any(|name| t.starts_with(name)))
+    {
         let tag = tag.split('>').next().unwrap_or_default();
         for address in tag.split(['"', '\'']).skip(1).step_by(2) {
-            assert!(!address.starts_with("http") && !address.starts_with("//"), "the page loads {address}");
+            assert!(
+                !address.starts_with("http") && !address.starts_with("//"),
+                "the page loads {address}"
+            );
         }
     }
 }
@@ -122,7 +184,10 @@ async fn health_and_metrics_report_the_state(case: &Case) {
         let metrics = service.get("/metrics").await;
         assert_eq!(metrics.status, 200);
         let text = metrics.text();
-        ["release-stale-leases", "delete-expired-keys"].iter().all(|job| text.contains(job)).then_some(())
+        ["release-stale-leases", "delete-expired-keys"]
+            .iter()
+            .all(|job| text.contains(job))
+            .then_some(())
     })
     .await;
 }
@@ -131,20 +196,42 @@ async fn pages_of_allowed_origins_may_call(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("CORS_ORIGINS", "https://shop.example").start().await;
     let preflight = |origin: &str| {
-        let request = service.request("OPTIONS", "/reservations").header("Origin", origin).header("Access-Control-Request-Method", "POST");
-        request.header("Access-Control-Request-Headers", "authorization,content-type,idempotency-key,prefer").unchecked()
+        let request = service
+            .request("OPTIONS", "/reservations")
+            .header("Origin", origin)
+            .header("Access-Control-Request-Method", "POST");
+        request
+            .header(
+                "Access-Control-Request-Headers",
+                "authorization,content-type,idempotency-key,prefer",
+            )
+            .unchecked()
     };
     let allowed = preflight("https://shop.example").await;
     assert!(matches!(allowed.status, 200 | 204), "{allowed:?}");
     assert_eq!(allowed.header("access-control-allow-origin"), Some("https://shop.example"));
     let headers = allowed.header("access-control-allow-headers").unwrap_or_default().to_lowercase();
     assert!(headers.contains("idempotency-key") && headers.contains("if-match"), "{headers}");
-    for header in ["x-content-type-options", "referrer-policy", "x-frame-options", "content-security-policy", "cache-control"] {
-        assert!(allowed.header(header).is_some(), "a response without {header}: {:?}", allowed.message.headers);
+    for header in [
+        "x-content-type-options",
+        "referrer-policy",
+        "x-frame-options",
+        "content-security-policy",
+        "cache-control",
+    ] {
+        assert!(
+            allowed.header(header).is_some(),
+            "a response without {header}: {:?}",
+            allowed.message.headers
+        );
     }
-    assert_eq!(preflight("https://other.example").await.header("access-control-allow-origin"), None);
+    assert_eq!(
+        preflight("https://other.example").await.header("access-control-allow-origin"),
+        None
+    );
 
-    let reply = service.post(&case.key(), &case.body()).header("Origin", "https://shop.example").await;
+    let reply =
+        service.post(&case.key(), &case.body()).header("Origin", "https://shop.example").await;
     reply.expect_created();
     assert_eq!(reply.header("access-control-allow-origin"), Some("https://shop.example"));
     let exposed = reply.header("access-control-expose-headers").unwrap_or_default().to_lowercase();
@@ -152,7 +239,8 @@ async fn pages_of_allowed_origins_may_call(case: &Case) {
         assert!(exposed.contains(header), "{header} is not exposed: {exposed}");
     }
 
-    // A cache must not give a response for one origin to a page of another. So every response varies by origin.
+    // A cache must not give a response for one origin to a page of another. So every response
+    // varies by origin.
     let targets = [
         "/reservations",
         "/reservations/none",
@@ -170,41 +258,73 @@ async fn pages_of_allowed_origins_may_call(case: &Case) {
                 None => request.await,
             };
             let vary = reply.header("vary").unwrap_or_default();
-            assert!(vary.split(',').any(|name| name.trim().eq_ignore_ascii_case("origin")), "{target} from {origin:?}: {vary:?}");
+            assert!(
+                vary.split(',').any(|name| name.trim().eq_ignore_ascii_case("origin")),
+                "{target} from {origin:?}: {vary:?}"
+            );
         }
     }
 }
 
 async fn responses_contain_the_public_address(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("PUBLIC_URL", "https://shop.example/booking").set("API_TOKENS", TOKENS).start().await;
+    let service = case
+        .api(&upstream)
+        .set("PUBLIC_URL", "https://shop.example/booking")
+        .set("API_TOKENS", TOKENS)
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     let first = service.post(&key, &body).await;
     first.expect_created();
     let location = first.header("location").unwrap();
     assert!(location.ends_with(&format!("/booking/reservations/{}", first.id())), "{location}");
     let problem = service.get("/nowhere").await;
-    assert!(problem.json()["type"].as_str().unwrap().contains("/booking/problems/not-found"), "{problem:?}");
+    assert!(
+        problem.json()["type"].as_str().unwrap().contains("/booking/problems/not-found"),
+        "{problem:?}"
+    );
     service.post(&key, &body).await.expect_replay_of(&first);
-    // The docs page must send its calls to the same address, so the document names it relative to itself.
+    // The docs page must send its calls to the same address, so the document names it relative to
+    // itself.
     assert_eq!(service.get("/openapi.json").await.json()["servers"][0]["url"], ".");
 }
 
 async fn a_proxy_may_strip_the_sub_path_or_keep_it(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("PUBLIC_URL", "https://shop.example/booking/").set("API_TOKENS", TOKENS).start().await;
+    let service = case
+        .api(&upstream)
+        .set("PUBLIC_URL", "https://shop.example/booking/")
+        .set("API_TOKENS", TOKENS)
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     let first = service.request("POST", "/booking/reservations").key(&key).json(&body).await;
     first.expect_created();
     service.post(&key, &body).await.expect_replay_of(&first);
-    assert_eq!(first.header("location"), Some(format!("https://shop.example/booking/reservations/{}", first.id()).as_str()));
-    for target in ["/docs", "/docs/", "/docs/swagger-ui.css", "/openapi.json", "/health/live", "/problems/key-reused"] {
-        let (stripped, whole) = (service.get(target).await, service.get(&format!("/booking{target}")).await);
+    assert_eq!(
+        first.header("location"),
+        Some(format!("https://shop.example/booking/reservations/{}", first.id()).as_str())
+    );
+    for target in [
+        "/docs",
+        "/docs/",
+        "/docs/swagger-ui.css",
+        "/openapi.json",
+        "/health/live",
+        "/problems/key-reused",
+    ] {
+        let (stripped, whole) =
+            (service.get(target).await, service.get(&format!("/booking{target}")).await);
         assert_eq!((whole.status, whole.body().len()), (200, stripped.body().len()), "{target}");
     }
     for target in ["/", "/booking", "/booking/"] {
         let root = service.get(target).await;
-        assert_eq!((root.status, root.header("location")), (302, Some("https://shop.example/booking/docs")), "{target}");
+        assert_eq!(
+            (root.status, root.header("location")),
+            (302, Some("https://shop.example/booking/docs")),
+            "{target}"
+        );
     }
     service.get("/bookingreservations").await.expect_problem(404, "not-found");
     service.get("/booking/booking/reservations").await.expect_problem(404, "not-found");
@@ -214,12 +334,25 @@ async fn a_proxy_may_strip_the_sub_path_or_keep_it(case: &Case) {
 
 async fn a_sub_path_may_have_the_name_of_a_path(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("PUBLIC_URL", "https://shop.example/reservations").set("API_TOKENS", TOKENS).start().await;
+    let service = case
+        .api(&upstream)
+        .set("PUBLIC_URL", "https://shop.example/reservations")
+        .set("API_TOKENS", TOKENS)
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     let first = service.post(&key, &body).await;
     first.expect_created();
-    service.request("POST", "/reservations/reservations").key(&key).json(&body).await.expect_replay_of(&first);
-    for target in [format!("/reservations/{}", first.id()), format!("/reservations/reservations/{}", first.id())] {
+    service
+        .request("POST", "/reservations/reservations")
+        .key(&key)
+        .json(&body)
+        .await
+        .expect_replay_of(&first);
+    for target in [
+        format!("/reservations/{}", first.id()),
+        format!("/reservations/reservations/{}", first.id()),
+    ] {
         service.get(&target).await.expect_same_reservation(&first);
     }
     assert_eq!(service.get("/reservations/health/live").unchecked().await.status, 200);
@@ -228,9 +361,12 @@ async fn a_sub_path_may_have_the_name_of_a_path(case: &Case) {
 
 async fn pages_show_the_address_that_their_reader_knows(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let page = async |service: &Service| service.get("/problems/key-missing").header("Host", "localhost:4711").await.text();
+    let page = async |service: &Service| {
+        service.get("/problems/key-missing").header("Host", "localhost:4711").await.text()
+    };
     assert!(page(&service).await.contains("curl -i http://localhost:4711/reservations"));
-    let public = case.api(&upstream).set("PUBLIC_URL", "https://shop.example/booking").start().await;
+    let public =
+        case.api(&upstream).set("PUBLIC_URL", "https://shop.example/booking").start().await;
     assert!(page(&public).await.contains("curl -i https://shop.example/booking/reservations"));
     let icon = service.get("/favicon.ico").await;
     assert_eq!((icon.status, icon.header("content-type")), (200, Some("image/svg+xml")));
@@ -240,25 +376,42 @@ async fn a_preflight_is_subject_to_the_host_check(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("CORS_ORIGINS", "https://shop.example").start().await;
     let preflight = |host: &str| {
-        let request = service.request("OPTIONS", "/reservations").header("Origin", "https://shop.example").header("Host", host);
+        let request = service
+            .request("OPTIONS", "/reservations")
+            .header("Origin", "https://shop.example")
+            .header("Host", host);
         request.header("Access-Control-Request-Method", "POST").unchecked()
     };
     assert_eq!(preflight("localhost").await.status, 204);
     preflight("rebound.example").await.expect_problem(403, "forbidden");
 }
 
-/// The examples are recorded responses. The service still returns the same for requests that need no waiting.
+/// The examples are recorded responses. The service still returns the same for requests that need
+/// no waiting.
 async fn the_examples_are_real_responses(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let document = service.get("/openapi.json").await.json();
     let mut checked = 0;
     for operations in document["paths"].as_object().unwrap().values() {
-        for response in operations.as_object().unwrap().values().flat_map(|operation| operation["responses"].as_object().unwrap().values())
+        for response in operations
+            .as_object()
+            .unwrap()
+            .values()
+            .flat_map(|operation| operation["responses"].as_object().unwrap().values())
         {
-            for content in response["content"].as_object().into_iter().flat_map(|content| content.values()) {
-                for (name, _) in content["examples"].as_object().unwrap_or_else(|| panic!("no example: {response}")) {
+            for content in
+                response["content"].as_object().into_iter().flat_map(|content| content.values())
+            {
+                for (name, _) in content["examples"]
+                    .as_object()
+                    .unwrap_or_else(|| panic!("no example: {response}"))
+                {
                     let example = &document["components"]["examples"][name]["value"];
-                    assert_eq!(schema_fault(&document, &content["schema"], example, ""), None, "{name}");
+                    assert_eq!(
+                        schema_fault(&document, &content["schema"], example, ""),
+                        None,
+                        "{name}"
+                    );
                     checked += 1;
                 }
             }
@@ -266,7 +419,8 @@ async fn the_examples_are_real_responses(case: &Case) {
     }
     assert!(checked > 50);
     let body = json!({
-        "item_code": "ROOM-101", "quantity": 1, "reserved_by": "Hanako Yamada", "note": "by the window",
+        "item_code": "ROOM-101", "quantity": 1, "reserved_by": "Hanako Yamada",
+        "note": "by the window",
         "client_reference": "order-17",
         "starts_at": "2030-01-02T10:00:00+09:00", "ends_at": "2030-01-02T11:00:00+09:00",
     });
@@ -292,13 +446,19 @@ async fn the_examples_are_real_responses(case: &Case) {
         }),
         ("key-missing", post().json(&body).await),
         ("key-malformed", post().raw_key("\"no closing quote").json(&body).await),
-        ("request-invalid", post().key("c").body(r#"{"item_code":"ROOM-101","quantity":1.0}"#).await),
+        (
+            "request-invalid",
+            post().key("c").body(r#"{"item_code":"ROOM-101","quantity":1.0}"#).await,
+        ),
         ("key-reused", service.post("a", &changed(&body, json!({"quantity": 2}))).await),
         ("forbidden", service.get("/reservations").header("Host", "example.com").await),
         ("not-found", service.get("/reservations/nothing-here").await),
         ("if-match-missing", patch().await),
         ("version-stale", patch().header("If-Match", "\"an-old-one\"").await),
-        ("media-type-unsupported", post().key("c").header("Content-Type", "text/plain").bytes("{}").await),
+        (
+            "media-type-unsupported",
+            post().key("c").header("Content-Type", "text/plain").bytes("{}").await,
+        ),
         ("booking-rejected", booking_system_replies(vec![Status(422)]).await),
         ("booking-system-busy", booking_system_replies(vec![Busy(429, "1")]).await),
         ("booking-system-misconfigured", booking_system_replies(vec![Status(401)]).await),
@@ -309,8 +469,12 @@ async fn the_examples_are_real_responses(case: &Case) {
         }),
     ] {
         let mut pair = [reply.json(), document["components"]["examples"][name]["value"].clone()];
-        for (member, value) in pair.iter_mut().flat_map(|response| response.as_object_mut().unwrap()) {
-            if ["id", "booking_id", "created_at", "updated_at", "instance", "reservation"].contains(&member.as_str()) {
+        for (member, value) in
+            pair.iter_mut().flat_map(|response| response.as_object_mut().unwrap())
+        {
+            if ["id", "booking_id", "created_at", "updated_at", "instance", "reservation"]
+                .contains(&member.as_str())
+            {
                 *value = json!("differs each time");
             }
         }

@@ -1,4 +1,5 @@
-//! Expired keys: a large backlog, several processes that delete it, and requests that claim such a key meanwhile.
+//! Expired keys: a large backlog, several processes that delete it, and requests that claim such a
+//! key meanwhile.
 
 use super::support::Engine;
 use super::support::prelude::*;
@@ -38,14 +39,22 @@ async fn a_large_backlog_is_deleted_in_batches_without_harm(case: &Case) {
             cleanups.remove(0).kill_9();
         }
         if seen.len() % 200 == 0 {
-            assert_ne!(left, seen[seen.len() - 100], "the deletion has stopped: {left} of {rows} are left");
+            assert_ne!(
+                left,
+                seen[seen.len() - 100],
+                "the deletion has stopped: {left} of {rows} are left"
+            );
         }
     }
     // On SQLite, each visible commit deletes one whole batch.
-    assert!(postgres || seen.iter().all(|left| (rows - left) % 100 == 0 || *left == 0), "not in batches of 100: {seen:?}");
+    assert!(
+        postgres || seen.iter().all(|left| (rows - left) % 100 == 0 || *left == 0),
+        "not in batches of 100: {seen:?}"
+    );
     if postgres {
         assert!(case.database.number("SELECT max(n)::bigint AS n FROM batch").await <= 100);
-        let deadlocks = "SELECT deadlocks AS n FROM pg_stat_database WHERE datname = current_database()";
+        let deadlocks =
+            "SELECT deadlocks AS n FROM pg_stat_database WHERE datname = current_database()";
         assert_eq!(case.database.number(deadlocks).await, 0);
     }
     for process in cleanups.iter().chain([&service]) {
@@ -88,7 +97,8 @@ async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
     let (key, body) = (case.key(), case.body());
     let first = short_lived.post(&key, &body).await;
     first.expect_created();
-    eventually("the key expires", async || service.key_state(&key).await.is_none().then_some(())).await;
+    eventually("the key expires", async || service.key_state(&key).await.is_none().then_some(()))
+        .await;
     case.ledger.new_life(&key);
     let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS \
          'BEGIN PERFORM pg_advisory_xact_lock_shared(4711); RETURN OLD; END'; \
@@ -98,8 +108,14 @@ async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
     let cleanup_once = || case.jobs(&upstream).arguments(["--once", "--job", "cleanup"]);
     let cleanup = cleanup_once().spawn();
     let wait_for_blocked_sessions = |n: i64| {
-        let sql = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
-        async move { eventually("the deletion waits", async || (case.database.number(sql).await == n).then_some(())).await }
+        let sql = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() \
+             AND wait_event_type = 'Lock'";
+        async move {
+            eventually("the deletion waits", async || {
+                (case.database.number(sql).await == n).then_some(())
+            })
+            .await
+        }
     };
     wait_for_blocked_sessions(1).await;
     let other = changed(&body, json!({"quantity": 2}));
@@ -109,35 +125,51 @@ async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
     let second = second.await.unwrap();
     assert_eq!(second.expect_created()["quantity"], 2);
     assert_ne!(second.id(), first.id());
-    // If the database of a slow machine does not respond for seconds, the run fails and the next one goes on.
+    // If the database of a slow machine does not respond for seconds, the run fails and the next
+    // one goes on.
     cleanup.wait_for_exit().await;
-    eventually("the cleanup succeeds", async || (cleanup_once().run().await.status == Some(0)).then_some(())).await;
+    eventually("the cleanup succeeds", async || {
+        (cleanup_once().run().await.status == Some(0)).then_some(())
+    })
+    .await;
     service.post(&key, &other).await.expect_replay_of(&second);
 }
 
 /// A success and a refusal expire. Then the first key gets a refusal and the second one a success.
 async fn an_expired_key_leaves_nothing_to_its_next_use(case: &Case) {
     let upstream = case.upstream().await;
-    let setup =
-        || case.api(&upstream).set("LEASE", "30s").set("BOOKING_TIMEOUT", "20s").set("ANSWER_WITHIN", "20s").set("SCHEDULER", "off");
+    let setup = || {
+        case.api(&upstream)
+            .set("LEASE", "30s")
+            .set("BOOKING_TIMEOUT", "20s")
+            .set("ANSWER_WITHIN", "20s")
+            .set("SCHEDULER", "off")
+    };
     let former = setup().start().await;
     let (booked, refused) = ((case.key(), case.body()), (case.key(), case.body()));
     upstream.on_post(&refused.1, [vec![Status(409)]]);
-    let first = [former.post(&booked.0, &booked.1).await, former.post(&refused.0, &refused.1).await];
+    let first =
+        [former.post(&booked.0, &booked.1).await, former.post(&refused.0, &refused.1).await];
     first[0].expect_created();
     first[1].expect_problem(422, "booking-rejected");
     // The process that answered would not notice this.
     case.database.execute("UPDATE idempotency_key SET expires_at_ms = 1").await;
     let service = setup().start().await;
-    let bodies = [changed(&booked.1, json!({"quantity": 7})), changed(&refused.1, json!({"quantity": 8}))];
+    let bodies =
+        [changed(&booked.1, json!({"quantity": 7})), changed(&refused.1, json!({"quantity": 8}))];
     upstream.on_post(&bodies[0], [vec![Gate("answer now"), Status(409)]]);
     upstream.on_post(&bodies[1], [vec![Gate("answer now"), Answer]]);
     let mut second = Vec::new();
     for ((key, _), body) in [&booked, &refused].into_iter().zip(&bodies) {
         case.ledger.new_life(key);
         second.push(service.post(key, body).in_flight());
-        let record = eventually("the key is claimed again", async || service.key_record(key).await).await;
-        assert_eq!((&record["state"], &record["attempt"]), (&json!("in_progress"), &json!(1)), "{record}");
+        let record =
+            eventually("the key is claimed again", async || service.key_record(key).await).await;
+        assert_eq!(
+            (&record["state"], &record["attempt"]),
+            (&json!("in_progress"), &json!(1)),
+            "{record}"
+        );
         assert!(record["completed_at"].is_null() && record["expires_at"].is_null(), "{record}");
         service.post(key, body).await.expect_problem(409, "key-in-progress");
     }
@@ -145,13 +177,18 @@ async fn an_expired_key_leaves_nothing_to_its_next_use(case: &Case) {
     let second = [second.remove(0).await.unwrap(), second.remove(0).await.unwrap()];
     second[0].expect_problem(422, "booking-rejected");
     assert_eq!(second[1].expect_created()["quantity"], 8);
-    for ((key, _), (body, reply)) in [&booked, &refused].into_iter().zip(bodies.iter().zip(&second)) {
+    for ((key, _), (body, reply)) in [&booked, &refused].into_iter().zip(bodies.iter().zip(&second))
+    {
         service.post(key, body).await.expect_replay_of(reply);
     }
-    assert_eq!((second[0].header("location"), second[0].header("etag")), (first[1].header("location"), first[1].header("etag")));
+    assert_eq!(
+        (second[0].header("location"), second[0].header("etag")),
+        (first[1].header("location"), first[1].header("etag"))
+    );
     assert!(second[1].header("location").unwrap().ends_with(&second[1].id()));
     // Only the reservation remains from the former use. It is permanent.
-    let first_rows = format!("SELECT count(*) AS n FROM idempotency_key WHERE reference = '{}'", first[0].id());
+    let first_rows =
+        format!("SELECT count(*) AS n FROM idempotency_key WHERE reference = '{}'", first[0].id());
     assert_eq!(case.database.number(&first_rows).await, 0);
     assert_eq!(service.reservation(&first[0].id()).await.json(), first[0].json());
 }

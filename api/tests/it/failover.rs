@@ -1,5 +1,5 @@
-//! The primary dies under load and its standby takes over. A synchronous standby keeps every commit; an asynchronous
-//! one may miss the last ones.
+//! The primary dies under load and its standby takes over. A synchronous standby keeps every
+//! commit; an asynchronous one may miss the last ones.
 
 use super::support::cluster::{Cluster, Replication};
 use super::support::prelude::*;
@@ -30,7 +30,8 @@ struct Load {
 
 impl Load {
     fn start(case: &Case, upstream: &Upstream, services: &[Service]) -> Self {
-        let (stopped, responses) = (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
+        let (stopped, responses) =
+            (Arc::new(AtomicBool::new(false)), Arc::new(AtomicUsize::new(0)));
         let callers = (0..CALLERS).map(|number| {
             let (stopped, responses) = (Arc::clone(&stopped), Arc::clone(&responses));
             let (upstream, service) = (upstream.clone(), services[number % services.len()].clone());
@@ -56,19 +57,31 @@ impl Load {
     /// Waits for [`ANSWERS`] more responses.
     async fn wait_for_more(&self) {
         let until = self.responses.load(Ordering::SeqCst) + RESPONSES;
-        eventually("the callers get more responses", async || (self.responses.load(Ordering::SeqCst) >= until).then_some(())).await;
+        eventually("the callers get more responses", async || {
+            (self.responses.load(Ordering::SeqCst) >= until).then_some(())
+        })
+        .await;
     }
 
     async fn end(self) -> Vec<Finished> {
         self.stopped.store(true, Ordering::SeqCst);
-        together(self.callers).await.into_iter().flat_map(|finished| finished.expect("a caller does not panic")).collect()
+        together(self.callers)
+            .await
+            .into_iter()
+            .flat_map(|finished| finished.expect("a caller does not panic"))
+            .collect()
     }
 }
 
 /// Starts two processes on the cluster, and a booking system that does not deduplicate.
 async fn start_services(case: &Case, cluster: &Cluster) -> (Upstream, Vec<Service>) {
     let upstream = case.upstream_with(false, true).await;
-    let setup = || case.api(&upstream).set("DATABASE_URL", cluster.url()).set("LEASE", "2s").set("DATABASE_ACQUIRE_TIMEOUT", "6s");
+    let setup = || {
+        case.api(&upstream)
+            .set("DATABASE_URL", cluster.url())
+            .set("LEASE", "2s")
+            .set("DATABASE_ACQUIRE_TIMEOUT", "6s")
+    };
     // A process that remembers an answer still replays it, so these tests ask the database.
     let setup = || setup().set("ANSWER_CACHE", "off");
     let services = vec![setup().start().await, setup().start().await];
@@ -97,13 +110,19 @@ async fn a_synchronous_standby_has_every_acknowledged_commit(case: &Case) {
 
     for (key, body, reply) in &finished {
         services[0].post(key, body).await.expect_replay_of(reply);
-        let references: BTreeSet<_> = upstream.posts(body).iter().map(|post| post.body["reference"].to_string()).collect();
-        assert_eq!((references.len(), upstream.bookings_of(body).len()), (1, 1), "a claim was forgotten: {body}");
+        let references: BTreeSet<_> =
+            upstream.posts(body).iter().map(|post| post.body["reference"].to_string()).collect();
+        assert_eq!(
+            (references.len(), upstream.bookings_of(body).len()),
+            (1, 1),
+            "a claim was forgotten: {body}"
+        );
     }
     case.expect_no_orphans(&upstream, &services[1]).await;
 }
 
-/// `docs/guarantees.md` describes this limit of asynchronous replication: a request whose claim is lost may book again.
+/// `docs/guarantees.md` describes this limit of asynchronous replication: a request whose claim is
+/// lost may book again.
 async fn an_asynchronous_standby_may_miss_the_last_commits(case: &Case) {
     let cluster = Cluster::start(Replication::Asynchronous).await;
     let (upstream, services) = start_services(case, &cluster).await;
@@ -121,8 +140,8 @@ async fn an_asynchronous_standby_may_miss_the_last_commits(case: &Case) {
 
     // The standby had this key.
     service.post(&kept.0, &kept.1).await.expect_replay_of(&kept_reply);
-    // The standby did not have this key. The booking exists and the caller got its 201, but the service no longer knows
-    // it.
+    // The standby did not have this key. The booking exists and the caller got its 201, but the
+    // service no longer knows it.
     service.reservation(&missed_reply.id()).await.expect_problem(404, "not-found");
     assert_eq!(service.key_state(&missed.0).await, None);
     case.ledger.new_life(&missed.0);
@@ -159,7 +178,10 @@ async fn sessions_with_a_standby_are_replaced_by_the_primary(case: &Case) {
         let bodies: Vec<_> = (0..20).map(|_| (case.key(), case.body())).collect();
         for reply in together(bodies.iter().map(|(key, body)| service.post(key, body))).await {
             // A key whose outcome is pending has been stored, too.
-            assert!(reply.status == 201 || reply.code().as_deref() == Some("outcome-pending"), "{reply:?}");
+            assert!(
+                reply.status == 201 || reply.code().as_deref() == Some("outcome-pending"),
+                "{reply:?}"
+            );
         }
     }
 }

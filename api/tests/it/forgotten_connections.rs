@@ -1,4 +1,5 @@
-//! The network forgets open connections to PostgreSQL without a word, or a machine vanishes in the middle of a transaction.
+//! The network forgets open connections to PostgreSQL without a word, or a machine vanishes in the
+//! middle of a transaction.
 
 use super::common::proxy::{Proxy, Verdict};
 use super::support::prelude::*;
@@ -11,20 +12,25 @@ tests!(postgres [
     a_start_ends_if_the_network_forgets_its_connection,
 ]);
 
-/// The forgotten connections stay open for ever and carry nothing; new ones work. One claim is under way, and others arrive meanwhile.
+/// The forgotten connections stay open for ever and carry nothing; new ones work. One claim is
+/// under way, and others arrive meanwhile.
 async fn bookings_go_on_after_the_network_forgets_all_connections(case: &Case) {
     let upstream = case.upstream().await;
     let link = case.database.link().await;
     let service = case.api(&upstream).start().await;
     for _ in 0..2 {
-        let bodies = |count: usize| (0..count).map(|_| (case.key(), case.body())).collect::<Vec<_>>();
+        let bodies =
+            |count: usize| (0..count).map(|_| (case.key(), case.body())).collect::<Vec<_>>();
         // More at once than the pool has connections, so that all of them are open.
         for reply in together(bodies(40).iter().map(|(key, body)| service.post(key, body))).await {
             reply.expect_created();
         }
         link.forget();
         let bodies = bodies(40);
-        for ((_, body), reply) in bodies.iter().zip(together(bodies.iter().map(|(key, body)| service.settle(key, body))).await) {
+        for ((_, body), reply) in bodies
+            .iter()
+            .zip(together(bodies.iter().map(|(key, body)| service.settle(key, body))).await)
+        {
             assert_eq!((reply.status, upstream.bookings_of(body).len()), (201, 1), "{reply:?}");
         }
     }
@@ -50,7 +56,8 @@ async fn a_broken_connection_is_not_used_again(case: &Case) {
     }
 }
 
-/// Its session has stored the change but not committed it, and PostgreSQL does not notice that nobody is there.
+/// Its session has stored the change but not committed it, and PostgreSQL does not notice that
+/// nobody is there.
 async fn a_machine_that_vanishes_while_it_stores_a_change_keeps_no_lock(case: &Case) {
     let upstream = case.upstream().await;
     let setup = || case.api(&upstream).set("LEASE", "4s");
@@ -60,16 +67,29 @@ async fn a_machine_that_vanishes_while_it_stores_a_change_keeps_no_lock(case: &C
     let (key, change) = (case.key(), json!({"quantity": 2}));
     upstream.on_change([vec![Gate("answer"), Answer]]);
     let _change = vanishing.patch(&made.id(), &key, &made.etag(), &change).in_flight();
-    eventually("the change is sent", async || (!upstream.requests("PATCH").is_empty()).then_some(())).await;
-    let lock = case.database.hold_lock("SELECT 1 FROM idempotency_key WHERE operation = 'changeReservation' FOR UPDATE").await;
+    eventually("the change is sent", async || {
+        (!upstream.requests("PATCH").is_empty()).then_some(())
+    })
+    .await;
+    let lock = case
+        .database
+        .hold_lock("SELECT 1 FROM idempotency_key WHERE operation = 'changeReservation' FOR UPDATE")
+        .await;
     upstream.open_gate("answer");
     // The worker has written the reservation and needs its key. There the machine stops.
-    let waits = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock' \
+    let waits = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() AND \
+         wait_event_type = 'Lock' \
          AND query LIKE '%answer_status = $3%'";
-    eventually("the worker waits for its key", async || (case.database.number(waits).await > 0).then_some(())).await;
+    eventually("the worker waits for its key", async || {
+        (case.database.number(waits).await > 0).then_some(())
+    })
+    .await;
     vanishing.pause();
     lock.release().await;
-    assert_eq!(other.patch(&made.id(), &key, &made.etag(), &change).until_final().await.status, 200);
+    assert_eq!(
+        other.patch(&made.id(), &key, &made.etag(), &change).until_final().await.status,
+        200
+    );
     assert_eq!(other.reservation(&made.id()).await.json()["quantity"], 2);
     vanishing.resume();
 }
@@ -78,8 +98,10 @@ async fn a_machine_that_vanishes_while_it_stores_a_change_keeps_no_lock(case: &C
 async fn a_service_whose_claims_wait_is_not_ready(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "5s").start().await;
-    let wait = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(8); RETURN NEW; END'; \
-         CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW WHEN (NEW.account <> 'write-check') EXECUTE FUNCTION wait()";
+    let wait = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM \
+         pg_sleep(8); RETURN NEW; END'; \
+         CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW WHEN (NEW.account <> \
+         'write-check') EXECUTE FUNCTION wait()";
     case.database.execute(wait).await;
     let (key, body) = (case.key(), case.body());
     let waiting = service.post(&key, &body).in_flight();
@@ -95,14 +117,24 @@ async fn a_service_whose_claims_wait_is_not_ready(case: &Case) {
 async fn a_start_ends_if_the_network_forgets_its_connection(case: &Case) {
     let upstream = case.upstream().await;
     // The server is checked first, then its schema.
-    for (question, complaint) in [("server_encoding", "it does not respond"), ("pg_tables", "the server does not respond")] {
+    for (question, complaint) in
+        [("server_encoding", "it does not respond"), ("pg_tables", "the server does not respond")]
+    {
         let forget = move |is_request: bool, piece: &[u8]| {
-            let is_check = is_request && piece.windows(question.len()).any(|text| text == question.as_bytes());
+            let is_check =
+                is_request && piece.windows(question.len()).any(|text| text == question.as_bytes());
             if is_check { Verdict::Keep } else { Verdict::Pass }
         };
         let proxy = Proxy::inspected(case.database.address(), move || Box::new(forget)).await;
-        let url = case.database.url().replace(&case.database.address(), &format!("127.0.0.1:{}", proxy.port()));
-        let service = case.api(&upstream).set("DATABASE_URL", url).set("DATABASE_ACQUIRE_TIMEOUT", "1s").spawn();
+        let url = case
+            .database
+            .url()
+            .replace(&case.database.address(), &format!("127.0.0.1:{}", proxy.port()));
+        let service = case
+            .api(&upstream)
+            .set("DATABASE_URL", url)
+            .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
+            .spawn();
         assert_eq!(service.wait_for_exit().await, Some(1));
         assert!(service.log().contains(complaint), "{}", service.log());
     }

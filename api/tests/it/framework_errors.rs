@@ -24,18 +24,46 @@ async fn every_error_is_a_problem_document(case: &Case) {
         (404, "not-found", service.get("/nowhere").await),
         (404, "not-found", service.get("/reservations/").await),
         (404, "not-found", service.get(&format!("/reservations/{id}")).await),
-        (405, "method-not-allowed", service.request("PUT", "/reservations").key(&case.key()).body(&good).await),
-        (405, "method-not-allowed", service.request("POST", &format!("/reservations/{id}")).key(&case.key()).body(&good).await),
+        (
+            405,
+            "method-not-allowed",
+            service.request("PUT", "/reservations").key(&case.key()).body(&good).await,
+        ),
+        (
+            405,
+            "method-not-allowed",
+            service
+                .request("POST", &format!("/reservations/{id}"))
+                .key(&case.key())
+                .body(&good)
+                .await,
+        ),
         (405, "method-not-allowed", service.request("DELETE", "/reservations").await),
         (400, "request-invalid", post().body("{\"item_code\": ").await),
         (400, "request-invalid", post().body("").await),
         (400, "request-invalid", post().body("null").await),
         (400, "request-invalid", post().body(b"{\"item_code\": \"\xff\"}").await),
-        (415, "media-type-unsupported", post().header("Content-Type", "text/plain").bytes(&good).await),
-        (415, "media-type-unsupported", post().header("Content-Type", "application/json; charset=latin1").bytes(&good).await),
-        (415, "media-type-unsupported", post().header("Content-Type", "application/x-www-form-urlencoded").bytes("a=b").await),
+        (
+            415,
+            "media-type-unsupported",
+            post().header("Content-Type", "text/plain").bytes(&good).await,
+        ),
+        (
+            415,
+            "media-type-unsupported",
+            post().header("Content-Type", "application/json; charset=latin1").bytes(&good).await,
+        ),
+        (
+            415,
+            "media-type-unsupported",
+            post().header("Content-Type", "application/x-www-form-urlencoded").bytes("a=b").await,
+        ),
         (415, "media-type-unsupported", post().bytes(&good).await),
-        (413, "body-too-large", post().body(format!("{{\"note\": \"{}\"}}", "x".repeat(70_000))).await),
+        (
+            413,
+            "body-too-large",
+            post().body(format!("{{\"note\": \"{}\"}}", "x".repeat(70_000))).await,
+        ),
         (400, "key-missing", service.request("POST", "/reservations").body(&good).await),
     ];
     for (status, code, reply) in &replies {
@@ -80,16 +108,26 @@ async fn a_wrong_method_gets_the_allowed_ones(case: &Case) {
         }
         let options = service.request("OPTIONS", target).unchecked().await;
         assert_eq!((options.status, options.header("allow")), (204, Some(allow)), "{target}");
-        let (head, get) = (service.request("HEAD", target).unchecked().await, service.get(target).await);
-        assert_eq!((head.status, head.header("content-type")), (get.status, get.header("content-type")), "{target}");
+        let (head, get) =
+            (service.request("HEAD", target).unchecked().await, service.get(target).await);
+        assert_eq!(
+            (head.status, head.header("content-type")),
+            (get.status, get.header("content-type")),
+            "{target}"
+        );
     }
     for method in ["HEAD", "OPTIONS"] {
         let nowhere = service.request(method, "/nowhere").unchecked().await;
-        assert_eq!((nowhere.status, nowhere.header("content-type")), (404, Some("application/problem+json")), "{method}");
+        assert_eq!(
+            (nowhere.status, nowhere.header("content-type")),
+            (404, Some("application/problem+json")),
+            "{method}"
+        );
     }
 }
 
-/// The server may respond before it has read the body. A connection reset must not lose that response.
+/// The server may respond before it has read the body. A connection reset must not lose that
+/// response.
 async fn a_refusal_is_readable_while_the_body_is_still_being_sent(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1").start().await;
@@ -99,7 +137,11 @@ async fn a_refusal_is_readable_while_the_body_is_still_being_sent(case: &Case) {
         (400, "key-missing", service.request("POST", "/reservations")),
         (404, "not-found", service.request("POST", "/nowhere")),
         (405, "method-not-allowed", service.request("PUT", "/reservations")),
-        (415, "media-type-unsupported", service.request("POST", "/reservations").key("k").header("Content-Type", "text/plain")),
+        (
+            415,
+            "media-type-unsupported",
+            service.request("POST", "/reservations").key("k").header("Content-Type", "text/plain"),
+        ),
     ] {
         let request = request.header("Content-Length", large.len().to_string());
         let mut wire = request.send().await.unwrap();
@@ -107,7 +149,8 @@ async fn a_refusal_is_readable_while_the_body_is_still_being_sent(case: &Case) {
             sleep_ms(20).await;
             wire.write(piece).await.unwrap_or_else(|error| panic!("{code}: {error}"));
         }
-        Reply::new(wire.read(Unframed::UntilClose).await.expect("a response")).expect_problem(status, code);
+        Reply::new(wire.read(Unframed::UntilClose).await.expect("a response"))
+            .expect_problem(status, code);
     }
 }
 
@@ -129,15 +172,27 @@ async fn titles_use_the_language_of_the_caller(case: &Case) {
 
 async fn a_body_that_is_too_large_or_too_slow_is_refused(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("BODY_LIMIT", "2KiB").set("BODY_TIMEOUT", "1s").start().await;
+    let service =
+        case.api(&upstream).set("BODY_LIMIT", "2KiB").set("BODY_TIMEOUT", "1s").start().await;
     let (key, body) = (case.key(), case.body());
     let large = changed(&body, json!({"note": "x".repeat(4000)})).to_string();
     let chunked = format!("{:x}\r\n{large}\r\n0\r\n\r\n", large.len());
-    service.request("POST", "/reservations").key(&key).body(&large).await.expect_problem(413, "body-too-large");
-    let in_chunks = service.request("POST", "/reservations").key(&key).header("Transfer-Encoding", "chunked").body(chunked).await;
+    service
+        .request("POST", "/reservations")
+        .key(&key)
+        .body(&large)
+        .await
+        .expect_problem(413, "body-too-large");
+    let in_chunks = service
+        .request("POST", "/reservations")
+        .key(&key)
+        .header("Transfer-Encoding", "chunked")
+        .body(chunked)
+        .await;
     in_chunks.expect_problem(413, "body-too-large");
     // The body arrives one byte at a time and never reaches its announced length.
-    let slow = service.request("POST", "/reservations").key(&key).header("Content-Length", "500").body("");
+    let slow =
+        service.request("POST", "/reservations").key(&key).header("Content-Length", "500").body("");
     let mut wire = slow.send().await.unwrap();
     for _ in 0..20 {
         if wire.write(b" ").await.is_err() {
@@ -145,32 +200,50 @@ async fn a_body_that_is_too_large_or_too_slow_is_refused(case: &Case) {
         }
         sleep_ms(100).await;
     }
-    let reply = Reply::new(wire.read(Unframed::UntilClose).await.expect("a response to a body that is too slow"));
+    let reply = Reply::new(
+        wire.read(Unframed::UntilClose).await.expect("a response to a body that is too slow"),
+    );
     reply.expect_problem(408, "request-timeout");
     assert_eq!(problem_fault(&reply), None);
     assert_eq!((service.key_state(&key).await, upstream.request_count()), (None, 0));
     // A caller that sends `Expect: 100-continue` may continue.
-    let with_expect = service.request("POST", "/reservations").key(&key).header("Expect", "100-continue").json(&body).await;
+    let with_expect = service
+        .request("POST", "/reservations")
+        .key(&key)
+        .header("Expect", "100-continue")
+        .json(&body)
+        .await;
     with_expect.expect_created();
 }
 
-/// The refusal does not wait for the end of the body. `BODY_TIMEOUT` is longer than any test, so it cannot cause
-/// it.
+/// The refusal does not wait for the end of the body. `BODY_TIMEOUT` is longer than any test, so it
+/// cannot cause it.
 async fn an_endless_body_is_refused_at_the_first_byte_over_the_limit(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("BODY_LIMIT", "2KiB").set("BODY_TIMEOUT", "1h").start().await;
+    let service =
+        case.api(&upstream).set("BODY_LIMIT", "2KiB").set("BODY_TIMEOUT", "1h").start().await;
     let (key, body) = (case.key(), case.body());
     let piece = " ".repeat(2048);
-    let chunked = service.request("POST", "/reservations").key(&key).header("Transfer-Encoding", "chunked").body("");
+    let chunked = service
+        .request("POST", "/reservations")
+        .key(&key)
+        .header("Transfer-Encoding", "chunked")
+        .body("");
     let mut wire = chunked.send().await.unwrap();
     wire.write(format!("800\r\n{piece}\r\n").as_bytes()).await.unwrap();
     sleep_ms(300).await;
     wire.write(b"1\r\n \r\n").await.unwrap();
-    Reply::new(wire.read(Unframed::UntilClose).await.expect("a response")).expect_problem(413, "body-too-large");
+    Reply::new(wire.read(Unframed::UntilClose).await.expect("a response"))
+        .expect_problem(413, "body-too-large");
     // If `Content-Length` exceeds the limit, the head alone is refused.
-    let announced = service.request("POST", "/reservations").key(&key).header("Content-Length", "2049").body("");
+    let announced = service
+        .request("POST", "/reservations")
+        .key(&key)
+        .header("Content-Length", "2049")
+        .body("");
     let mut wire = announced.send().await.unwrap();
-    Reply::new(wire.read(Unframed::UntilClose).await.expect("a response")).expect_problem(413, "body-too-large");
+    Reply::new(wire.read(Unframed::UntilClose).await.expect("a response"))
+        .expect_problem(413, "body-too-large");
     assert_eq!((service.key_state(&key).await, upstream.request_count()), (None, 0));
     // A body of exactly the limit is accepted.
     let exact = body.to_string() + &" ".repeat(2048 - body.to_string().len());
@@ -180,7 +253,8 @@ async fn an_endless_body_is_refused_at_the_first_byte_over_the_limit(case: &Case
 async fn invalid_http_ends_the_connection(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let long = format!("GET /{} HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", "x".repeat(200_000));
-    let many = format!("GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n{}\r\n", "X-Filler: y\r\n".repeat(20_000));
+    let many =
+        format!("GET / HTTP/1.1\r\nHost: 127.0.0.1\r\n{}\r\n", "X-Filler: y\r\n".repeat(20_000));
     for garbage in ["\x16\x03\x01\x02\x00 no http\r\n\r\n", "GET\r\n\r\n", &long, &many] {
         let mut wire = Wire::connect(service.port()).await.unwrap();
         let _ = wire.write(garbage.as_bytes()).await;

@@ -3,7 +3,11 @@
 use super::support::prelude::*;
 use sea_orm::ConnectionTrait;
 
-tests!(both [blocked_writes_wait_until_the_release] postgres [a_write_with_a_lost_acknowledgement_is_committed]);
+tests!(
+    both [blocked_writes_wait_until_the_release] postgres [
+        a_write_with_a_lost_acknowledgement_is_committed
+    ]
+);
 
 async fn blocked_writes_wait_until_the_release(case: &Case) {
     let writer = case.database.connect_like_the_service().await;
@@ -25,7 +29,11 @@ async fn a_write_with_a_lost_acknowledgement_is_committed(case: &Case) {
     let service = case.database.connect_like_the_service().await;
     service.execute_unprepared("CREATE TABLE probe (n integer)").await.unwrap();
     let insert = |n: i32| {
-        let statement = sea_orm::Statement::from_sql_and_values(sea_orm::DbBackend::Postgres, "INSERT INTO probe VALUES ($1)", [n.into()]);
+        let statement = sea_orm::Statement::from_sql_and_values(
+            sea_orm::DbBackend::Postgres,
+            "INSERT INTO probe VALUES ($1)",
+            [n.into()],
+        );
         service.execute_raw(statement)
     };
     insert(4711).await.unwrap();

@@ -1,4 +1,5 @@
-//! The two scheduled jobs: single runs, a separate process, several schedulers at once, and recovery from outages.
+//! The two scheduled jobs: single runs, a separate process, several schedulers at once, and
+//! recovery from outages.
 
 use super::operator::key_without_an_answer;
 use super::support::prelude::*;
@@ -14,11 +15,22 @@ tests!(both [
     a_scheduler_survives_a_database_outage,
     a_paused_scheduler_continues,
     a_wall_clock_that_is_set_back_stops_no_job,
-] sqlite [a_separate_scheduler_serves_its_health_and_metrics, a_run_fails_if_the_booking_system_does_not_answer]);
+] sqlite [
+    a_separate_scheduler_serves_its_health_and_metrics,
+    a_run_fails_if_the_booking_system_does_not_answer
+]);
 
 /// Returns keys whose bookings exist but whose worker was killed.
-pub(super) async fn abandoned_keys(case: &Case, upstream: &Upstream, count: usize) -> Vec<(String, Value)> {
-    let setup = case.api(upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "15s").set("BOOKING_CONCURRENCY", "off");
+pub(super) async fn abandoned_keys(
+    case: &Case,
+    upstream: &Upstream,
+    count: usize,
+) -> Vec<(String, Value)> {
+    let setup = case
+        .api(upstream)
+        .set("SCHEDULER", "off")
+        .set("BOOKING_TIMEOUT", "15s")
+        .set("BOOKING_CONCURRENCY", "off");
     let service = setup.start().await;
     let keys: Vec<_> = (0..count).map(|_| (case.key(), case.body())).collect();
     let mut lost = Vec::new();
@@ -59,11 +71,21 @@ async fn cleanup_deletes_only_expired_keys(case: &Case) {
     upstream.on_post(&unknown.1, [vec![Book, Status(500)]]);
     service.post(&unknown.0, &unknown.1).await.expect_problem(503, "outcome-pending");
     // All are older than KEY_RETENTION, but one response was stored only now.
-    case.database.execute("UPDATE idempotency_key SET created_at_ms = created_at_ms - 7200000").await;
-    case.database.execute(&format!("UPDATE idempotency_key SET expires_at_ms = 1 WHERE reference = '{}'", expired.id())).await;
+    case.database
+        .execute("UPDATE idempotency_key SET created_at_ms = created_at_ms - 7200000")
+        .await;
+    case.database
+        .execute(&format!(
+            "UPDATE idempotency_key SET expires_at_ms = 1 WHERE reference = '{}'",
+            expired.id()
+        ))
+        .await;
     // The journal is written beside the work.
     let journal = "SELECT count(*) AS n FROM attempt_journal WHERE what = 'attempt'";
-    eventually("the journal is written", async || (case.database.number(journal).await == 3).then_some(())).await;
+    eventually("the journal is written", async || {
+        (case.database.number(journal).await == 3).then_some(())
+    })
+    .await;
     let rows = |id: String| async move { case.database.rows_with(&id).await };
     let (before, kept_before) = (rows(expired.id()).await, rows(kept.id()).await);
     case.jobs(&upstream).arguments(["--once", "--job", "cleanup"]).run().await.expect_success();
@@ -92,14 +114,21 @@ async fn concurrent_release_jobs_settle_each_key_once(case: &Case) {
     let upstream = case.upstream().await;
     let keys = abandoned_keys(case, &upstream, 12).await;
     upstream.on_lookup([vec![Delay(300), Answer]]);
-    let runs = together((0..4).map(|_| Box::pin(case.jobs(&upstream).set("BOOKING_TIMEOUT", "15s").arguments(["--once"]).run()))).await;
+    let runs = together((0..4).map(|_| {
+        Box::pin(case.jobs(&upstream).set("BOOKING_TIMEOUT", "15s").arguments(["--once"]).run())
+    }))
+    .await;
     for ended in &runs {
         ended.expect_success();
     }
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     wait_until_completed(&service, &keys).await;
     for (key, body) in &keys {
-        let lookups = upstream.requests("GET").iter().filter(|r| r.path.ends_with(&upstream.bookings_of(body)[0].reference)).count();
+        let lookups = upstream
+            .requests("GET")
+            .iter()
+            .filter(|r| r.path.ends_with(&upstream.bookings_of(body)[0].reference))
+            .count();
         assert_eq!(lookups, 1, "several jobs looked up the same key");
         let reply = service.post(key, body).await;
         assert_eq!((reply.status, reply.is_replay()), (201, true), "{reply:?}");
@@ -122,8 +151,16 @@ async fn a_scheduler_takes_over_from_a_dead_one(case: &Case) {
     let keys = abandoned_keys(case, &upstream, 6).await;
     // The first scheduler takes over the keys, hangs in its lookups and is killed.
     upstream.on_lookup((0..6).map(|_| vec![Silence]).chain([vec![Answer]]));
-    let one = case.jobs(&upstream).set("LEASE", "2s").set("BOOKING_TIMEOUT", "20s").set("ANSWER_WITHIN", "20s").spawn();
-    eventually("the first scheduler makes a lookup", async || upstream.requests("GET").first().cloned()).await;
+    let one = case
+        .jobs(&upstream)
+        .set("LEASE", "2s")
+        .set("BOOKING_TIMEOUT", "20s")
+        .set("ANSWER_WITHIN", "20s")
+        .spawn();
+    eventually("the first scheduler makes a lookup", async || {
+        upstream.requests("GET").first().cloned()
+    })
+    .await;
     let two = case.api(&upstream).start().await;
     one.kill_9();
     upstream.on_lookup([vec![Answer]]);
@@ -139,7 +176,8 @@ async fn a_scheduler_survives_a_database_outage(case: &Case) {
     }
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1500ms").start().await;
     let later = {
-        // For a few runs of both jobs nothing can be written. On PostgreSQL, connections fail as well.
+        // For a few runs of both jobs nothing can be written. On PostgreSQL, connections fail as
+        // well.
         let blocked = case.database.block_writes().await;
         let link = match case.engine {
             super::support::Engine::Postgres => Some(case.database.link().await),
@@ -202,12 +240,26 @@ async fn a_separate_scheduler_serves_its_health_and_metrics(case: &Case) {
         .arguments(["--listen", &format!("127.0.0.1:{port}")])
         .spawn();
     let get = |path: &str| service.get(path).via_port(port).unchecked().attempt();
-    eventually("it is ready", async || get("/health/ready").await.is_ok_and(|reply| reply.status == 200).then_some(())).await;
+    eventually("it is ready", async || {
+        get("/health/ready").await.is_ok_and(|reply| reply.status == 200).then_some(())
+    })
+    .await;
     assert_eq!(get("/health/live").await.unwrap().status, 200);
     let metrics = get("/metrics").await.unwrap().text();
-    assert!(metrics.contains("reservation_api_keys{state=\"outcome_unknown\"} 0") && metrics.ends_with("# EOF\n"), "{metrics}");
+    assert!(
+        metrics.contains("reservation_api_keys{state=\"outcome_unknown\"} 0")
+            && metrics.ends_with("# EOF\n"),
+        "{metrics}"
+    );
     let mut silent = Wire::connect(port).await.unwrap();
-    assert!(silent.read(Unframed::Empty).await.is_err(), "a connection that sends nothing is closed");
+    assert!(
+        silent.read(Unframed::Empty).await.is_err(),
+        "a connection that sends nothing is closed"
+    );
     eventually("a run is logged", async || jobs.log().contains("run ended").then_some(())).await;
-    assert!(jobs.log().lines().all(|line| serde_json::from_str::<Value>(line).is_ok()), "{}", jobs.log());
+    assert!(
+        jobs.log().lines().all(|line| serde_json::from_str::<Value>(line).is_ok()),
+        "{}",
+        jobs.log()
+    );
 }

@@ -39,13 +39,23 @@ async fn a_key_of_a_change_is_the_same_in_every_spelling(case: &Case) {
     let done = service.patch(&first.id(), &key, &first.etag(), &change).await;
     assert_eq!(done.status, 200, "{done:?}");
     let target = format!("/reservations/{}", first.id());
-    for (name, value) in
-        [("idempotency-key", key.clone()), ("IDEMPOTENCY-KEY", format!("\t\"{key}\" ")), ("Idempotency-Key", format!("\"{key}\";p=1"))]
-    {
-        let request = service.request("PATCH", &target).header(name, &value).header("If-Match", first.etag()).json(&change);
+    for (name, value) in [
+        ("idempotency-key", key.clone()),
+        ("IDEMPOTENCY-KEY", format!("\t\"{key}\" ")),
+        ("Idempotency-Key", format!("\"{key}\";p=1")),
+    ] {
+        let request = service
+            .request("PATCH", &target)
+            .header(name, &value)
+            .header("If-Match", first.etag())
+            .json(&change);
         request.await.expect_replay_of(&done);
     }
-    let unterminated = service.request("PATCH", &target).raw_key(format!("\"{key}")).header("If-Match", first.etag()).json(&change);
+    let unterminated = service
+        .request("PATCH", &target)
+        .raw_key(format!("\"{key}"))
+        .header("If-Match", first.etag())
+        .json(&change);
     unterminated.await.expect_problem(400, "key-malformed");
     // The record is found by the decoded form of the key.
     let record = service.get(&format!("/idempotency-keys/{key}?operation=changeReservation")).await;
@@ -77,7 +87,12 @@ async fn similar_keys_are_different(case: &Case) {
         let body = case.body();
         let first = service.request("POST", "/reservations").raw_key(value).json(&body).await;
         ids.push(first.expect_created()["id"].to_string());
-        service.request("POST", "/reservations").raw_key(value).json(&body).await.expect_replay_of(&first);
+        service
+            .request("POST", "/reservations")
+            .raw_key(value)
+            .json(&body)
+            .await
+            .expect_replay_of(&first);
     }
     ids.sort();
     ids.dedup();
@@ -116,13 +131,29 @@ async fn a_malformed_key_claims_nothing(case: &Case) {
     ];
     for value in values {
         let reply = service.request("POST", "/reservations").raw_key(value).json(&body).await;
-        assert_eq!((reply.status, reply.code().as_deref()), (400, Some("key-malformed")), "{}: {reply:?}", value.escape_ascii());
+        assert_eq!(
+            (reply.status, reply.code().as_deref()),
+            (400, Some("key-malformed")),
+            "{}: {reply:?}",
+            value.escape_ascii()
+        );
     }
-    // Two header lines are never a valid key, even if they are equal or would form one string when joined.
+    // Two header lines are never a valid key, even if they are equal or would form one string when
+    // joined.
     let key = case.key();
     let quoted = format!("\"{key}\"");
-    for (one, two) in [(quoted.as_str(), quoted.as_str()), (&quoted, "\"other\""), ("\"half", "other half\""), (&quoted, "")] {
-        let reply = service.request("POST", "/reservations").raw_key(one).header("idempotency-key", two).json(&body).await;
+    for (one, two) in [
+        (quoted.as_str(), quoted.as_str()),
+        (&quoted, "\"other\""),
+        ("\"half", "other half\""),
+        (&quoted, ""),
+    ] {
+        let reply = service
+            .request("POST", "/reservations")
+            .raw_key(one)
+            .header("idempotency-key", two)
+            .json(&body)
+            .await;
         reply.expect_problem(400, "key-malformed");
     }
     assert_eq!(upstream.request_count(), 0);
@@ -135,10 +166,19 @@ async fn strict_syntax_accepts_only_the_quoted_form(case: &Case) {
     let (key, body) = (case.key(), case.body());
     for value in [key.as_str(), "token", "17", "1.5", "?1", ":YQ==:", "@1659578233"] {
         let reply = service.request("POST", "/reservations").raw_key(value).json(&body).await;
-        assert_eq!((reply.status, reply.code().as_deref()), (400, Some("key-malformed")), "{value}: {reply:?}");
+        assert_eq!(
+            (reply.status, reply.code().as_deref()),
+            (400, Some("key-malformed")),
+            "{value}: {reply:?}"
+        );
     }
     let first = service.post(&key, &body).await;
     first.expect_created();
     let with_parameter = format!("\"{key}\";v=2");
-    service.request("POST", "/reservations").raw_key(with_parameter).json(&body).await.expect_replay_of(&first);
+    service
+        .request("POST", "/reservations")
+        .raw_key(with_parameter)
+        .json(&body)
+        .await
+        .expect_replay_of(&first);
 }

@@ -1,7 +1,14 @@
-//! Black-box tests: they start the real programs, talk to them over real sockets, and script the booking system.
+//! Black-box tests: they start the real programs, talk to them over real sockets, and script the
+//! booking system.
 //!
-//! No test calls the code of the service. `support/ledger.rs` checks the rules that hold for every test.
-#![allow(clippy::unwrap_used, clippy::expect_used, clippy::print_stderr, reason = "a test that cannot continue reports why and stops")]
+//! No test calls the code of the service. `support/ledger.rs` checks the rules that hold for every
+//! test.
+#![allow(
+    clippy::unwrap_used,
+    clippy::expect_used,
+    clippy::print_stderr,
+    reason = "a test that cannot continue reports why and stops"
+)]
 
 #[path = "../common/mod.rs"]
 mod common;

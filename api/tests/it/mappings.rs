@@ -37,7 +37,8 @@ async fn a_reservation_is_booked_changed_and_cancelled(case: &Case) {
     let server = JsonServer::start(case).await;
     let service = server.program(case, "api", &[]).set("BOOKING_TIMEOUT", "10s").start().await;
     let guest = "= secret.HOME {{ 7 * 7 }} \"/../ 予約";
-    let booked = service.settle(&case.key(), &changed(&request(guest), json!({"note": "478"}))).await;
+    let booked =
+        service.settle(&case.key(), &changed(&request(guest), json!({"note": "478"}))).await;
     assert_eq!(booked.expect_created()["booking_id"], "1");
     let row = json!({
         "id": 1, "reference": booked.id(), "room": 101, "guest": guest, "people": 1, "note": "478",
@@ -45,9 +46,16 @@ async fn a_reservation_is_booked_changed_and_cancelled(case: &Case) {
     });
     assert_eq!(server.rows().await, std::slice::from_ref(&row));
 
-    let too_many = service.patch(&booked.id(), &case.key(), &booked.etag(), &json!({"quantity": 5})).await;
+    let too_many =
+        service.patch(&booked.id(), &case.key(), &booked.etag(), &json!({"quantity": 5})).await;
     assert_eq!(too_many.expect_problem(422, "booking-rejected").json()["reason"], "too_many");
-    assert_eq!(service.patch(&booked.id(), &case.key(), &booked.etag(), &json!({"quantity": 4})).await.status, 200);
+    assert_eq!(
+        service
+            .patch(&booked.id(), &case.key(), &booked.etag(), &json!({"quantity": 4}))
+            .await
+            .status,
+        200
+    );
     assert_eq!(server.rows().await, [changed(&row, json!({"people": 4}))]);
     service.delete(&booked.id()).await.expect_no_content();
     assert!(server.rows().await.is_empty());
@@ -57,7 +65,11 @@ async fn the_system_gets_contact_and_metadata_and_an_item_may_require_them(case:
     let server = JsonServer::start(case).await;
     let edits = [
         ("room = 101", "room = 101\nrequires = [\"contact.email\", \"metadata.bed\"]"),
-        ("json.room =", "json.to = \"= [contact.email, contact.phone, metadata.bed, metadata.view | default('any')]\"\njson.room ="),
+        (
+            "json.room =",
+            "json.to = \"= [contact.email, contact.phone, metadata.bed, metadata.view | \
+             default('any')]\"\njson.room =",
+        ),
     ];
     let program = |name| server.program(case, name, &edits).set("BOOKING_TIMEOUT", "10s");
     let service = program("api").start().await;
@@ -66,13 +78,30 @@ async fn the_system_gets_contact_and_metadata_and_an_item_may_require_them(case:
         let mut body = changed(&request("taro"), more.clone());
         body.as_object_mut().unwrap().remove(lacks);
         let refused = service.post(&case.key(), &body).await;
-        assert!(refused.expect_problem(422, "booking-rejected").json()["detail"].as_str().unwrap().contains(member), "{refused:?}");
+        assert!(
+            refused.expect_problem(422, "booking-rejected").json()["detail"]
+                .as_str()
+                .unwrap()
+                .contains(member),
+            "{refused:?}"
+        );
     }
-    program("jobs").arguments(["booking", "check", "--book", "ROOM-101", "--with", &more.to_string()]).run().await.expect_success();
+    program("jobs")
+        .arguments(["booking", "check", "--book", "ROOM-101", "--with", &more.to_string()])
+        .run()
+        .await
+        .expect_success();
     assert!(server.rows().await.is_empty());
-    let booked = service.settle(&case.key(), &changed(&request("taro"), more)).await.expect_reserved();
+    let booked =
+        service.settle(&case.key(), &changed(&request("taro"), more)).await.expect_reserved();
     assert_eq!(server.rows().await[0]["to"], json!(["taro@example.com", null, "twin", "any"]));
-    assert_eq!(service.patch(&booked.id(), &case.key(), &booked.etag(), &json!({"quantity": 2})).await.status, 200);
+    assert_eq!(
+        service
+            .patch(&booked.id(), &case.key(), &booked.etag(), &json!({"quantity": 2}))
+            .await
+            .status,
+        200
+    );
 }
 
 /// Most systems cannot search by our reference.
@@ -88,7 +117,8 @@ async fn the_release_job_and_the_operator_search_by_item_and_period(case: &Case)
     let key = case.key();
     server.gateway.on("hanako", Call::Create, Fault::Late);
     let waiting = tokio::spawn(service.post(&key, &request("hanako")).attempt());
-    eventually("the request is on its way", async || (server.gateway.pending() == 0).then_some(())).await;
+    eventually("the request is on its way", async || (server.gateway.pending() == 0).then_some(()))
+        .await;
     service.kill_9();
     let _ = waiting.await;
     service.restart().await;
@@ -114,29 +144,46 @@ async fn a_cancellation_never_hits_the_next_owner_of_an_id(case: &Case) {
 async fn two_bookings_under_one_reference_wait_for_a_person(case: &Case) {
     let server = JsonServer::start(case).await;
     // The response tells nothing, so a lookup has to.
-    let service = server.program(case, "api", &[("is = \"booked\"", "is = \"undecided\"")]).set("ANSWER_WITHIN", "2s").start().await;
+    let service = server
+        .program(case, "api", &[("is = \"booked\"", "is = \"undecided\"")])
+        .set("ANSWER_WITHIN", "2s")
+        .start()
+        .await;
     server.gateway.on("taro", Call::Create, Fault::Duplicated);
     let key = case.key();
     assert_eq!(service.post(&key, &request("taro")).await.status, 503);
     service.wait_for_state(&key, "outcome_unknown").await;
     assert_eq!(server.rows().await.len(), 2);
     server.call("DELETE", "/bookings/1", &Value::Null).await;
-    assert_eq!(service.settle(&key, &request("taro")).await.expect_reserved().json()["booking_id"], "2");
+    assert_eq!(
+        service.settle(&key, &request("taro")).await.expect_reserved().json()["booking_id"],
+        "2"
+    );
 }
 
 async fn a_misspelt_filter_or_member_books_once(case: &Case) {
     let server = JsonServer::start(case).await;
-    server.call("POST", "/bookings", &json!({"guest": "somebody else", "reference": "theirs"})).await;
-    let service = server.program(case, "api", &[("query.reference", "query.refrence")]).start().await;
+    server
+        .call("POST", "/bookings", &json!({"guest": "somebody else", "reference": "theirs"}))
+        .await;
+    let service =
+        server.program(case, "api", &[("query.reference", "query.refrence")]).start().await;
     server.gateway.on("taro", Call::Create, Fault::LostRequest);
     server.gateway.on("taro", Call::Create, Fault::LostResponse);
-    assert_eq!(service.settle(&case.key(), &request("taro")).await.expect_reserved().json()["booking_id"], "2");
+    assert_eq!(
+        service.settle(&case.key(), &request("taro")).await.expect_reserved().json()["booking_id"],
+        "2"
+    );
     service.kill_9();
 
-    for (guest, misspelt, cause) in
-        [("hanako", "row.refrence", "failed: undefined value"), ("jiro", "row.refrence | default(none)", "does not give our reference")]
-    {
-        let edits = [("row.reference | default(none)", misspelt), ("absent_after = \"5s\"", "absent_after = \"0s\"")];
+    for (guest, misspelt, cause) in [
+        ("hanako", "row.refrence", "failed: undefined value"),
+        ("jiro", "row.refrence | default(none)", "does not give our reference"),
+    ] {
+        let edits = [
+            ("row.reference | default(none)", misspelt),
+            ("absent_after = \"5s\"", "absent_after = \"0s\""),
+        ];
         let service = server.program(case, "api", &edits).set("ANSWER_WITHIN", "2s").start().await;
         let key = case.key();
         assert_eq!(service.post(&key, &request(guest)).await.status, 503);
@@ -144,40 +191,75 @@ async fn a_misspelt_filter_or_member_books_once(case: &Case) {
         // The first request can no longer arrive, so "absent" would book again.
         assert_ne!(service.post(&key, &request(guest)).await.status, 201);
         assert_eq!(server.rows().await.iter().filter(|row| row["guest"] == guest).count(), 1);
-        assert!(service.log().contains(&format!("`booking.reference` {cause}")) && !service.log().contains(guest));
+        assert!(
+            service.log().contains(&format!("`booking.reference` {cause}"))
+                && !service.log().contains(guest)
+        );
         service.kill_9();
     }
 }
 
 async fn operators_compare_adopt_and_settle_by_the_form_of_a_reference(case: &Case) {
-    const FORM: (&str, &str) = ("[create]", "[reference]\nalphabet = \"abcdefghijklmnopqrstuvwxyz\"\nlength = 14\n[create]");
+    const FORM: (&str, &str) = (
+        "[create]",
+        "[reference]\nalphabet = \"abcdefghijklmnopqrstuvwxyz\"\nlength = 14\n[create]",
+    );
     let server = JsonServer::start(case).await;
     // Neither its bookings nor its lookups tell this process anything.
-    let blind = [FORM, ("is = \"booked\"", "is = \"unknown\""), ("status = 200, is = \"list\"", "status = 204, is = \"list\"")];
+    let blind = [
+        FORM,
+        ("is = \"booked\"", "is = \"unknown\""),
+        ("status = 200, is = \"list\"", "status = 204, is = \"list\""),
+    ];
     let blind = server.program(case, "api", &blind).set("ANSWER_WITHIN", "2s").start().await;
     let key = case.key();
     assert_eq!(blind.post(&key, &request("taro")).await.status, 503);
     blind.wait_for_state(&key, "outcome_unknown").await;
     blind.kill_9();
-    server.call("POST", "/bookings", &json!({"reference": "forgottenguest", "people": 2, "from": null, "until": null, "note": null})).await;
+    server.call(
+        "POST",
+        "/bookings",
+        &json!(
+            {"reference": "forgottenguest", "people": 2, "from": null, "until": null, "note": null}
+        )
+    ).await;
 
     let list = case.folder().join("list.csv").display().to_string();
     let rows = server.rows().await;
     let form = rows[0]["reference"].as_str().unwrap();
-    std::fs::write(&list, format!("reference,id\n{},1\nforgottenguest,2\nwalk-in,3\n", form.to_uppercase())).unwrap();
+    std::fs::write(
+        &list,
+        format!("reference,id\n{},1\nforgottenguest,2\nwalk-in,3\n", form.to_uppercase()),
+    )
+    .unwrap();
     let command = async |line: &str| {
         let arguments = line.split(' ').map(|word| if word == "LIST" { &list } else { word });
-        server.program(case, "jobs", &[FORM]).set("BOOKING_TIMEOUT", "10s").arguments(arguments).run().await
+        server
+            .program(case, "jobs", &[FORM])
+            .set("BOOKING_TIMEOUT", "10s")
+            .arguments(arguments)
+            .run()
+            .await
     };
     let says = async |line: &str, expected: &str| {
         let exit = command(line).await;
         assert!(exit.expect_success().stdout.contains(expected), "{line}: {exit:?}");
     };
     says("keys settle --bookings LIST --apply --reason test", "1 settled, 0 left").await;
-    says("bookings compare LIST", "missing  forgottenguest  2\n2 compared, 1 need attention, 1 of other").await;
-    let adopt = "--account local --item-code ROOM-101 --quantity 2 --reserved-by jiro --reason test";
+    says(
+        "bookings compare LIST",
+        "missing  forgottenguest  2\n2 compared, 1 need attention, 1 of other",
+    )
+    .await;
+    let adopt =
+        "--account local --item-code ROOM-101 --quantity 2 --reserved-by jiro --reason test";
     command(&format!("keys adopt {form} --booking-id 1 {adopt}")).await.expect_refusal();
-    command(&format!("keys adopt forgottenguest --booking-id 2 {}", adopt.replace("--quantity 2", "--quantity 3"))).await.expect_refusal();
+    command(&format!(
+        "keys adopt forgottenguest --booking-id 2 {}",
+        adopt.replace("--quantity 2", "--quantity 3")
+    ))
+    .await
+    .expect_refusal();
     says(&format!("keys show {key}"), &format!("known there as    {form}")).await;
     let adopted = command(&format!("keys adopt forgottenguest --booking-id 2 {adopt}")).await;
     let id = adopted.expect_success().stdout.split(' ').next().unwrap();
@@ -193,12 +275,27 @@ async fn a_mistake_in_the_settings_stops_the_start(case: &Case) {
     let server = JsonServer::start(case).await;
     let api = |edits: Edits<'_>| server.program(case, "api", edits).set("BOOKING_TIMEOUT", "10s");
     for (setup, expected) in [
-        (api(&[("= reserved_by", "= reservedby")]), "line 16: `create.json.guest` uses `reservedby`"),
-        (api(&[("404, is = \"misconfigured\"", "409, is = \"refused\"")]), "line 21: `create.rules` says that 409 is `refused`"),
-        (api(&[("deduplicates = false", "deduplicates = \"10s\"")]), "must be more than BOOKING_TIMEOUT + `absent_after`"),
+        (
+            api(&[("= reserved_by", "= reservedby")]),
+            "line 16: `create.json.guest` uses `reservedby`",
+        ),
+        (
+            api(&[("404, is = \"misconfigured\"", "409, is = \"refused\"")]),
+            "line 21: `create.rules` says that 409 is `refused`",
+        ),
+        (
+            api(&[("deduplicates = false", "deduplicates = \"10s\"")]),
+            "must be more than BOOKING_TIMEOUT + `absent_after`",
+        ),
         (api(&[("= item.room", "= item.room ~ secret.ROOM_KEY")]), "ROOM_KEY is not set; line 15"),
-        (api(&[]).set("BOOKING_URL", format!("http://127.0.0.1:{}/v1", server.gateway.port)), "answers 404"),
-        (api(&[("= item.room", "= item.room ~ secret.ROOM_KEY")]).set("ROOM_KEY", "k\r"), "ROOM_KEY contains a line end"),
+        (
+            api(&[]).set("BOOKING_URL", format!("http://127.0.0.1:{}/v1", server.gateway.port)),
+            "answers 404",
+        ),
+        (
+            api(&[("= item.room", "= item.room ~ secret.ROOM_KEY")]).set("ROOM_KEY", "k\r"),
+            "ROOM_KEY contains a line end",
+        ),
         (api(&[]).unset("BOOKING_URL"), "BOOKING_URL is not set"),
         (api(&[]).unset("BOOKING_MAPPING"), "BOOKING_MAPPING is not set"),
         (api(&[]).set("BOOKING_MAPPING", "none.toml"), "BOOKING_MAPPING (none.toml): No such file"),
@@ -212,12 +309,16 @@ async fn a_mistake_in_the_settings_stops_the_start(case: &Case) {
 }
 
 async fn no_process_speaks_another_language_than_its_database(case: &Case) {
-    const FORM: (&str, &str) = ("[create]", "[reference]\nalphabet = \"abcdefghijklmnopqrstuvwxyz\"\nlength = 14\n[create]");
+    const FORM: (&str, &str) = (
+        "[create]",
+        "[reference]\nalphabet = \"abcdefghijklmnopqrstuvwxyz\"\nlength = 14\n[create]",
+    );
     let server = JsonServer::start(case).await;
     let service = server.program(case, "api", &[]).start().await;
     service.settle(&case.key(), &request("taro")).await.expect_reserved();
     service.kill_9();
-    let without = |name| server.program(case, name, &[]).unset("BOOKING_PROTOCOL").unset("BOOKING_MAPPING");
+    let without =
+        |name| server.program(case, name, &[]).unset("BOOKING_PROTOCOL").unset("BOOKING_MAPPING");
     for (setup, expected) in [
         (without("api"), "used with BOOKING_PROTOCOL=rest"),
         (without("jobs").arguments(["--once"]), "used with BOOKING_PROTOCOL=rest"),
@@ -233,36 +334,69 @@ async fn no_process_speaks_another_language_than_its_database(case: &Case) {
     case.database.execute("UPDATE booking_system SET mapping = NULL").await;
     server.program(case, "jobs", &[]).arguments(["--once"]).run().await.expect_success();
     let refused = hashed().await;
-    case.database.execute(refused.expect_refusal().stderr.split_once("run: ").unwrap().1.trim()).await;
+    case.database
+        .execute(refused.expect_refusal().stderr.split_once("run: ").unwrap().1.trim())
+        .await;
     hashed().await.expect_success();
 
     case.database.execute("UPDATE booking_system SET mapping = NULL").await;
-    let unsettle = "UPDATE idempotency_key SET state = 'outcome_unknown', completed_at_ms = NULL, expires_at_ms = NULL, answer_status = NULL, \
-                    answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, answer_body = NULL";
+    let unsettle = "UPDATE idempotency_key SET state = 'outcome_unknown', completed_at_ms = NULL, \
+         expires_at_ms = NULL, answer_status = NULL, \
+                    answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, \
+                    answer_body = NULL";
     case.database.execute(unsettle).await;
-    assert!(server.program(case, "api", &[]).run().await.expect_refusal().stderr.contains("has unsettled keys"));
+    assert!(
+        server
+            .program(case, "api", &[])
+            .run()
+            .await
+            .expect_refusal()
+            .stderr
+            .contains("has unsettled keys")
+    );
 }
 
 async fn the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping(case: &Case) {
-    let sandboxed = case.program("api").set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port())).start().await;
+    let sandboxed = case
+        .program("api")
+        .set("SANDBOX_LISTEN", format!("127.0.0.1:{}", free_port()))
+        .start()
+        .await;
     sandboxed.post(&case.key(), &case.body()).await.expect_created();
     sandboxed.kill_9();
     let server = JsonServer::start(case).await;
-    assert!(server.program(case, "api", &[]).run().await.expect_refusal().stderr.contains("another DATABASE_URL"));
+    assert!(
+        server
+            .program(case, "api", &[])
+            .run()
+            .await
+            .expect_refusal()
+            .stderr
+            .contains("another DATABASE_URL")
+    );
 }
 
 async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) {
     let server = JsonServer::start(case).await;
-    let service = server.program(case, "api", &[("absent_after = \"5s\"", "absent_after = \"1h\"")]).start().await;
+    let service = server
+        .program(case, "api", &[("absent_after = \"5s\"", "absent_after = \"1h\"")])
+        .start()
+        .await;
     let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
     case.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
-    assert_eq!(service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).until_final().await.status, 200);
+    assert_eq!(
+        service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).until_final().await.status,
+        200
+    );
     server.call("PATCH", "/bookings/1", &json!({"reference": "not indexed yet"})).await;
     assert!(matches!(service.delete(&id).await.status, 409 | 503));
 }
 
 async fn check(case: &Case, server: &JsonServer, edits: Edits<'_>) -> Exit {
-    let setup = server.program(case, "jobs", edits).set("BOOKING_TIMEOUT", "3s").set("BOOKING_TOKEN", "se/cr+et");
+    let setup = server
+        .program(case, "jobs", edits)
+        .set("BOOKING_TIMEOUT", "3s")
+        .set("BOOKING_TOKEN", "se/cr+et");
     setup.arguments(["booking", "check", "--book", "ROOM-101", "--with", PERIOD]).run().await
 }
 
@@ -270,23 +404,46 @@ async fn the_file_of_the_page_passes_the_check(case: &Case) {
     let (server, file) = (JsonServer::start(case).await, case.folder().join("page.toml"));
     let block = include_str!("../../../docs/connect.md").split("```toml\n").nth(1).unwrap();
     std::fs::write(&file, block.split("```").next().unwrap()).unwrap();
-    let setup = server.program(case, "reservation-ctl", &[]).set("BOOKING_MAPPING", file.display()).set("BOOKING_TIMEOUT", "10s");
+    let setup = server
+        .program(case, "reservation-ctl", &[])
+        .set("BOOKING_MAPPING", file.display())
+        .set("BOOKING_TIMEOUT", "10s");
     setup.arguments(["booking", "check", "--book", "ROOM-101"]).run().await.expect_success();
 }
 
 async fn the_check_passes_and_leaves_nothing(case: &Case) {
     let server = JsonServer::start(case).await;
-    let read = server.program(case, "jobs", &[]).set("BOOKING_TIMEOUT", "10s").arguments(["booking", "check"]).run().await;
-    assert!(read.expect_success().stdout.contains("> GET ") && !read.stdout.contains("> POST"), "{read:?}");
+    let read = server
+        .program(case, "jobs", &[])
+        .set("BOOKING_TIMEOUT", "10s")
+        .arguments(["booking", "check"])
+        .run()
+        .await;
+    assert!(
+        read.expect_success().stdout.contains("> GET ") && !read.stdout.contains("> POST"),
+        "{read:?}"
+    );
 
-    let secret = "json.key = \"= secret.BOOKING_TOKEN | base64\"\nquery.key = \"= secret.BOOKING_TOKEN\"\njson.room =";
+    let secret = "json.key = \"= secret.BOOKING_TOKEN | base64\"\nquery.key = \"= \
+         secret.BOOKING_TOKEN\"\njson.room =";
     let booked = check(case, &server, &[("json.room =", secret)]).await;
-    for expected in
-        ["REAL bookings", "> POST ", "key=***", "\"key\": \"***\"", "rule in line 23: booked", "> PATCH", "> DELETE", "second page"]
-    {
+    for expected in [
+        "REAL bookings",
+        "> POST ",
+        "key=***",
+        "\"key\": \"***\"",
+        "rule in line 23: booked",
+        "> PATCH",
+        "> DELETE",
+        "second page",
+    ] {
         assert!(booked.expect_success().stdout.contains(expected), "{expected}: {}", booked.stdout);
     }
-    assert!(["se/cr+et", "se%2Fcr", "c2UvY3IrZXQ"].iter().all(|secret| !booked.stdout.contains(secret)), "{}", booked.stdout);
+    assert!(
+        ["se/cr+et", "se%2Fcr", "c2UvY3IrZXQ"].iter().all(|secret| !booked.stdout.contains(secret)),
+        "{}",
+        booked.stdout
+    );
     assert!(server.rows().await.is_empty());
 }
 
@@ -294,15 +451,46 @@ async fn the_check_fails_if_the_file_claims_too_much(case: &Case) {
     let quick = ("absent_after = \"5s\"", "absent_after = \"1s\"");
     // The mistake, what the check says, and whether it can cancel its bookings.
     let wrong_files = [
-        (("deduplicates = false", "deduplicates = \"24h\""), "the system does not deduplicate", true),
+        (
+            ("deduplicates = false", "deduplicates = \"24h\""),
+            "the system does not deduplicate",
+            true,
+        ),
         (("query.reference", "query.refrence"), "the system ignores the filter", true),
-        (("row.reference | default(none)", "row.refrence | default(none)"), "does not give our reference", false),
+        (
+            ("row.reference | default(none)", "row.refrence | default(none)"),
+            "does not give our reference",
+            false,
+        ),
         (("= row.people", "= row.peple"), "`booking.quantity` failed: undefined value", false),
-        (("\"GET\"\npath = \"/bookings\"", "\"GET\"\npath = \"/archive\""), "does not find the booking", false),
-        (("json.from = \"= starts_at\"", "json.from = \"= starts_at | time('%FT%TZ', 'Asia/Tokyo')\""), "were sent: starts_at", true),
-        (("{booking_id}\"\njson.people", "{booking_id}\"\njson.persons"), "a change that the booking does not show", true),
-        (("json.people = \"= quantity\"", "json.poeple = \"= quantity\"\njson.people = 1"), "were sent: quantity", true),
-        (("\"PATCH\"\npath = \"/bookings/", "\"PATCH\"\npath = \"/bokings/"), "refused every change", true),
+        (
+            ("\"GET\"\npath = \"/bookings\"", "\"GET\"\npath = \"/archive\""),
+            "does not find the booking",
+            false,
+        ),
+        (
+            (
+                "json.from = \"= starts_at\"",
+                "json.from = \"= starts_at | time('%FT%TZ', 'Asia/Tokyo')\"",
+            ),
+            "were sent: starts_at",
+            true,
+        ),
+        (
+            ("{booking_id}\"\njson.people", "{booking_id}\"\njson.persons"),
+            "a change that the booking does not show",
+            true,
+        ),
+        (
+            ("json.people = \"= quantity\"", "json.poeple = \"= quantity\"\njson.people = 1"),
+            "were sent: quantity",
+            true,
+        ),
+        (
+            ("\"PATCH\"\npath = \"/bookings/", "\"PATCH\"\npath = \"/bokings/"),
+            "refused every change",
+            true,
+        ),
         (("\"PATCH\"", "\"PUT\""), "does not find the booking", false),
         (("\"DELETE\"", "\"GET\""), "does not show that the booking is cancelled", false),
     ];
@@ -310,34 +498,67 @@ async fn the_check_fails_if_the_file_claims_too_much(case: &Case) {
         let server = JsonServer::start(case).await;
         let exit = check(case, &server, &[quick, edit]).await;
         assert!(exit.status == Some(1) && exit.stderr.contains(expected), "{edit:?}: {exit:?}");
-        assert_eq!((server.rows().await.is_empty(), exit.stderr.contains("may be left")), (cleans_up, !cleans_up), "{edit:?}: {exit:?}");
+        assert_eq!(
+            (server.rows().await.is_empty(), exit.stderr.contains("may be left")),
+            (cleans_up, !cleans_up),
+            "{edit:?}: {exit:?}"
+        );
     }
 }
 
 async fn the_check_cancels_its_booking_after_a_signal(case: &Case) {
     let server = JsonServer::start(case).await;
     // The system seems to be at work on the change, which it has ignored.
-    let edits = [("\"5s\"", "\"1h\""), ("{booking_id}\"\njson.people", "{booking_id}\"\njson.persons"), ("\"done\"", "\"undecided\"")];
-    let check =
-        server.program(case, "jobs", &edits).set("BOOKING_TIMEOUT", "10s").arguments(["booking", "check", "--book", "ROOM-101"]).spawn();
-    eventually("the check waits", async || check.output().contains("Ctrl-C gives up").then_some(())).await;
+    let edits = [
+        ("\"5s\"", "\"1h\""),
+        ("{booking_id}\"\njson.people", "{booking_id}\"\njson.persons"),
+        ("\"done\"", "\"undecided\""),
+    ];
+    let check = server
+        .program(case, "jobs", &edits)
+        .set("BOOKING_TIMEOUT", "10s")
+        .arguments(["booking", "check", "--book", "ROOM-101"])
+        .spawn();
+    eventually("the check waits", async || {
+        check.output().contains("Ctrl-C gives up").then_some(())
+    })
+    .await;
     assert_eq!(server.rows().await.len(), 1);
     check.terminate();
     assert_eq!(check.wait_for_exit().await, Some(1));
-    assert!(server.rows().await.is_empty() && !check.log().contains("may be left"), "{}", check.log());
+    assert!(
+        server.rows().await.is_empty() && !check.log().contains("may be left"),
+        "{}",
+        check.log()
+    );
 }
 
 async fn the_check_works_for_every_protocol(case: &Case) {
     let arguments = ["booking", "check", "--book", "ROOM-101"];
     for system in SYSTEMS {
         let supplier = Supplier::start(case, system).await;
-        let exit = supplier.program(case, "jobs").set("BOOKING_TIMEOUT", "10s").arguments(arguments).run().await;
+        let exit = supplier
+            .program(case, "jobs")
+            .set("BOOKING_TIMEOUT", "10s")
+            .arguments(arguments)
+            .run()
+            .await;
         assert!(exit.expect_success().stdout.contains("Sending two copies at once"), "{exit:?}");
         let service = supplier.api(case).start().await;
-        assert_eq!(supplier.guests(&service).await.into_values().collect::<Vec<_>>(), [(0, 0)], "{system:?}");
+        assert_eq!(
+            supplier.guests(&service).await.into_values().collect::<Vec<_>>(),
+            [(0, 0)],
+            "{system:?}"
+        );
     }
     // A booking system of its own test, because the ledger allows no second booking.
     let upstream = Upstream::start(false, true).await;
-    let exit = case.jobs(&upstream).set("BOOKING_IDEMPOTENT", true).set("BOOKING_TIMEOUT", "10s").arguments(arguments).run().await;
+    let exit = case
+        .jobs(&upstream)
+        .set("BOOKING_IDEMPOTENT", true)
+        .set("BOOKING_TIMEOUT", "10s")
+        .arguments(arguments)
+        .run()
+        .await;
     assert!(exit.status == Some(1) && exit.stderr.contains("does not deduplicate"), "{exit:?}");
 }

@@ -1,22 +1,36 @@
-//! The metrics, the rules and the dashboard in `docs/monitoring`, and the page that explains them all have the same names.
+//! The metrics, the rules and the dashboard in `docs/monitoring`, and the page that explains them
+//! all have the same names.
 
 use super::support::prelude::*;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-tests!(both [a_scrape_answers_while_the_database_is_away] sqlite [every_metric_is_explained_and_every_name_exists, prometheus_finds_what_the_rules_need]);
+tests!(
+    both [a_scrape_answers_while_the_database_is_away] sqlite [
+        every_metric_is_explained_and_every_name_exists, prometheus_finds_what_the_rules_need
+    ]
+);
 
 const PREFIX: &str = "reservation_api_";
 
 fn read(path: &str) -> String {
-    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(path)).unwrap()
+    std::fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(path))
+        .unwrap()
 }
 
 /// The names of metrics in a text, without the endings that a histogram adds.
 fn names(text: &str) -> BTreeSet<String> {
-    let name = |rest: &str| rest.chars().take_while(|c| c.is_ascii_lowercase() || *c == '_').collect::<String>();
+    let name = |rest: &str| {
+        rest.chars().take_while(|c| c.is_ascii_lowercase() || *c == '_').collect::<String>()
+    };
     let names = text.split(PREFIX).skip(1).map(name);
-    names.map(|name| ["_bucket", "_sum", "_count"].iter().fold(name, |name, end| name.trim_end_matches(end).to_owned())).collect()
+    names
+        .map(|name| {
+            ["_bucket", "_sum", "_count"]
+                .iter()
+                .fold(name, |name, end| name.trim_end_matches(end).to_owned())
+        })
+        .collect()
 }
 
 async fn every_metric_is_explained_and_every_name_exists(case: &Case) {
@@ -27,10 +41,16 @@ async fn every_metric_is_explained_and_every_name_exists(case: &Case) {
         text.contains("job_last_success_age_seconds{job=\"release").then_some(text)
     })
     .await;
-    let samples: String = text.lines().filter(|line| !line.starts_with('#')).map(|line| format!("{line}\n")).collect();
+    let samples: String = text
+        .lines()
+        .filter(|line| !line.starts_with('#'))
+        .map(|line| format!("{line}\n"))
+        .collect();
     let (served, explained) = (names(&samples), names(&read("monitoring.md")));
     assert_eq!(served, explained, "served and explained");
-    for file in ["monitoring/alerts.yaml", "monitoring/dashboard.json", "monitoring/alerts.test.yaml"] {
+    for file in
+        ["monitoring/alerts.yaml", "monitoring/dashboard.json", "monitoring/alerts.test.yaml"]
+    {
         let unknown: Vec<_> = names(&read(file)).difference(&served).cloned().collect();
         assert!(unknown.is_empty(), "{file}: {unknown:?}");
     }
@@ -45,25 +65,38 @@ async fn a_scrape_answers_while_the_database_is_away(case: &Case) {
     drop(lock);
 }
 
-/// Runs Prometheus with the configuration and the rules that we ship. It changes labels when it scrapes.
+/// Runs Prometheus with the configuration and the rules that we ship. It changes labels when it
+/// scrapes.
 async fn prometheus_finds_what_the_rules_need(case: &Case) {
     let (_, service) = case.start_service().await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let file = |name: &str| case.folder().join(name);
-    std::fs::write(file("alerts.yaml"), read("monitoring/alerts.yaml").replace("for: 1m", "for: 1s")).unwrap();
-    let configuration =
-        read("monitoring/prometheus.yaml").replace("15s", "1s").replace("127.0.0.1:8000", &format!("127.0.0.1:{}", service.port()));
+    std::fs::write(
+        file("alerts.yaml"),
+        read("monitoring/alerts.yaml").replace("for: 1m", "for: 1s"),
+    )
+    .unwrap();
+    let configuration = read("monitoring/prometheus.yaml")
+        .replace("15s", "1s")
+        .replace("127.0.0.1:8000", &format!("127.0.0.1:{}", service.port()));
     std::fs::write(file("prometheus.yaml"), configuration).unwrap();
     let port = free_port();
     let mut command = std::process::Command::new("prometheus");
     command.arg(format!("--config.file={}", file("prometheus.yaml").display()));
-    command.arg(format!("--storage.tsdb.path={}", file("prometheus").display())).arg(format!("--web.listen-address=127.0.0.1:{port}"));
-    let log = || std::fs::File::options().create(true).append(true).open(file("prometheus.log")).unwrap();
-    let _prometheus = Killed(command.stdout(log()).stderr(log()).spawn().expect("Prometheus (Debian: prometheus)"));
+    command
+        .arg(format!("--storage.tsdb.path={}", file("prometheus").display()))
+        .arg(format!("--web.listen-address=127.0.0.1:{port}"));
+    let log =
+        || std::fs::File::options().create(true).append(true).open(file("prometheus.log")).unwrap();
+    let _prometheus = Killed(
+        command.stdout(log()).stderr(log()).spawn().expect("Prometheus (Debian: prometheus)"),
+    );
 
     let finds = async |query: &str| {
-        let answer =
-            std::process::Command::new("promtool").args(["query", "instant", &format!("http://127.0.0.1:{port}"), query]).output().unwrap();
+        let answer = std::process::Command::new("promtool")
+            .args(["query", "instant", &format!("http://127.0.0.1:{port}"), query])
+            .output()
+            .unwrap();
         (answer.status.success() && !answer.stdout.trim_ascii().is_empty()).then_some(())
     };
     for query in [
@@ -74,7 +107,11 @@ async fn prometheus_finds_what_the_rules_need(case: &Case) {
         eventually(query, async || finds(query).await).await;
     }
     service.kill_9();
-    let alert = format!("ALERTS{{alertname=\"ReservationProcessDown\", alertstate=\"firing\", instance=\"127.0.0.1:{}\"}}", service.port());
+    let alert = format!(
+        "ALERTS{{alertname=\"ReservationProcessDown\", alertstate=\"firing\", \
+         instance=\"127.0.0.1:{}\"}}",
+        service.port()
+    );
     eventually("the alert about the dead process fires", async || finds(&alert).await).await;
 }
 

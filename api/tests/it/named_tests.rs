@@ -17,14 +17,33 @@ fn read_all(folder: &Path, extension: &str, text: &mut String) {
 fn every_test_cited_in_the_docs_exists() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let (mut sources, mut pages) = (String::new(), String::new());
-    for folder in ["api/src", "api/tests", "entity/src", "entity/tests", "jobs/src", "jobs/tests", "migration/src"] {
+    for folder in [
+        "api/src",
+        "api/tests",
+        "entity/src",
+        "entity/tests",
+        "jobs/src",
+        "jobs/tests",
+        "migration/src",
+    ] {
         read_all(&root.join(folder), "rs", &mut sources);
     }
     read_all(&root.join("docs"), "md", &mut pages);
     // `module::name_of_a_test`, and not a type or a module.
-    let cited = pages.split('`').skip(1).step_by(2).filter_map(|name| name.rsplit_once("::")).map(|(_, test)| test.trim_end());
-    let cited: Vec<_> = cited.filter(|test| test.matches('_').count() > 1 && !test.contains(' ')).collect();
-    let missing: Vec<_> = cited.iter().filter(|test| !sources.contains(&format!("fn {test}("))).collect();
+    let cited = pages
+        .split('`')
+        .skip(1)
+        .step_by(2)
+        .filter_map(|name| name.rsplit_once("::"))
+        .map(|(_, test)| test.trim_end());
+    let cited: Vec<_> =
+        cited.filter(|test| test.matches('_').count() > 1 && !test.contains(' ')).collect();
+    let missing: Vec<_> =
+        cited.iter().filter(|test| !sources.contains(&format!("fn {test}("))).collect();
     assert!(missing.is_empty(), "these tests do not exist: {missing:?}");
-    assert!(cited.len() > 15, "only {} cited tests found: did the way of citing them change?", cited.len());
+    assert!(
+        cited.len() > 15,
+        "only {} cited tests found: did the way of citing them change?",
+        cited.len()
+    );
 }

@@ -16,7 +16,15 @@ tests!(both [
 ]);
 
 fn tour(starts_at: &str) -> Value {
-    json!({"item_code": "WALKING-TOUR", "quantity": 2, "reserved_by": "hanako", "starts_at": starts_at, "note": "vegetarian"})
+    json!(
+        {
+            "item_code": "WALKING-TOUR",
+            "quantity": 2,
+            "reserved_by": "hanako",
+            "starts_at": starts_at,
+            "note": "vegetarian"
+        }
+    )
 }
 
 fn item(code: &str) -> Value {
@@ -29,33 +37,71 @@ async fn a_change_and_a_cancellation_reach_the_supplier(case: &Case) {
         let service = supplier.api(case).start().await;
         let first = service.post(&case.key(), &tour("2031-07-01T10:00:00+01:00")).await;
         let id = first.expect_created()["id"].as_str().unwrap().to_owned();
-        let booking = async || service.get(&format!("/bookings/{id}")).via_port(supplier.gateway.port).unchecked().await.json();
+        let booking = async || {
+            service
+                .get(&format!("/bookings/{id}"))
+                .via_port(supplier.gateway.port)
+                .unchecked()
+                .await
+                .json()
+        };
         let before = booking().await;
-        assert_eq!((&before["resellerReference"], &before["notes"]), (&json!(id), &json!("vegetarian")));
+        assert_eq!(
+            (&before["resellerReference"], &before["notes"]),
+            (&json!(id), &json!("vegetarian"))
+        );
 
         let change = json!({"quantity": 3, "starts_at": "2031-07-01T13:00:00Z", "note": null});
         let changed = service.patch(&id, &case.key(), &first.etag(), &change).await;
         assert_eq!((changed.status, &changed.json()["quantity"]), (200, &json!(3)), "{changed:?}");
         let after = booking().await;
-        assert_eq!((&after["availabilityId"], &after["notes"]), (&json!("2031-07-01T14:00:00+01:00"), &Value::Null));
-        let units = |booking: &Value| booking["unitItems"].as_array().unwrap().iter().map(|u| u["uuid"].clone()).collect::<Vec<_>>();
-        assert_eq!((units(&after).len(), &units(&after)[..2]), (3, &units(&before)[..]), "units that stay keep their ids");
+        assert_eq!(
+            (&after["availabilityId"], &after["notes"]),
+            (&json!("2031-07-01T14:00:00+01:00"), &Value::Null)
+        );
+        let units = |booking: &Value| {
+            booking["unitItems"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|u| u["uuid"].clone())
+                .collect::<Vec<_>>()
+        };
+        assert_eq!(
+            (units(&after).len(), &units(&after)[..2]),
+            (3, &units(&before)[..]),
+            "units that stay keep their ids"
+        );
 
-        let refused = service.patch(&id, &case.key(), &changed.etag(), &json!({"starts_at": "2031-07-01T12:00:00Z"})).await;
+        let refused = service
+            .patch(&id, &case.key(), &changed.etag(), &json!({"starts_at": "2031-07-01T12:00:00Z"}))
+            .await;
         refused.expect_problem(422, "booking-rejected");
-        assert!(refused.text().contains("does not start at 2031-07-01T13:00:00+01:00"), "{refused:?}");
+        assert!(
+            refused.text().contains("does not start at 2031-07-01T13:00:00+01:00"),
+            "{refused:?}"
+        );
 
         service.delete(&id).await.expect_no_content();
         assert_eq!(booking().await["status"], "CANCELLED");
     }
 }
 
-/// One supplier removes a note only for an empty text, trims texts, and shows the opening hours of a museum.
+/// One supplier removes a note only for an empty text, trims texts, and shows the opening hours of
+/// a museum.
 async fn a_supplier_may_show_a_change_in_its_own_way(case: &Case) {
     for system in &SYSTEMS[1..] {
         let supplier = Supplier::start(case, *system).await;
         let service = supplier.api(case).start().await;
-        let visit = json!({"item_code": "MUSEUM", "quantity": 1, "reserved_by": "hanako", "starts_at": "2031-07-01T10:30:00+09:00", "note": "guide "});
+        let visit = json!(
+            {
+                "item_code": "MUSEUM",
+                "quantity": 1,
+                "reserved_by": "hanako",
+                "starts_at": "2031-07-01T10:30:00+09:00",
+                "note": "guide "
+            }
+        );
         let mut latest = service.post(&case.key(), &visit).await;
         let id = latest.expect_created()["id"].as_str().unwrap().to_owned();
         for (change, note, day) in [
@@ -66,9 +112,21 @@ async fn a_supplier_may_show_a_change_in_its_own_way(case: &Case) {
         ] {
             latest = service.patch(&id, &case.key(), &latest.etag(), &change).await;
             assert_eq!(latest.status, 200, "{system:?} {change}: {latest:?}");
-            let there = service.get(&format!("/bookings/{id}")).via_port(supplier.gateway.port).unchecked().await.json();
-            assert_eq!(there["notes"].as_str().map(str::trim), note.as_str(), "{system:?} {change}");
-            assert!(there["availabilityId"].as_str().unwrap().starts_with(day), "{system:?} {change}: {there}");
+            let there = service
+                .get(&format!("/bookings/{id}"))
+                .via_port(supplier.gateway.port)
+                .unchecked()
+                .await
+                .json();
+            assert_eq!(
+                there["notes"].as_str().map(str::trim),
+                note.as_str(),
+                "{system:?} {change}"
+            );
+            assert!(
+                there["availabilityId"].as_str().unwrap().starts_with(day),
+                "{system:?} {change}: {there}"
+            );
         }
     }
 }
@@ -80,10 +138,23 @@ async fn an_expired_hold_is_replaced(case: &Case) {
         let reply = service.settle(&case.key(), &item("EXPIRED")).await;
         let id = reply.id();
         assert_eq!(reply.status, 201, "{reply:?}");
-        let holds = service.get(&format!("/bookings?resellerReference={id}")).via_port(supplier.gateway.port).unchecked().await.json();
-        let statuses: Vec<_> = holds.as_array().unwrap().iter().map(|hold| (hold["uuid"] == json!(id), hold["status"].clone())).collect();
+        let holds = service
+            .get(&format!("/bookings?resellerReference={id}"))
+            .via_port(supplier.gateway.port)
+            .unchecked()
+            .await
+            .json();
+        let statuses: Vec<_> = holds
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|hold| (hold["uuid"] == json!(id), hold["status"].clone()))
+            .collect();
         let revives = statuses == [(true, json!("CONFIRMED"))];
-        assert!(revives || statuses == [(false, json!("CONFIRMED")), (true, json!("EXPIRED"))], "{statuses:?}");
+        assert!(
+            revives || statuses == [(false, json!("CONFIRMED")), (true, json!("EXPIRED"))],
+            "{statuses:?}"
+        );
         // The booking is found again under its new uuid.
         service.delete(&id).await.expect_no_content();
         assert_eq!(supplier.guests(&service).await["hanako"], (0, 0));
@@ -132,13 +203,30 @@ async fn a_mistake_in_the_items_stops_the_start(case: &Case) {
         std::fs::write(&file, text).unwrap();
         let ended = supplier.api(case).set("OCTO_ITEMS", file.display()).run().await;
         assert_eq!(ended.status, Some(1), "{ended:?}");
-        assert!(ended.stderr.trim_end().lines().count() == 1 && ended.stderr.contains(mistake), "{mistake}: {ended:?}");
-        let checked = supplier.api(case).set("OCTO_ITEMS", file.display()).arguments(["octo", "check"]).run().await;
+        assert!(
+            ended.stderr.trim_end().lines().count() == 1 && ended.stderr.contains(mistake),
+            "{mistake}: {ended:?}"
+        );
+        let checked = supplier
+            .api(case)
+            .set("OCTO_ITEMS", file.display())
+            .arguments(["octo", "check"])
+            .run()
+            .await;
         assert!(checked.status == Some(1) && checked.stderr.contains(mistake), "{checked:?}");
     }
     std::fs::write(&file, good).unwrap();
-    let checked = supplier.api(case).set("OCTO_ITEMS", file.display()).arguments(["octo", "check"]).run().await;
-    assert_eq!((checked.status, checked.stdout.as_str()), (Some(0), "OK: Sandbox can book every item in OCTO_ITEMS\n"), "{checked:?}");
+    let checked = supplier
+        .api(case)
+        .set("OCTO_ITEMS", file.display())
+        .arguments(["octo", "check"])
+        .run()
+        .await;
+    assert_eq!(
+        (checked.status, checked.stdout.as_str()),
+        (Some(0), "OK: Sandbox can book every item in OCTO_ITEMS\n"),
+        "{checked:?}"
+    );
     let ended = supplier.api(case).unset("OCTO_ITEMS").run().await;
     assert!(ended.status == Some(1) && ended.stderr.contains("OCTO_ITEMS is not set"), "{ended:?}");
 }
@@ -146,7 +234,8 @@ async fn a_mistake_in_the_items_stops_the_start(case: &Case) {
 async fn a_supplier_that_is_down_does_not_stop_the_start(case: &Case) {
     let supplier = Supplier::start(case, SYSTEMS[1]).await;
     let port = free_port();
-    let service = supplier.api(case).set("BOOKING_URL", format!("http://127.0.0.1:{port}")).start().await;
+    let service =
+        supplier.api(case).set("BOOKING_URL", format!("http://127.0.0.1:{port}")).start().await;
     let key = case.key();
     service.post(&key, &item("ROOM-101")).await.expect_problem(503, "booking-system-unavailable");
     assert_eq!(service.key_state(&key).await, None, "the key is free");
@@ -157,9 +246,19 @@ async fn a_supplier_that_is_down_does_not_stop_the_start(case: &Case) {
 async fn the_command_to_try_names_an_item_of_the_supplier(case: &Case) {
     let supplier = Supplier::start(case, SYSTEMS[1]).await;
     let items = case.folder().join("items.toml");
-    std::fs::write(&items, "[items.\"Guide's tour\"]\nproduct = \"room-101\"\noption = \"DEFAULT\"\nunit = \"person\"\n").unwrap();
+    std::fs::write(
+        &items,
+        "[items.\"Guide's tour\"]\nproduct = \"room-101\"\noption = \"DEFAULT\"\nunit = \
+         \"person\"\n",
+    )
+    .unwrap();
     let service = supplier.api(case).set("OCTO_ITEMS", items.display()).start().await;
     service.terminate();
-    let command = service.output().lines().find_map(|line| line.strip_prefix("Try ")).expect("a command").to_owned();
+    let command = service
+        .output()
+        .lines()
+        .find_map(|line| line.strip_prefix("Try "))
+        .expect("a command")
+        .to_owned();
     assert!(command.contains(r#"{"item_code":"Guide'\''s tour","#), "{command}");
 }

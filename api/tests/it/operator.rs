@@ -22,9 +22,19 @@ async fn unknown_key(case: &Case) -> (Upstream, Service, String, Value) {
     (upstream, service, key, body)
 }
 
-/// A booked key whose outcome one run of the release job could not find out. No other run follows by itself.
-pub(super) async fn key_without_an_answer(case: &Case, upstream: &Upstream) -> (Service, String, Value, Exit) {
-    let service = case.api(upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "1s").set("ANSWER_WITHIN", "1s").start().await;
+/// A booked key whose outcome one run of the release job could not find out. No other run follows
+/// by itself.
+pub(super) async fn key_without_an_answer(
+    case: &Case,
+    upstream: &Upstream,
+) -> (Service, String, Value, Exit) {
+    let service = case
+        .api(upstream)
+        .set("SCHEDULER", "off")
+        .set("BOOKING_TIMEOUT", "1s")
+        .set("ANSWER_WITHIN", "1s")
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Status(500)]]);
     upstream.on_lookup(vec![vec![Status(500)]; 200]);
@@ -40,21 +50,65 @@ async fn an_operator_can_report_that_it_was_booked(case: &Case) {
     let keys = |arguments: Vec<&str>| case.jobs(&upstream).arguments(arguments).run();
     let list = keys(vec!["keys", "list"]).await;
     assert!(list.expect_success().stdout.contains(&booking.reference), "{}", list.stdout);
-    assert!(keys(vec!["keys", "show", &booking.reference]).await.expect_success().stdout.contains("outcome_unknown"));
-    // No booking system returns such an id. It is a typing error, and the decision could not be undone.
+    assert!(
+        keys(vec!["keys", "show", &booking.reference])
+            .await
+            .expect_success()
+            .stdout
+            .contains("outcome_unknown")
+    );
+    // No booking system returns such an id. It is a typing error, and the decision could not be
+    // undone.
     for invalid in ["", "  ", "a\nb", "\x1b[31m", &"9".repeat(256)] {
-        let refused = keys(vec!["keys", "resolve", &booking.reference, "--booking-id", invalid, "--reason", "asked them"]).await;
+        let refused = keys(vec![
+            "keys",
+            "resolve",
+            &booking.reference,
+            "--booking-id",
+            invalid,
+            "--reason",
+            "asked them",
+        ])
+        .await;
         assert!(refused.expect_refusal().stderr.contains("--booking-id"), "{refused:?}");
     }
-    keys(vec!["keys", "resolve", &booking.reference, "--booking-id", &booking.booking_id, "--reason", "asked them"]).await.expect_success();
+    keys(vec![
+        "keys",
+        "resolve",
+        &booking.reference,
+        "--booking-id",
+        &booking.booking_id,
+        "--reason",
+        "asked them",
+    ])
+    .await
+    .expect_success();
     assert_eq!(case.database.rows_with("asked them").await, 1, "one audit row");
-    assert!(keys(vec!["keys", "show", &booking.reference]).await.expect_success().stdout.contains("asked them"));
+    assert!(
+        keys(vec!["keys", "show", &booking.reference])
+            .await
+            .expect_success()
+            .stdout
+            .contains("asked them")
+    );
     // A refused command changes nothing and leaves no audit row.
-    let again = ["keys", "resolve", &booking.reference, "--booking-id", "BK-other", "--reason", "asked others"];
+    let again = [
+        "keys",
+        "resolve",
+        &booking.reference,
+        "--booking-id",
+        "BK-other",
+        "--reason",
+        "asked others",
+    ];
     keys(again.to_vec()).await.expect_refusal();
     assert_eq!(case.database.rows_with("asked others").await, 0);
     let reply = service.post(&key, &body).await;
-    assert_eq!((reply.status, reply.is_replay(), reply.id()), (201, true, booking.reference.clone()), "{reply:?}");
+    assert_eq!(
+        (reply.status, reply.is_replay(), reply.id()),
+        (201, true, booking.reference.clone()),
+        "{reply:?}"
+    );
     assert_eq!(reply.json()["booking_id"], booking.booking_id.as_str());
     case.expect_no_orphans(&upstream, &service).await;
     assert_eq!(upstream.posts(&body).len(), 1);
@@ -69,7 +123,11 @@ async fn an_operator_can_report_that_it_was_not_booked(case: &Case) {
     service.wait_for_state(&key, "outcome_unknown").await;
     let reference = upstream.posts(&body)[0].body["reference"].as_str().unwrap().to_owned();
     eventually("no request can arrive any more", async || {
-        let release = case.jobs(&upstream).arguments(["keys", "release", &reference, "--reason", "asked them"]).run().await;
+        let release = case
+            .jobs(&upstream)
+            .arguments(["keys", "release", &reference, "--reason", "asked them"])
+            .run()
+            .await;
         (release.status == Some(0)).then_some(())
     })
     .await;
@@ -83,12 +141,17 @@ async fn not_booked_is_refused_while_a_request_may_still_arrive(case: &Case) {
     let (upstream, service, key, _) = unknown_key(case).await;
     let reference = upstream.bookings().remove(0).reference;
     let release = async |more: &[&str]| {
-        let arguments = ["keys", "release", &reference, "--reason", "r"].into_iter().chain(more.iter().copied());
+        let arguments = ["keys", "release", &reference, "--reason", "r"]
+            .into_iter()
+            .chain(more.iter().copied());
         case.jobs(&upstream).set("ABSENT_AFTER", "1h").arguments(arguments).run().await
     };
     for arguments in [&[][..], &["--dry-run"]] {
         let refused = release(arguments).await;
-        assert!(refused.expect_refusal().stderr.contains("may still reach the booking system"), "{refused:?}");
+        assert!(
+            refused.expect_refusal().stderr.contains("may still reach the booking system"),
+            "{refused:?}"
+        );
     }
     assert_eq!(service.key_state(&key).await.as_deref(), Some("outcome_unknown"));
     release(&["--force"]).await.expect_success();
@@ -114,7 +177,8 @@ async fn a_list_can_be_filtered_and_a_dry_run_changes_nothing(case: &Case) {
     let completed = service.post(&case.key(), &case.body()).await;
     completed.expect_created();
     let keys = async |arguments: &[&str]| {
-        let ended = case.jobs(&upstream).arguments(["keys"].iter().chain(arguments).copied()).run().await;
+        let ended =
+            case.jobs(&upstream).arguments(["keys"].iter().chain(arguments).copied()).run().await;
         ended.expect_success();
         ended.stdout
     };
@@ -132,7 +196,16 @@ async fn a_list_can_be_filtered_and_a_dry_run_changes_nothing(case: &Case) {
         assert_eq!(shown, (shows_unknown, shows_completed), "{arguments:?}: {list}");
     }
     let before = keys(&["show", &booking.reference]).await;
-    keys(&["resolve", &booking.reference, "--booking-id", &booking.booking_id, "--reason", "r", "--dry-run"]).await;
+    keys(&[
+        "resolve",
+        &booking.reference,
+        "--booking-id",
+        &booking.booking_id,
+        "--reason",
+        "r",
+        "--dry-run",
+    ])
+    .await;
     keys(&["release", &booking.reference, "--reason", "r", "--force", "--dry-run"]).await;
     assert_eq!(keys(&["show", &booking.reference]).await, before);
     assert_eq!(service.key_state(&key).await.as_deref(), Some("outcome_unknown"));
@@ -141,7 +214,15 @@ async fn a_list_can_be_filtered_and_a_dry_run_changes_nothing(case: &Case) {
 async fn one_of_two_conflicting_operators_wins_and_is_audited(case: &Case) {
     let (upstream, service, key, _) = unknown_key(case).await;
     let booking = upstream.bookings().remove(0);
-    let resolve = ["keys", "resolve", &booking.reference, "--booking-id", &booking.booking_id, "--reason", "said-by-one"];
+    let resolve = [
+        "keys",
+        "resolve",
+        &booking.reference,
+        "--booking-id",
+        &booking.booking_id,
+        "--reason",
+        "said-by-one",
+    ];
     let release = ["keys", "release", &booking.reference, "--reason", "said-by-two", "--force"];
     let both = [case.jobs(&upstream).arguments(resolve), case.jobs(&upstream).arguments(release)];
     let ended = together(both.map(|setup| Box::pin(setup.run()))).await;
@@ -149,6 +230,11 @@ async fn one_of_two_conflicting_operators_wins_and_is_audited(case: &Case) {
     assert!(decided == [true, false] || decided == [false, true], "{ended:?}");
     let state = if decided[0] { "completed" } else { "released" };
     assert_eq!(service.key_state(&key).await.as_deref(), Some(state));
-    let shown = case.jobs(&upstream).arguments(["keys", "show", &booking.reference]).run().await.stdout;
-    assert_eq!((shown.contains("said-by-one"), shown.contains("said-by-two")), (decided[0], decided[1]), "{shown}");
+    let shown =
+        case.jobs(&upstream).arguments(["keys", "show", &booking.reference]).run().await.stdout;
+    assert_eq!(
+        (shown.contains("said-by-one"), shown.contains("said-by-two")),
+        (decided[0], decided[1]),
+        "{shown}"
+    );
 }

@@ -20,9 +20,18 @@ const OPERATOR: &str = "an-operator-token-1";
 /// A service with a key whose outcome only a person knows, and a token for an operator.
 async fn start(case: &Case) -> (Service, String) {
     let upstream = case.upstream_with(false, false).await;
-    let created = case.api(&upstream).arguments(["token", "create", "--account", "ops", "--role", "operator"]).run().await;
+    let created = case
+        .api(&upstream)
+        .arguments(["token", "create", "--account", "ops", "--role", "operator"])
+        .run()
+        .await;
     let token = created.expect_success().stdout.trim().to_owned();
-    let service = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1").set("BODY_TIMEOUT", "1s").start().await;
+    let service = case
+        .api(&upstream)
+        .set("API_TOKENS", "acme:acme-token-1")
+        .set("BODY_TIMEOUT", "1s")
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Status(500)]]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
@@ -43,7 +52,10 @@ async fn an_operator_settles_a_key_over_http_once(case: &Case) {
     let path = format!("/operator/keys/{reference}/resolve");
     let resolve = async |body: Value| post(&service, &path, &token, &body).await;
 
-    let preview = resolve(json!({"reason": "seen there", "attempt": attempt, "booking_id": "BK-9", "dry_run": true})).await;
+    let preview = resolve(
+        json!({"reason": "seen there", "attempt": attempt, "booking_id": "BK-9", "dry_run": true}),
+    )
+    .await;
     assert_eq!(preview.json(), json!({"state": "completed", "done": false}));
     for (body, why) in [
         (json!({"reason": " ", "attempt": attempt, "not_booked": true}), "reason"),
@@ -56,16 +68,30 @@ async fn an_operator_settles_a_key_over_http_once(case: &Case) {
         assert!(refused.status == 400 && refused.text().contains(why), "{why}: {refused:?}");
     }
     // The service may not ask, so it promises no lookup.
-    let again =
-        post(&service, &format!("/operator/keys/{reference}/look-again"), &token, &json!({"reason": "look", "attempt": attempt})).await;
+    let again = post(
+        &service,
+        &format!("/operator/keys/{reference}/look-again"),
+        &token,
+        &json!({"reason": "look", "attempt": attempt}),
+    )
+    .await;
     assert!(again.status == 400 && again.text().contains("check there yourself"), "{again:?}");
     let done = json!({"reason": "seen there", "attempt": attempt, "booking_id": "BK-9"});
     assert_eq!(resolve(done.clone()).await.json(), json!({"state": "completed", "done": true}));
     assert_eq!(resolve(done).await.status, 400, "a second click changes nothing");
 
     let detail = get(&format!("/operator/keys/{reference}")).await;
-    assert_eq!((&detail["reservation_status"], &detail["booking_id"]), (&json!("confirmed"), &json!("BK-9")));
-    let said = detail["history"].as_array().unwrap().iter().rev().find(|event| event["what"] == "operator").unwrap();
+    assert_eq!(
+        (&detail["reservation_status"], &detail["booking_id"]),
+        (&json!("confirmed"), &json!("BK-9"))
+    );
+    let said = detail["history"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .rev()
+        .find(|event| event["what"] == "operator")
+        .unwrap();
     assert_eq!(said["result"], "booked as BK-9: seen there");
     assert!(said["by"].as_str().unwrap().starts_with("token "), "{said}");
     assert_eq!(case.database.rows_with(&token).await, 0, "the token itself is stored nowhere");
@@ -76,7 +102,8 @@ async fn only_operator_tokens_open_it(case: &Case) {
     for path in ["/operator/summary", "/operator/keys", "/operator/keys/x"] {
         assert_eq!(service.get(path).no_token().unchecked().await.status, 401, "{path}");
         assert_eq!(service.get(path).unchecked().await.status, 403, "{path}: a caller's token");
-        let other_site = service.get(path).token(&token).header("Sec-Fetch-Site", "cross-site").unchecked();
+        let other_site =
+            service.get(path).token(&token).header("Sec-Fetch-Site", "cross-site").unchecked();
         assert_eq!(other_site.await.status, 403, "{path}: a page of another site");
     }
     assert_ne!(service.get("/operator/summary").token(OPERATOR).unchecked().await.status, 200);
@@ -87,15 +114,25 @@ async fn only_operator_tokens_open_it(case: &Case) {
 async fn an_operator_lets_the_release_job_look_again_on_an_open_server(case: &Case) {
     let upstream = case.upstream().await;
     let (service, key, body, _) = key_without_an_answer(case, &upstream).await;
-    let created = case.api(&upstream).arguments(["token", "create", "--account", "ops", "--role", "operator"]).run().await;
+    let created = case
+        .api(&upstream)
+        .arguments(["token", "create", "--account", "ops", "--role", "operator"])
+        .run()
+        .await;
     let token = created.expect_success().stdout.trim().to_owned();
 
-    let keys = service.get("/operator/keys?state=outcome_unknown").token(&token).unchecked().await.json();
+    let keys =
+        service.get("/operator/keys?state=outcome_unknown").token(&token).unchecked().await.json();
     let path = format!("/operator/keys/{}", keys[0]["reference"].as_str().unwrap());
     let action = json!({"reason": "r", "attempt": keys[0]["attempt"]});
     assert_eq!(post(&service, &format!("{path}/look-again"), &token, &action).await.status, 200);
     let detail = service.get(&path).token(&token).unchecked().await.json();
-    let said = detail["history"].as_array().unwrap().iter().find(|event| event["what"] == "operator").unwrap();
+    let said = detail["history"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .find(|event| event["what"] == "operator")
+        .unwrap();
     assert!(said["by"].as_str().unwrap().starts_with("token "), "{said}");
     assert_eq!(detail["request"], body, "to find it in the booking system");
 
@@ -110,14 +147,22 @@ async fn every_operation_is_documented(case: &Case) {
     let document = service.get("/operator/openapi.json").unchecked().await.json();
     let paths: Vec<_> = document["paths"].as_object().unwrap().keys().cloned().collect();
     assert_eq!(paths.len(), 12, "{paths:?}");
-    for reference in document.to_string().split("\"$ref\":\"#").skip(1).filter_map(|rest| rest.split('"').next()) {
+    for reference in
+        document.to_string().split("\"$ref\":\"#").skip(1).filter_map(|rest| rest.split('"').next())
+    {
         assert!(document.pointer(reference).is_some(), "the document lacks {reference}");
     }
     let path = "/operator/keys/{reference}/resolve";
-    let plain = service.request("POST", &path.replace("{reference}", "x")).header("Content-Type", "text/plain").bytes("{}");
+    let plain = service
+        .request("POST", &path.replace("{reference}", "x"))
+        .header("Content-Type", "text/plain")
+        .bytes("{}");
     assert_eq!(plain.token(&token).unchecked().await.status, 415);
     for status in ["408", "413", "415"] {
-        assert!(document["paths"][path]["post"]["responses"][status].is_object(), "{status} is not declared");
+        assert!(
+            document["paths"][path]["post"]["responses"][status].is_object(),
+            "{status} is not declared"
+        );
     }
     let callers = service.get("/openapi.json").await.text();
     assert!(!callers.contains("operator"), "clients for callers do not contain it");
@@ -126,12 +171,21 @@ async fn every_operation_is_documented(case: &Case) {
 /// A body that never comes keeps nobody waiting, and a large one takes no memory.
 async fn an_operator_is_known_before_the_body_is_read(case: &Case) {
     let (service, token) = start(case).await;
-    let request = || service.request("POST", "/operator/keys/x/resolve").header("Content-Type", "application/json").unchecked();
+    let request = || {
+        service
+            .request("POST", "/operator/keys/x/resolve")
+            .header("Content-Type", "application/json")
+            .unchecked()
+    };
     let stalled = || request().header("Content-Length", "300000000");
     stalled().no_token().await.expect_problem(401, "unauthenticated");
     stalled().await.expect_problem(403, "forbidden");
     stalled().token(&token).await.expect_problem(413, "body-too-large");
-    request().token(&token).header("Content-Length", "10").await.expect_problem(408, "request-timeout");
+    request()
+        .token(&token)
+        .header("Content-Length", "10")
+        .await
+        .expect_problem(408, "request-timeout");
 }
 
 /// A misspelt filter would show every key, and `?dry_run=true` in the address would settle one.
@@ -142,17 +196,40 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
     let reference = key["reference"].as_str().unwrap();
     for (path, operations) in document["paths"].as_object().unwrap() {
         for (method, operation) in operations.as_object().unwrap() {
-            let target = path.replace("{reference}", reference).replace("{name}", reference).replace("{id}", "1");
+            let target = path
+                .replace("{reference}", reference)
+                .replace("{name}", reference)
+                .replace("{id}", "1");
             let body = match path.rsplit('/').next().unwrap() {
-                "resolve" => json!({"reason": "r", "attempt": key["attempt"], "booking_id": "BK-9"}),
+                "resolve" => {
+                    json!({"reason": "r", "attempt": key["attempt"], "booking_id": "BK-9"})
+                }
                 "look-again" => json!({"reason": "r", "attempt": key["attempt"]}),
-                "settle" => json!({"reason": "r", "keys": [{"reference": reference, "attempt": key["attempt"], "booking_id": "BK-9"}]}),
+                "settle" => {
+                    json!(
+                        {
+                            "reason": "r",
+                            "keys": [
+                                {
+                                    "reference": reference,
+                                    "attempt": key["attempt"],
+                                    "booking_id": "BK-9"
+                                }
+                            ]
+                        }
+                    )
+                }
                 "send-again" => json!({"webhook": 1, "since_s": 1}),
                 _ => json!([{"reference": reference, "booking_id": "BK-9", "status": "confirmed"}]),
             };
             let ask = async |query: &str| {
-                let request = service.request(&method.to_uppercase(), &format!("{target}?{query}")).token(&token).unchecked();
-                let binary = path.ends_with("preview").then(|| request.clone().header("Content-Type", "application/octet-stream"));
+                let request = service
+                    .request(&method.to_uppercase(), &format!("{target}?{query}"))
+                    .token(&token)
+                    .unchecked();
+                let binary = path
+                    .ends_with("preview")
+                    .then(|| request.clone().header("Content-Type", "application/octet-stream"));
                 match (method.as_str(), binary) {
                     ("get", _) => request.await,
                     (_, Some(binary)) => binary.bytes(body.to_string()).await,
@@ -161,8 +238,15 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
             };
             let refused = ask("dry_run=true").await;
             refused.expect_problem(400, "request-invalid");
-            assert!(refused.text().contains("the query parameter `dry_run` is not in"), "{method} {path}: {refused:?}");
-            let documented = operation["parameters"].as_array().into_iter().flatten().filter(|parameter| parameter["in"] == "query");
+            assert!(
+                refused.text().contains("the query parameter `dry_run` is not in"),
+                "{method} {path}: {refused:?}"
+            );
+            let documented = operation["parameters"]
+                .as_array()
+                .into_iter()
+                .flatten()
+                .filter(|parameter| parameter["in"] == "query");
             let query: Vec<_> = documented
                 .map(|parameter| match parameter["name"].as_str().unwrap() {
                     "state" => "state=released".to_owned(),
@@ -181,12 +265,24 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
         }
     }
     // Callers of release 0.2.0 may send parameters of their own.
-    for path in ["summary", "keys", &format!("keys/{reference}"), &format!("keys/{reference}/booking"), "deliveries"] {
+    for path in [
+        "summary",
+        "keys",
+        &format!("keys/{reference}"),
+        &format!("keys/{reference}/booking"),
+        "deliveries",
+    ] {
         let reply = service.get(&format!("/operator/{path}?_=1")).token(&token).unchecked().await;
         assert_eq!(reply.status == 400, path == "deliveries", "{path}: {reply:?}");
     }
-    let trial = json!({"reason": "r", "attempt": key["attempt"], "booking_id": "BK-9", "dry_run": true});
-    let reply = service.request("POST", &format!("/operator/keys/{reference}/resolve?_=1")).token(&token).unchecked().json(&trial).await;
+    let trial =
+        json!({"reason": "r", "attempt": key["attempt"], "booking_id": "BK-9", "dry_run": true});
+    let reply = service
+        .request("POST", &format!("/operator/keys/{reference}/resolve?_=1"))
+        .token(&token)
+        .unchecked()
+        .json(&trial)
+        .await;
     assert_eq!(reply.status, 200, "{reply:?}");
     let misspelt = service.get("/operator/keys?state=unknown").token(&token).unchecked().await;
     assert!(misspelt.text().contains("the query parameter `state` cannot be read"), "{misspelt:?}");
@@ -208,9 +304,17 @@ async fn every_response_is_as_documented(case: &Case) {
         ("/operator/keys?account=a%00b".to_owned(), "/operator/keys"),
     ] {
         let reply = get(&path).await;
-        let contents = &document["paths"][template]["get"]["responses"][reply.status.to_string()]["content"];
-        let content = contents.as_object().and_then(|contents| contents.values().next()).unwrap_or_else(|| panic!("{path}: {reply:?}"));
-        assert_eq!(schema_fault(&document, &content["schema"], &reply.json(), ""), None, "{path}: {reply:?}");
+        let contents =
+            &document["paths"][template]["get"]["responses"][reply.status.to_string()]["content"];
+        let content = contents
+            .as_object()
+            .and_then(|contents| contents.values().next())
+            .unwrap_or_else(|| panic!("{path}: {reply:?}"));
+        assert_eq!(
+            schema_fault(&document, &content["schema"], &reply.json(), ""),
+            None,
+            "{path}: {reply:?}"
+        );
         assert_eq!(
             reply.status,
             if path.contains("%00") {
@@ -225,7 +329,12 @@ async fn every_response_is_as_documented(case: &Case) {
     }
     eventually("the log names the path and the operator", async || {
         let fingerprint = &hex::encode(sha2::Sha256::digest(&token))[..8];
-        let words: [&str; 4] = ["path=\"/operator/keys/{name}\"", "status=404", "account=\"ops\"", &format!("token=\"{fingerprint}\"")];
+        let words: [&str; 4] = [
+            "path=\"/operator/keys/{name}\"",
+            "status=404",
+            "account=\"ops\"",
+            &format!("token=\"{fingerprint}\""),
+        ];
         let names_it = |line: &str| words.iter().all(|word| line.matches(word).count() == 1);
         service.log().lines().any(names_it).then_some(())
     })

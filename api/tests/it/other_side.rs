@@ -1,4 +1,5 @@
-//! Limits of the booking system: it forgets keys, a gateway responds in its place, and a send arrives late.
+//! Limits of the booking system: it forgets keys, a gateway responds in its place, and a send
+//! arrives late.
 
 use super::support::prelude::*;
 
@@ -13,18 +14,32 @@ tests!(both [
 async fn a_key_that_the_booking_system_forgot_is_not_sent_again(case: &Case) {
     let upstream = case.upstream_with(true, false).await;
     // The service relies on the key for 6 s minus BOOKING_TIMEOUT and ABSENT_AFTER.
-    let service = case.api(&upstream).set("BOOKING_KEY_RETENTION", "6s").set("LEASE", "1s").set("ANSWER_WITHIN", "1s").start().await;
+    let service = case
+        .api(&upstream)
+        .set("BOOKING_KEY_RETENTION", "6s")
+        .set("LEASE", "1s")
+        .set("ANSWER_WITHIN", "1s")
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Silence]]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
     let shown = eventually("no recheck is planned", async || {
-        let list = case.jobs(&upstream).arguments(["keys", "list", "--state", "outcome_unknown"]).run().await;
+        let list = case
+            .jobs(&upstream)
+            .arguments(["keys", "list", "--state", "outcome_unknown"])
+            .run()
+            .await;
         let reference = upstream.bookings()[0].reference.clone();
         if !list.stdout.contains(&reference) {
             return None;
         }
         let shown = case.jobs(&upstream).arguments(["keys", "show", &reference]).run().await;
-        shown.stdout.lines().any(|line| line.starts_with("next recheck") && line.ends_with('-')).then_some(shown)
+        shown
+            .stdout
+            .lines()
+            .any(|line| line.starts_with("next recheck") && line.ends_with('-'))
+            .then_some(shown)
     })
     .await;
     shown.expect_success();
@@ -35,19 +50,32 @@ async fn a_key_that_the_booking_system_forgot_is_not_sent_again(case: &Case) {
         sleep_ms(1000).await;
         service.post(&key, &body).await.expect_problem(409, "outcome-unknown");
     }
-    assert_eq!(upstream.posts(&body).len(), sent, "the booking was sent again although its key may be forgotten");
+    assert_eq!(
+        upstream.posts(&body).len(),
+        sent,
+        "the booking was sent again although its key may be forgotten"
+    );
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
 async fn a_404_from_a_gateway_is_not_believed(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
-    let service = case.api(&upstream).set("LEASE", "1s").set("ANSWER_WITHIN", "1s").set("ABSENT_AFTER", "100ms").start().await;
+    let service = case
+        .api(&upstream)
+        .set("LEASE", "1s")
+        .set("ANSWER_WITHIN", "1s")
+        .set("ABSENT_AFTER", "100ms")
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Book, Status(504)]]);
     upstream.on_lookup([vec![Page(404)]]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
     // By now, a 404 of the booking system itself would have been believed.
-    eventually("the service repeats its lookup", async || (upstream.requests("GET").len() >= 4).then_some(())).await;
+    eventually("the service repeats its lookup", async || {
+        (upstream.requests("GET").len() >= 4).then_some(())
+    })
+    .await;
     service.wait_for_state(&key, "outcome_unknown").await;
     assert_eq!(upstream.posts(&body).len(), 1);
     upstream.on_lookup([vec![Answer]]);
@@ -59,17 +87,40 @@ async fn a_404_from_a_gateway_is_not_believed(case: &Case) {
 /// The last send may still arrive, whatever the operator found out.
 async fn a_change_that_an_operator_settled_cannot_undo_the_next_one(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
-    let service = case.api(&upstream).set("ABSENT_AFTER", "1h").set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s").start().await;
-    let jobs = |arguments: &[&str]| case.jobs(&upstream).set("ABSENT_AFTER", "1h").arguments(arguments.iter().copied()).run();
+    let service = case
+        .api(&upstream)
+        .set("ABSENT_AFTER", "1h")
+        .set("SCHEDULER", "off")
+        .set("ANSWER_WITHIN", "1s")
+        .start()
+        .await;
+    let jobs = |arguments: &[&str]| {
+        case.jobs(&upstream).set("ABSENT_AFTER", "1h").arguments(arguments.iter().copied()).run()
+    };
     for was_made in [true, false] {
         let first = service.settle(&case.key(), &case.body()).await;
         upstream.on_change([vec![Status(500)]]);
-        service.patch(&first.id(), &case.key(), "*", &json!({"quantity": 2})).await.expect_problem(503, "outcome-pending");
+        service
+            .patch(&first.id(), &case.key(), "*", &json!({"quantity": 2}))
+            .await
+            .expect_problem(503, "outcome-pending");
         jobs(&["--once", "--job", "release"]).await;
         let sent = upstream.requests("PATCH").pop().unwrap();
         let reference = sent.head.header("idempotency-key").unwrap().trim_matches('"').to_owned();
         let settled = match was_made {
-            true => jobs(&["keys", "resolve", &reference, "--booking-id", "BK-1", "--reason", "r", "--force"]).await,
+            true => {
+                jobs(&[
+                    "keys",
+                    "resolve",
+                    &reference,
+                    "--booking-id",
+                    "BK-1",
+                    "--reason",
+                    "r",
+                    "--force",
+                ])
+                .await
+            }
             false => jobs(&["keys", "release", &reference, "--reason", "r", "--force"]).await,
         };
         settled.expect_success();
@@ -79,11 +130,17 @@ async fn a_change_that_an_operator_settled_cannot_undo_the_next_one(case: &Case)
     }
 }
 
-/// This booking system does not recognise repeated sends. So the next change must wait until no earlier send can still
-/// arrive.
+/// This booking system does not recognise repeated sends. So the next change must wait until no
+/// earlier send can still arrive.
 async fn a_delayed_change_cannot_undo_the_next_one(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
-    let service = case.api(&upstream).set("ABSENT_AFTER", "4s").set("LEASE", "20s").set("ANSWER_WITHIN", "15s").start().await;
+    let service = case
+        .api(&upstream)
+        .set("ABSENT_AFTER", "4s")
+        .set("LEASE", "20s")
+        .set("ANSWER_WITHIN", "15s")
+        .start()
+        .await;
     let first = service.post(&case.key(), &case.body()).await;
     first.expect_created();
     // The first send takes effect only after the service has stopped waiting for it.
@@ -105,5 +162,8 @@ async fn a_delayed_change_cannot_undo_the_next_one(case: &Case) {
     assert_eq!((three.status, &three.json()["quantity"]), (200, &json!(3)), "{three:?}");
     // The delayed send has arrived by now and has undone nothing.
     sleep_ms(500).await;
-    assert_eq!((&upstream.bookings()[0].details["quantity"], upstream.requests("PATCH").len()), (&json!(3), 3));
+    assert_eq!(
+        (&upstream.bookings()[0].details["quantity"], upstream.requests("PATCH").len()),
+        (&json!(3), 3)
+    );
 }

@@ -20,7 +20,8 @@ async fn a_panic_before_the_work_returns_500(case: &Case) {
 /// The caller gets `outcome-pending`, and the next retry finds the booking.
 async fn after_a_panic_during_the_work_the_lease_lapses(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("LEASE", "2s").set("PANIC_AT", "book:after").start().await;
+    let service =
+        case.api(&upstream).set("LEASE", "2s").set("PANIC_AT", "book:after").start().await;
     let (key, body) = (case.key(), case.body());
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
     let reply = service.settle(&key, &body).await;
@@ -37,7 +38,8 @@ async fn a_panic_in_a_job_costs_one_run(case: &Case) {
     service.post(&case.key(), &case.body()).await.expect_created();
     eventually("the other job still succeeds", async || {
         let ready = service.get("/health/ready").await.json();
-        let succeeded: Vec<_> = ready["jobs"].as_array()?.iter().filter_map(|job| job["job"].as_str()).collect();
+        let succeeded: Vec<_> =
+            ready["jobs"].as_array()?.iter().filter_map(|job| job["job"].as_str()).collect();
         assert!(!succeeded.contains(&"release-stale-leases"), "{ready}");
         succeeded.contains(&"delete-expired-keys").then_some(())
     })

@@ -16,21 +16,36 @@ tests!(postgres [
 /// This parameter allows transaction mode.
 const SHARED: &str = "&statement-cache-capacity=0";
 
-/// Runs two servers and a separate scheduler on one database. They handle new requests, many duplicates, changes,
-/// pages, and the key of a dead worker.
+/// Runs two servers and a separate scheduler on one database. They handle new requests, many
+/// duplicates, changes, pages, and the key of a dead worker.
 async fn run_three_processes(case: &Case, url: &str) {
     let upstream = case.upstream_with(false, true).await;
-    case.program("migration").set("DATABASE_URL", url).arguments(["up"]).run().await.expect_success();
-    let status = case.program("migration").set("DATABASE_URL", url).arguments(["status"]).run().await;
+    case.program("migration")
+        .set("DATABASE_URL", url)
+        .arguments(["up"])
+        .run()
+        .await
+        .expect_success();
+    let status =
+        case.program("migration").set("DATABASE_URL", url).arguments(["status"]).run().await;
     assert!(!status.expect_success().stdout.contains("pending"), "{status:?}");
-    let setup = || case.api(&upstream).set("DATABASE_URL", url).set("SCHEDULER", "off").set("DATABASE_POOL", "8");
+    let setup = || {
+        case.api(&upstream)
+            .set("DATABASE_URL", url)
+            .set("SCHEDULER", "off")
+            .set("DATABASE_POOL", "8")
+    };
     let (one, two) = tokio::join!(setup().start(), setup().start());
     let jobs = case.jobs(&upstream).set("DATABASE_URL", url).set("DATABASE_POOL", "4").spawn();
 
     for _ in 0..5 {
         let (key, body) = (case.key(), case.body());
-        let duplicates = together((0..40).map(|n| if n % 2 == 0 { one.post(&key, &body) } else { two.post(&key, &body) })).await;
-        let fresh: Vec<_> = duplicates.iter().filter(|reply| reply.status == 201 && !reply.is_replay()).collect();
+        let duplicates = together(
+            (0..40).map(|n| if n % 2 == 0 { one.post(&key, &body) } else { two.post(&key, &body) }),
+        )
+        .await;
+        let fresh: Vec<_> =
+            duplicates.iter().filter(|reply| reply.status == 201 && !reply.is_replay()).collect();
         assert_eq!((fresh.len(), upstream.bookings_of(&body).len()), (1, 1));
         for reply in duplicates.iter().filter(|reply| reply.status != 201) {
             reply.expect_problem(409, "key-in-progress");
@@ -42,11 +57,15 @@ async fn run_three_processes(case: &Case, url: &str) {
         for (key, body) in &bodies[..5] {
             let made = two.post(key, body).await;
             assert!(made.is_replay(), "{made:?}");
-            let change = one.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 2})).await;
+            let change =
+                one.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 2})).await;
             assert_eq!((change.status, &change.json()["quantity"]), (200, &json!(2)), "{change:?}");
         }
     }
-    assert_eq!(two.get("/reservations?limit=50").await.json()["items"].as_array().unwrap().len(), 50);
+    assert_eq!(
+        two.get("/reservations?limit=50").await.json()["items"].as_array().unwrap().len(),
+        50
+    );
 
     // One server dies during a booking, and the release job recovers the key.
     let (key, body) = (case.key(), case.body());
@@ -62,7 +81,12 @@ async fn run_three_processes(case: &Case, url: &str) {
     })
     .await;
     assert!(!jobs.has_exited(), "{}", jobs.log());
-    case.jobs(&upstream).set("DATABASE_URL", url).arguments(["keys", "list"]).run().await.expect_success();
+    case.jobs(&upstream)
+        .set("DATABASE_URL", url)
+        .arguments(["keys", "list"])
+        .run()
+        .await
+        .expect_success();
 }
 
 async fn three_processes_share_a_pooler_in_session_mode(case: &Case) {
@@ -76,11 +100,16 @@ async fn three_processes_share_a_pooler_in_transaction_mode(case: &Case) {
     run_three_processes(case, &pooler.url(case.database.name(), SHARED)).await;
 }
 
-/// The service changes settings of its transactions. Another client gets the same session with the settings of the server.
+/// The service changes settings of its transactions. Another client gets the same session with the
+/// settings of the server.
 async fn other_clients_of_a_shared_session_keep_their_settings(case: &Case) {
     let upstream = case.upstream().await;
     let pooler = PgBouncer::start(case.database.server(), "transaction", 1).await;
-    let service = case.api(&upstream).set("DATABASE_URL", pooler.url(case.database.name(), SHARED)).start().await;
+    let service = case
+        .api(&upstream)
+        .set("DATABASE_URL", pooler.url(case.database.name(), SHARED))
+        .start()
+        .await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let mut options = sea_orm::ConnectOptions::new(pooler.url(case.database.name(), SHARED));
     // PgBouncer refuses a parameter that sqlx sends by default.
@@ -97,13 +126,24 @@ async fn an_unsupported_pooler_mode_is_refused_by_name(case: &Case) {
     for (mode, parameters) in [("transaction", ""), ("statement", ""), ("statement", SHARED)] {
         let pooler = PgBouncer::start(case.database.server(), mode, 4).await;
         let url = pooler.url(case.database.name(), parameters);
-        for start in [case.api(&upstream), case.jobs(&upstream), case.program("migration").arguments(["up"])] {
+        for start in
+            [case.api(&upstream), case.jobs(&upstream), case.program("migration").arguments(["up"])]
+        {
             let ended = start.set("DATABASE_URL", &url).run().await;
             assert_eq!(ended.expect_refusal().stderr.trim().lines().count(), 1, "{ended:?}");
-            assert!(ended.stderr.contains(&format!("{mode} mode")) && ended.stderr.contains("pool_mode = session"), "{ended:?}");
+            assert!(
+                ended.stderr.contains(&format!("{mode} mode"))
+                    && ended.stderr.contains("pool_mode = session"),
+                "{ended:?}"
+            );
         }
     }
-    assert_eq!(case.database.number("SELECT count(*) AS n FROM pg_tables WHERE schemaname = 'public'").await, 0);
+    assert_eq!(
+        case.database
+            .number("SELECT count(*) AS n FROM pg_tables WHERE schemaname = 'public'")
+            .await,
+        0
+    );
 }
 
 /// Each round trip takes more than a second.
@@ -114,6 +154,7 @@ async fn a_pooler_that_is_slow_to_connect_is_noticed(case: &Case) {
     let proxy = Proxy::to(address.into()).await;
     proxy.set(Disturbance::Slow(550));
     let url = url.replace(address, &format!("127.0.0.1:{}", proxy.port()));
-    let ended = case.program("migration").set("DATABASE_URL", url).arguments(["status"]).run().await;
+    let ended =
+        case.program("migration").set("DATABASE_URL", url).arguments(["status"]).run().await;
     assert!(ended.status == Some(1) && ended.stderr.contains("transaction mode"), "{ended:?}");
 }

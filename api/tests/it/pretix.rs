@@ -1,4 +1,5 @@
-//! `mappings/pretix.toml` against the real pretix. `make test-pretix` installs it and runs these tests.
+//! `mappings/pretix.toml` against the real pretix. `make test-pretix` installs it and runs these
+//! tests.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +25,9 @@ impl Subject for Pretix {
     }
 
     async fn bookings(&self, _: &Service) -> BTreeMap<String, (usize, usize)> {
-        adapters::count_by_guest(self.orders().await.iter().map(|order| &order["positions"][0]["attendee_name"]))
+        adapters::count_by_guest(
+            self.orders().await.iter().map(|order| &order["positions"][0]["attendee_name"]),
+        )
     }
 }
 
@@ -36,10 +39,16 @@ fn request(quantity: u32) -> Value {
 #[ignore = "needs pretix: run `make test-pretix`"]
 fn it_passes_the_conformance_suite() {
     let pretix = async || Pretix::with_product("0.00", 1000).await;
-    run(Engine::Sqlite, "faults", async |case| adapters::books_once_whatever_breaks(case, &pretix().await).await);
-    run(Engine::Sqlite, "crashes", async |case| adapters::books_once_after_a_crash(case, &pretix().await).await);
+    run(Engine::Sqlite, "faults", async |case| {
+        adapters::books_once_whatever_breaks(case, &pretix().await).await
+    });
+    run(Engine::Sqlite, "crashes", async |case| {
+        adapters::books_once_after_a_crash(case, &pretix().await).await
+    });
     for storm in adapters::storms() {
-        run(Engine::Postgres, "storm", async |case| adapters::survives_a_storm(case, &pretix().await, storm).await);
+        run(Engine::Postgres, "storm", async |case| {
+            adapters::survives_a_storm(case, &pretix().await, storm).await
+        });
     }
 }
 
@@ -49,23 +58,45 @@ fn tickets_are_booked_sold_out_changed_and_cancelled() {
     run(Engine::Sqlite, "tickets", async |case| {
         for price in ["0.00", "23.00"] {
             let pretix = Pretix::with_product(price, 3).await;
-            let service =
-                pretix.program(case, "api", &[("max_quantity = 10", "max_quantity = 10\nrequires = \"contact.email\"")]).start().await;
+            let service = pretix
+                .program(
+                    case,
+                    "api",
+                    &[("max_quantity = 10", "max_quantity = 10\nrequires = \"contact.email\"")],
+                )
+                .start()
+                .await;
             service.settle(&case.key(), &request(1)).await.expect_problem(422, "booking-rejected");
-            let request = |quantity| changed(&request(quantity), json!({"contact": {"email": "hanako@example.com"}}));
+            let request = |quantity| {
+                changed(&request(quantity), json!({"contact": {"email": "hanako@example.com"}}))
+            };
             let booked = service.settle(&case.key(), &request(2)).await.expect_reserved();
             let code = booked.json()["booking_id"].clone();
             let sold_out = service.settle(&case.key(), &request(2)).await;
-            assert_eq!(sold_out.expect_problem(422, "booking-rejected").json()["reason"], "sold_out");
+            assert_eq!(
+                sold_out.expect_problem(422, "booking-rejected").json()["reason"],
+                "sold_out"
+            );
             let dated = changed(&request(1), json!({"starts_at": "2031-07-01T10:00:00Z"}));
             service.settle(&case.key(), &dated).await.expect_problem(422, "booking-rejected");
 
-            let change = async |change| service.patch(&booked.id(), &case.key(), &booked.etag(), &change).until_final().await;
+            let change = async |change| {
+                service
+                    .patch(&booked.id(), &case.key(), &booked.etag(), &change)
+                    .until_final()
+                    .await
+            };
             change(json!({"quantity": 3})).await.expect_problem(422, "booking-rejected");
             assert_eq!(change(json!({"note": "aisle"})).await.status, 200);
             let [order] = &pretix.orders().await[..] else { panic!("one order") };
-            assert_eq!((&order["code"], &order["status"], &order["comment"]), (&code, &json!("p"), &json!("aisle")));
-            assert_eq!((order["positions"].as_array().unwrap().len(), &order["email"]), (2, &json!("hanako@example.com")));
+            assert_eq!(
+                (&order["code"], &order["status"], &order["comment"]),
+                (&code, &json!("p"), &json!("aisle"))
+            );
+            assert_eq!(
+                (order["positions"].as_array().unwrap().len(), &order["email"]),
+                (2, &json!("hanako@example.com"))
+            );
             service.delete(&booked.id()).until_final().await.expect_no_content();
             assert!(pretix.orders().await.is_empty());
         }
@@ -79,23 +110,52 @@ fn what_staff_end_there_is_compared_and_cancelled_here() {
         let pretix = Pretix::with_product("23.00", 3).await;
         let service = pretix.service(case).start().await;
         let mut booked = Vec::new();
-        for (actions, expected) in [(&[][..], "same"), (&["mark_canceled"], "cancelled"), (&["mark_pending", "mark_expired"], "cancelled")]
-        {
+        for (actions, expected) in [
+            (&[][..], "same"),
+            (&["mark_canceled"], "cancelled"),
+            (&["mark_pending", "mark_expired"], "cancelled"),
+        ] {
             let reply = service.settle(&case.key(), &request(1)).await.expect_reserved();
             for action in actions {
-                pretix.call("POST", &format!("orders/{}/{action}/", reply.json()["booking_id"].as_str().unwrap()), &json!({})).await;
+                pretix
+                    .call(
+                        "POST",
+                        &format!(
+                            "orders/{}/{action}/",
+                            reply.json()["booking_id"].as_str().unwrap()
+                        ),
+                        &json!({}),
+                    )
+                    .await;
             }
             booked.push((reply.id(), expected));
         }
         let list = case.folder().join("orders.json").display().to_string();
-        std::fs::write(&list, pretix.call("GET", &format!("orders/?item={}", pretix.product), &Value::Null).await.to_string()).unwrap();
-        let columns = "--reference-column code --booking-id-column code --status-column status --confirmed-status p";
+        std::fs::write(
+            &list,
+            pretix
+                .call("GET", &format!("orders/?item={}", pretix.product), &Value::Null)
+                .await
+                .to_string(),
+        )
+        .unwrap();
+        let columns = "--reference-column code --booking-id-column code --status-column status \
+             --confirmed-status p";
         let compare = ["bookings", "compare", &list].into_iter().chain(columns.split(' '));
         let compared = pretix.program(case, "jobs", &[]).arguments(compare).run().await;
-        assert!(compared.expect_success().stdout.contains("3 compared, 2 need attention"), "{compared:?}");
+        assert!(
+            compared.expect_success().stdout.contains("3 compared, 2 need attention"),
+            "{compared:?}"
+        );
         for (id, expected) in booked {
-            assert_eq!(service.request("POST", &format!("/reservations/{id}/refresh")).await.json()["result"], expected);
-            assert_eq!(service.get(&format!("/reservations/{id}")).await.json()["status"] == "cancelled", expected == "cancelled");
+            assert_eq!(
+                service.request("POST", &format!("/reservations/{id}/refresh")).await.json()["result"],
+                expected
+            );
+            assert_eq!(
+                service.get(&format!("/reservations/{id}")).await.json()["status"] == "cancelled",
+                expected == "cancelled"
+            );
         }
     });
 }
@@ -105,8 +165,14 @@ fn what_staff_end_there_is_compared_and_cancelled_here() {
 fn a_wrong_product_is_no_final_refusal() {
     run(Engine::Sqlite, "wrong product", async |case| {
         let pretix = Pretix::with_product("0.00", 3).await;
-        let service = pretix.program(case, "api", &[("item.product,", "item.product + 100000,")]).start().await;
-        service.post(&case.key(), &request(1)).await.expect_problem(502, "booking-system-misconfigured");
+        let service = pretix
+            .program(case, "api", &[("item.product,", "item.product + 100000,")])
+            .start()
+            .await;
+        service
+            .post(&case.key(), &request(1))
+            .await
+            .expect_problem(502, "booking-system-misconfigured");
     });
 }
 
@@ -115,20 +181,36 @@ fn a_wrong_product_is_no_final_refusal() {
 fn the_check_passes_the_mapping_and_catches_wrong_ones() {
     run(Engine::Sqlite, "check", async |case| {
         let pretix = Pretix::with_product("0.00", 100).await;
-        let check = |edits: Edits<'_>| pretix.program(case, "jobs", edits).arguments(["booking", "check", "--book", "ROOM-101"]);
+        let check = |edits: Edits<'_>| {
+            pretix
+                .program(case, "jobs", edits)
+                .arguments(["booking", "check", "--book", "ROOM-101"])
+        };
         let passed = check(&[]).run().await;
-        assert!(!passed.expect_success().stdout.contains(&pretix.token) && pretix.orders().await.is_empty());
-        let quantity = [("[\"note\"]", "[\"note\", \"quantity\"]\njson.positions = \"= [{'item': item.product}] * quantity\"")];
+        assert!(
+            !passed.expect_success().stdout.contains(&pretix.token)
+                && pretix.orders().await.is_empty()
+        );
+        let quantity = [(
+            "[\"note\"]",
+            "[\"note\", \"quantity\"]\njson.positions = \"= [{'item': item.product}] * quantity\"",
+        )];
         for (setup, expected) in [
             (check(&[]).set("BOOKING_TOKEN", "wrong"), "answers 401"),
             (check(&[("query.code", "query.cod")]), "ignores the filter"),
             (check(&[("body.results", "body.result")]), "`find.rules.rows` failed"),
             (check(&[("\"/orders/\"", "\"/events/other/orders/\"")]), "does not find the booking"),
-            (check(&[("409, is = \"undecided\"", "409, is = \"refused\"")]), "says that 409 is `refused`"),
+            (
+                check(&[("409, is = \"undecided\"", "409, is = \"refused\"")]),
+                "says that 409 is `refused`",
+            ),
             (check(&quantity), "a change that the booking does not show"),
         ] {
             let exit = setup.run().await;
-            assert!(exit.status != Some(0) && exit.stderr.contains(expected), "{expected}: {exit:?}");
+            assert!(
+                exit.status != Some(0) && exit.stderr.contains(expected),
+                "{expected}: {exit:?}"
+            );
         }
     });
 }
@@ -140,7 +222,10 @@ fn a_rush_of_300_callers_gets_the_100_seats() {
         let pretix = Pretix::with_product("0.00", 100).await;
         let service = pretix.service(case).start().await;
         let caller = async |number: u32| {
-            let (key, body) = (case.key(), changed(&request(1), json!({"reserved_by": format!("guest {number}")})));
+            let (key, body) = (
+                case.key(),
+                changed(&request(1), json!({"reserved_by": format!("guest {number}")})),
+            );
             loop {
                 let reply = service.post(&key, &body).await;
                 if reply.is_final() {
@@ -152,7 +237,15 @@ fn a_rush_of_300_callers_gets_the_100_seats() {
         let replies = together((0..300).map(caller)).await;
         let sold_out = replies.iter().filter(|reply| reply.json()["reason"] == "sold_out").count();
         let booked = replies.iter().filter(|reply| reply.status == 201).count();
-        assert_eq!((booked, sold_out, pretix.orders().await.len(), pretix.bookings(&service).await.len()), (100, 200, 100, 100));
-        assert_eq!(case.database.number("SELECT count(*) AS n FROM idempotency_key WHERE state <> 'completed'").await, 0);
+        assert_eq!(
+            (booked, sold_out, pretix.orders().await.len(), pretix.bookings(&service).await.len()),
+            (100, 200, 100, 100)
+        );
+        assert_eq!(
+            case.database
+                .number("SELECT count(*) AS n FROM idempotency_key WHERE state <> 'completed'")
+                .await,
+            0
+        );
     });
 }

@@ -17,10 +17,18 @@ async fn a_reservation_is_read_with_a_strong_etag(case: &Case) {
     let first = service.post(&case.key(), &case.body()).await;
     let (id, etag) = (first.id(), first.etag());
     let read = service.reservation(&id).raw_key("\"broken").await;
-    assert_eq!((read.status, read.json(), read.etag()), (200, first.json(), etag.clone()), "a GET ignores the key");
+    assert_eq!(
+        (read.status, read.json(), read.etag()),
+        (200, first.json(), etag.clone()),
+        "a GET ignores the key"
+    );
     for known in [etag.clone(), format!("W/{etag}"), format!("\"other\", {etag}"), "*".into()] {
         let reply = service.reservation(&id).header("If-None-Match", &known).await;
-        assert_eq!((reply.status, reply.body(), reply.etag()), (304, &b""[..], etag.clone()), "{known}");
+        assert_eq!(
+            (reply.status, reply.body(), reply.etag()),
+            (304, &b""[..], etag.clone()),
+            "{known}"
+        );
     }
     assert_eq!(service.reservation(&id).header("If-None-Match", "\"other\"").await.status, 200);
     let head = service.request("HEAD", &format!("/reservations/{id}")).unchecked().await;
@@ -32,25 +40,45 @@ async fn a_reservation_is_found_by_the_callers_own_reference(case: &Case) {
     assert_eq!(service.get("/idempotency-policy").await.json()["client_reference"], true);
     let without = service.post(&case.key(), &case.body()).await;
     without.expect_created();
-    assert!(!without.text().contains("client_reference"), "saved entity tags must stay valid: {without:?}");
+    assert!(
+        !without.text().contains("client_reference"),
+        "saved entity tags must stay valid: {without:?}"
+    );
 
     let reserve = async |reference: &str| {
-        let (key, body) = (case.key(), changed(&case.body(), json!({"client_reference": reference})));
+        let (key, body) =
+            (case.key(), changed(&case.body(), json!({"client_reference": reference})));
         let pending = service.post(&key, &body).prefer("respond-async").await;
-        assert_eq!((pending.status, pending.json()["client_reference"].as_str()), (202, Some(reference)));
-        eventually("the reservation is confirmed", async || (service.post(&key, &body).await.status == 201).then_some(())).await;
+        assert_eq!(
+            (pending.status, pending.json()["client_reference"].as_str()),
+            (202, Some(reference))
+        );
+        eventually("the reservation is confirmed", async || {
+            (service.post(&key, &body).await.status == 201).then_some(())
+        })
+        .await;
         service.reservation(&pending.id()).await
     };
-    let (first, other, second) = (reserve("order 17/é").await, reserve("Order 17/é").await, reserve("order 17/é").await);
-    let changed = service.patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 2})).await;
-    assert_eq!((changed.status, changed.json()["client_reference"].as_str()), (200, Some("order 17/é")));
+    let (first, other, second) =
+        (reserve("order 17/é").await, reserve("Order 17/é").await, reserve("order 17/é").await);
+    let changed =
+        service.patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 2})).await;
+    assert_eq!(
+        (changed.status, changed.json()["client_reference"].as_str()),
+        (200, Some("order 17/é"))
+    );
     service.delete(&first.id()).await.expect_no_content();
 
     let found = async |query: &str| {
         let page = service.get(&format!("/reservations?{query}")).await;
         assert_eq!(page.status, 200, "{page:?}");
         let page = page.json();
-        let ids: Vec<_> = page["items"].as_array().unwrap().iter().map(|item| item["id"].as_str().unwrap().to_owned()).collect();
+        let ids: Vec<_> = page["items"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|item| item["id"].as_str().unwrap().to_owned())
+            .collect();
         (ids, page["next_cursor"].as_str().map(str::to_owned))
     };
     let order = "client_reference=order%2017%2F%C3%A9";
@@ -58,10 +86,15 @@ async fn a_reservation_is_found_by_the_callers_own_reference(case: &Case) {
     assert_eq!(found(&format!("{order}&status=cancelled")).await, (vec![first.id()], None));
     let (page, cursor) = found(&format!("{order}&limit=1")).await;
     assert_eq!(page, [second.id()]);
-    assert_eq!(found(&format!("{order}&limit=1&cursor={}", cursor.unwrap())).await, (vec![first.id()], None));
+    assert_eq!(
+        found(&format!("{order}&limit=1&cursor={}", cursor.unwrap())).await,
+        (vec![first.id()], None)
+    );
     assert_eq!(found("client_reference=Order+17/%C3%A9").await, (vec![other.id()], None));
     assert_eq!(found("client_reference=order").await, (vec![], None));
-    for query in ["client_reference=", "client_reference=a%00", "client_reference=a&client_reference=b"] {
+    for query in
+        ["client_reference=", "client_reference=a%00", "client_reference=a&client_reference=b"]
+    {
         service.get(&format!("/reservations?{query}")).await.expect_problem(400, "request-invalid");
     }
 }
@@ -70,7 +103,12 @@ async fn pages_of_a_list_have_no_gaps(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let mut ids = Vec::new();
     for _ in 0..7 {
-        ids.push(service.post(&case.key(), &case.body()).await.expect_created()["id"].as_str().unwrap().to_owned());
+        ids.push(
+            service.post(&case.key(), &case.body()).await.expect_created()["id"]
+                .as_str()
+                .unwrap()
+                .to_owned(),
+        );
     }
     service.delete(&ids[3]).await.expect_no_content();
     let cancelled = ids.remove(3);
@@ -80,7 +118,13 @@ async fn pages_of_a_list_have_no_gaps(case: &Case) {
         let page = service.get(&target).await;
         assert_eq!(page.status, 200, "{page:?}");
         let page = page.json();
-        listed.extend(page["items"].as_array().unwrap().iter().map(|item| item["id"].as_str().unwrap().to_owned()));
+        listed.extend(
+            page["items"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|item| item["id"].as_str().unwrap().to_owned()),
+        );
         let Some(cursor) = page["next_cursor"].as_str() else { break };
         target = format!("/reservations?status=confirmed&limit=4&cursor={cursor}");
     }
@@ -88,7 +132,10 @@ async fn pages_of_a_list_have_no_gaps(case: &Case) {
     ids.sort();
     assert_eq!(listed, ids);
     let gone = service.get("/reservations?status=cancelled").await.json();
-    assert_eq!((gone["items"].as_array().unwrap().len(), gone["items"][0]["id"].as_str()), (1, Some(cancelled.as_str())));
+    assert_eq!(
+        (gone["items"].as_array().unwrap().len(), gone["items"][0]["id"].as_str()),
+        (1, Some(cancelled.as_str()))
+    );
     assert_eq!(service.get("/reservations").await.json()["items"].as_array().unwrap().len(), 7);
     for query in [
         "status=pending",
@@ -117,7 +164,11 @@ async fn a_page_has_a_strong_etag(case: &Case) {
     assert!(etag.starts_with('"'), "{etag}");
     for known in [etag.clone(), format!("W/{etag}"), format!("\"other\", {etag}"), "*".into()] {
         let reply = service.get("/reservations").header("If-None-Match", &known).await;
-        assert_eq!((reply.status, reply.body(), reply.etag()), (304, &b""[..], etag.clone()), "{known}");
+        assert_eq!(
+            (reply.status, reply.body(), reply.etag()),
+            (304, &b""[..], etag.clone()),
+            "{known}"
+        );
     }
     service.post(&case.key(), &case.body()).await.expect_created();
     let page = service.get("/reservations").header("If-None-Match", &etag).await;
@@ -133,7 +184,13 @@ async fn new_reservations_do_not_shift_the_pages(case: &Case) {
     let (mut listed, mut target) = (Vec::new(), "/reservations?limit=2".to_owned());
     loop {
         let page = service.get(&target).await.json();
-        listed.extend(page["items"].as_array().unwrap().iter().map(|item| item["id"].as_str().unwrap().to_owned()));
+        listed.extend(
+            page["items"]
+                .as_array()
+                .unwrap()
+                .iter()
+                .map(|item| item["id"].as_str().unwrap().to_owned()),
+        );
         let Some(cursor) = page["next_cursor"].as_str() else { break };
         target = format!("/reservations?limit=2&cursor={cursor}");
         for reply in together((0..3).map(|_| service.post(&case.key(), &case.body()))).await {
@@ -150,7 +207,10 @@ async fn unknown_ids_are_not_found(case: &Case) {
     for id in [unknown.as_str(), "no-id", "0", "%00", "%F0%9F%98%80"] {
         service.reservation(id).await.expect_problem(404, "not-found");
         service.delete(id).await.expect_problem(404, "not-found");
-        service.patch(id, &case.key(), "\"1\"", &json!({"quantity": 2})).await.expect_problem(404, "not-found");
+        service
+            .patch(id, &case.key(), "\"1\"", &json!({"quantity": 2}))
+            .await
+            .expect_problem(404, "not-found");
     }
     assert_eq!(upstream.request_count(), 0);
     assert_eq!(service.key_record(&case.key()).await, None);
@@ -160,30 +220,56 @@ async fn a_key_that_needs_escaping_can_be_read(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let first = service.post("a/b \"c\"%", &case.body()).await;
     first.expect_created();
-    let record = service.get("/idempotency-keys/a%2Fb%20%22c%22%25?operation=createReservation").await;
+    let record =
+        service.get("/idempotency-keys/a%2Fb%20%22c%22%25?operation=createReservation").await;
     assert_eq!(record.status, 200, "{record:?}");
-    assert_eq!((record.json()["key"].as_str(), record.json()["reservation_id"].as_str()), (Some("a/b \"c\"%"), Some(first.id().as_str())));
+    assert_eq!(
+        (record.json()["key"].as_str(), record.json()["reservation_id"].as_str()),
+        (Some("a/b \"c\"%"), Some(first.id().as_str()))
+    );
     let quoted = service.get("/idempotency-keys/%22a%2Fb%20%5C%22c%5C%22%25%22").await;
     assert_eq!(quoted.json(), record.json(), "the key as its header has it");
-    let other = service.get("/idempotency-keys/a%2Fb%20%22c%22%25?operation=changeReservation").await;
+    let other =
+        service.get("/idempotency-keys/a%2Fb%20%22c%22%25?operation=changeReservation").await;
     other.expect_problem(404, "not-found");
-    service.get("/idempotency-keys/a?operation=somethingElse").await.expect_problem(400, "request-invalid");
-    service.get("/idempotency-keys/a?operation=cancelReservation").await.expect_problem(400, "request-invalid");
+    service
+        .get("/idempotency-keys/a?operation=somethingElse")
+        .await
+        .expect_problem(400, "request-invalid");
+    service
+        .get("/idempotency-keys/a?operation=cancelReservation")
+        .await
+        .expect_problem(400, "request-invalid");
     // An invalid key cannot exist, so it is not found.
     for key in ["%E4%BA%88", "%ff", "%zz", "%00", "%20a", "a%0d%0ab"] {
         service.get(&format!("/idempotency-keys/{key}")).await.expect_problem(404, "not-found");
     }
     service.reservation(&first.id().replace('-', "%2d")).await.expect_same_reservation(&first);
-    for other in [first.id().to_uppercase(), format!("{}/", first.id()), format!("{{{}}}", first.id()), first.id().replace('-', "")] {
+    for other in [
+        first.id().to_uppercase(),
+        format!("{}/", first.id()),
+        format!("{{{}}}", first.id()),
+        first.id().replace('-', ""),
+    ] {
         service.reservation(&other).await.expect_problem(404, "not-found");
     }
 }
 
 async fn the_policy_matches_the_settings(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("LEASE", "17s").set("KEY_RETENTION", "41h").set("KEY_SYNTAX", "strict").start().await;
+    let service = case
+        .api(&upstream)
+        .set("LEASE", "17s")
+        .set("KEY_RETENTION", "41h")
+        .set("KEY_SYNTAX", "strict")
+        .start()
+        .await;
     let policy = service.get("/idempotency-policy").await;
     let (status, policy) = (policy.status, policy.json());
     let settings = (&policy["lease_ms"], &policy["retention_ms"], &policy["key_syntax"]);
-    assert_eq!((status, settings), (200, (&json!(17_000), &json!(147_600_000), &json!("strict"))), "{policy}");
+    assert_eq!(
+        (status, settings),
+        (200, (&json!(17_000), &json!(147_600_000), &json!("strict"))),
+        "{policy}"
+    );
 }

@@ -1,9 +1,11 @@
-//! Databases that earlier releases have written, with keys in every state, reservations and a token. They must open whole with this release.
+//! Databases that earlier releases have written, with keys in every state, reservations and a
+//! token. They must open whole with this release.
 //!
-//! The files in `released` were written by the programs of these releases: `api` with `BOOKING_IDEMPOTENT=false`, `BOOKING_LOOKUP=false` and
-//! `KEY_RETENTION=3600d` served one request under each key below and was killed during the last one; `jobs keys release` released one key. Then
-//! `sqlite3 .dump` and `pg_dump --inserts` saved what was there. From 0.3.0 on, the account also got a webhook, and then booked with a
-//! `client_reference`. No job sent that event.
+//! The files in `released` were written by the programs of these releases: `api` with
+//! `BOOKING_IDEMPOTENT=false`, `BOOKING_LOOKUP=false` and `KEY_RETENTION=3600d` served one request
+//! under each key below and was killed during the last one; `jobs keys release` released one key.
+//! Then `sqlite3 .dump` and `pg_dump --inserts` saved what was there. From 0.3.0 on, the account
+//! also got a webhook, and then booked with a `client_reference`. No job sent that event.
 
 use super::support::Engine;
 use super::support::prelude::*;
@@ -39,8 +41,16 @@ async fn a_database_of_release_0_2_opens_whole(case: &Case) {
 
 async fn a_database_of_release_0_3_opens_whole(case: &Case) {
     let (upstream, service) = opens_whole(case, "0.3.0").await;
-    let ordered = service.get("/reservations?client_reference=order-17").header("Authorization", TOKEN).await.json();
-    assert_eq!((ordered["items"].as_array().unwrap().len(), &ordered["items"][0]["item_code"]), (1, &json!("ROOM-103")), "{ordered}");
+    let ordered = service
+        .get("/reservations?client_reference=order-17")
+        .header("Authorization", TOKEN)
+        .await
+        .json();
+    assert_eq!(
+        (ordered["items"].as_array().unwrap().len(), &ordered["items"][0]["item_code"]),
+        (1, &json!("ROOM-103")),
+        "{ordered}"
+    );
 
     // The stored event and a new one reach the webhook, signed with the stored secret.
     let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
@@ -49,15 +59,25 @@ async fn a_database_of_release_0_3_opens_whole(case: &Case) {
     let body = changed(&case.body(), json!({"client_reference": "order-18"}));
     service.post(&case.key(), &body).header("Authorization", TOKEN).await.expect_created();
     case.jobs(&upstream).arguments(["--once", "--job", "webhooks"]).run().await.expect_success();
-    let events: Vec<_> = receiver.accepted().into_iter().map(|(_, event)| event.to_string()).collect();
+    let events: Vec<_> =
+        receiver.accepted().into_iter().map(|(_, event)| event.to_string()).collect();
     assert_eq!((events.len(), receiver.forged()), (2, 0), "{events:?}");
     for order in ["order-17", "order-18"] {
-        assert!(events.iter().any(|event| event.contains(order) && event.contains("reservation.confirmed")), "{events:?}");
+        assert!(
+            events
+                .iter()
+                .any(|event| event.contains(order) && event.contains("reservation.confirmed")),
+            "{events:?}"
+        );
     }
 }
 
 async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
-    let dump = format!("{}/tests/it/released/{release}.{}.sql", env!("CARGO_MANIFEST_DIR"), case.engine.name());
+    let dump = format!(
+        "{}/tests/it/released/{release}.{}.sql",
+        env!("CARGO_MANIFEST_DIR"),
+        case.engine.name()
+    );
     let database = case.database.connect_like_the_service().await;
     database.execute_unprepared(&std::fs::read_to_string(dump).unwrap()).await.unwrap();
     database.close().await.unwrap();
@@ -73,20 +93,32 @@ async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     assert_eq!(case.database.rows_of(&written).await, rows);
     for (key, item, state) in KEYS {
-        let body = json!({"item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""});
-        let record = service.get(&format!("/idempotency-keys/{key}?operation=createReservation")).header("Authorization", TOKEN).await;
+        let body = json!(
+            {"item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""}
+        );
+        let record = service
+            .get(&format!("/idempotency-keys/{key}?operation=createReservation"))
+            .header("Authorization", TOKEN)
+            .await;
         assert_eq!((record.status, &record.json()["state"]), (200, &json!(state)), "{record:?}");
         if state == "completed" {
-            let stored =
-                format!("SELECT {} AS name FROM idempotency_key WHERE {} LIKE '%{item}%'", as_text("answer_body"), as_text("request"));
+            let stored = format!(
+                "SELECT {} AS name FROM idempotency_key WHERE {} LIKE '%{item}%'",
+                as_text("answer_body"),
+                as_text("request")
+            );
             let stored = case.database.texts(&stored).await;
             let replay = service.post(key, &body).header("Authorization", TOKEN).await;
             assert_eq!((replay.is_replay(), vec![replay.text()]), (true, stored), "{replay:?}");
         }
     }
     let list = service.get("/reservations").header("Authorization", TOKEN).await.json();
-    let shown: Vec<_> =
-        list["items"].as_array().unwrap().iter().map(|item| (&item["item_code"], &item["status"], &item["quantity"])).collect();
+    let shown: Vec<_> = list["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|item| (&item["item_code"], &item["status"], &item["quantity"]))
+        .collect();
     assert!(shown.contains(&(&json!("ROOM-101"), &json!("confirmed"), &json!(3))), "{list}");
     assert!(shown.contains(&(&json!("ROOM-102"), &json!("cancelled"), &json!(1))), "{list}");
     assert_eq!(service.get("/reservations").await.status, 401);

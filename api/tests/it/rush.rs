@@ -29,16 +29,27 @@ tests!(both [
 const KEYS: &str = "SELECT count(*) AS n FROM idempotency_key";
 
 fn one_at_a_time(case: &Case, upstream: &Upstream) -> Setup {
-    case.api(upstream).set("BOOKING_CONCURRENCY", 1).set("BOOKING_TIMEOUT", "120s").set("ANSWER_WITHIN", "120s")
+    case.api(upstream)
+        .set("BOOKING_CONCURRENCY", 1)
+        .set("BOOKING_TIMEOUT", "120s")
+        .set("ANSWER_WITHIN", "120s")
 }
 
 /// After its first call, this server has no turn for an hour.
 fn one_call_only(case: &Case, upstream: &Upstream) -> Setup {
-    case.api(upstream).set("BOOKING_RATE", "1/h").set("BOOKING_TIMEOUT", "3s").set("ANSWER_WITHIN", "3s").set("SCHEDULER", "off")
+    case.api(upstream)
+        .set("BOOKING_RATE", "1/h")
+        .set("BOOKING_TIMEOUT", "3s")
+        .set("ANSWER_WITHIN", "3s")
+        .set("SCHEDULER", "off")
 }
 
 /// Takes the only turn until the test opens the gate "go on".
-async fn take_the_turn(case: &Case, upstream: &Upstream, service: &Service) -> JoinHandle<std::io::Result<Reply>> {
+async fn take_the_turn(
+    case: &Case,
+    upstream: &Upstream,
+    service: &Service,
+) -> JoinHandle<std::io::Result<Reply>> {
     let body = case.body();
     upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
     let first = tokio::spawn(service.post(&case.key(), &body).attempt());
@@ -49,11 +60,18 @@ async fn take_the_turn(case: &Case, upstream: &Upstream, service: &Service) -> J
 async fn gate_metric(service: &Service, name: &str) -> u64 {
     let text = service.get("/metrics").await.text();
     let line = format!("reservation_api_booking_gate_{name} ");
-    text.lines().find_map(|found| found.strip_prefix(&line)).unwrap_or_else(|| panic!("no {line}in {text}")).parse().unwrap()
+    text.lines()
+        .find_map(|found| found.strip_prefix(&line))
+        .unwrap_or_else(|| panic!("no {line}in {text}"))
+        .parse()
+        .unwrap()
 }
 
 async fn until_waiting(service: &Service, count: u64) {
-    eventually("calls wait at the gate", async || (gate_metric(service, "waiting").await == count).then_some(())).await;
+    eventually("calls wait at the gate", async || {
+        (gate_metric(service, "waiting").await == count).then_some(())
+    })
+    .await;
 }
 
 async fn a_request_without_a_turn_claims_nothing_and_may_come_again(case: &Case) {
@@ -73,19 +91,26 @@ async fn replays_conflicts_and_reads_do_not_wait(case: &Case) {
     let upstream = case.upstream().await;
     let (done_key, done_body) = (case.key(), case.body());
     // Another process answers, so the one under test knows nothing of this key.
-    let done = case.api(&upstream).start().await.post(&done_key, &done_body).await.expect_reserved();
+    let done =
+        case.api(&upstream).start().await.post(&done_key, &done_body).await.expect_reserved();
     let service = one_at_a_time(case, &upstream).start().await;
     let first = take_the_turn(case, &upstream, &service).await;
     let (key, body) = (case.key(), case.body());
     let waiting = service.post(&key, &body).in_flight();
     until_waiting(&service, 1).await;
-    let change = service.patch(&done.id(), &case.key(), &done.etag(), &json!({"quantity": 2})).prefer("respond-async").await;
+    let change = service
+        .patch(&done.id(), &case.key(), &done.etag(), &json!({"quantity": 2}))
+        .prefer("respond-async")
+        .await;
     assert_eq!(change.status, 202);
 
     service.post(&done_key, &case.body()).await.expect_problem(422, "key-reused");
     service.post(&done_key, &done_body).await.expect_replay_of(&done);
     service.post(&key, &body).await.expect_problem(409, "key-in-progress");
-    service.patch(&done.id(), &case.key(), "\"old\"", &json!({"quantity": 3})).await.expect_problem(412, "version-stale");
+    service
+        .patch(&done.id(), &case.key(), "\"old\"", &json!({"quantity": 3}))
+        .await
+        .expect_problem(412, "version-stale");
     service.delete(&done.id()).await.expect_problem(409, "reservation-busy");
     assert_eq!(service.reservation(&done.id()).await.status, 200);
     assert_eq!((upstream.request_count(), gate_metric(&service, "limit").await), (2, 1));
@@ -100,7 +125,10 @@ async fn a_crash_leaves_no_key_of_a_request_that_waited(case: &Case) {
     let service = one_at_a_time(case, &upstream).start().await;
     let _first = take_the_turn(case, &upstream, &service).await;
     let requests: Vec<_> = (0..5).map(|_| (case.key(), case.body())).collect();
-    let _waiting: Vec<_> = requests.iter().map(|(key, body)| tokio::spawn(service.post(key, body).attempt())).collect();
+    let _waiting: Vec<_> = requests
+        .iter()
+        .map(|(key, body)| tokio::spawn(service.post(key, body).attempt()))
+        .collect();
     until_waiting(&service, 5).await;
     // Claims are stored in order, so any of the five would be there before this one.
     assert_eq!(service.post(&case.key(), &case.body()).prefer("respond-async").await.status, 202);
@@ -115,17 +143,29 @@ async fn a_crash_leaves_no_key_of_a_request_that_waited(case: &Case) {
 async fn an_accepted_request_keeps_its_lease_and_is_sent_after_answer_within(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
     // One call per ten seconds, which is longer than ANSWER_WITHIN and the lease.
-    let service = one_call_only(case, &upstream).set("BOOKING_RATE", "6/m").set("LEASE", "6s").unset("SCHEDULER").start().await;
+    let service = one_call_only(case, &upstream)
+        .set("BOOKING_RATE", "6/m")
+        .set("LEASE", "6s")
+        .unset("SCHEDULER")
+        .start()
+        .await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let (key, body) = (case.key(), case.body());
     assert_eq!(service.post(&key, &body).prefer("wait=1").await.status, 202);
     service.wait_for_state(&key, "completed").await;
-    assert_eq!((service.key_record(&key).await.unwrap()["attempt"].clone(), upstream.posts(&body).len()), (json!(1), 1));
+    assert_eq!(
+        (service.key_record(&key).await.unwrap()["attempt"].clone(), upstream.posts(&body).len()),
+        (json!(1), 1)
+    );
 }
 
 async fn a_stop_ends_the_lease_of_an_accepted_request_as_unsent(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
-    let service = one_at_a_time(case, &upstream).set("BOOKING_RATE", "1/h").set("SCHEDULER", "off").start().await;
+    let service = one_at_a_time(case, &upstream)
+        .set("BOOKING_RATE", "1/h")
+        .set("SCHEDULER", "off")
+        .start()
+        .await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let (key, body) = (case.key(), case.body());
     assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
@@ -146,16 +186,24 @@ async fn a_key_that_may_have_been_sent_is_never_told_that_nothing_was_booked(cas
     upstream.on_post(&body, [vec![Book, Close]]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
     let ended = "SELECT count(*) AS n FROM idempotency_key WHERE lease_ended_at_ms IS NOT NULL";
-    eventually("the worker ends its lease", async || (case.database.number(ended).await == 1).then_some(())).await;
+    eventually("the worker ends its lease", async || {
+        (case.database.number(ended).await == 1).then_some(())
+    })
+    .await;
     // Fill the queue.
     while service.post(&case.key(), &case.body()).prefer("respond-async").await.status == 202 {}
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
     assert_eq!(upstream.request_count(), 1);
 }
 
-async fn a_key_that_another_process_claimed_meanwhile_is_never_told_that_nothing_was_booked(case: &Case) {
+async fn a_key_that_another_process_claimed_meanwhile_is_never_told_that_nothing_was_booked(
+    case: &Case,
+) {
     let upstream = case.upstream().await;
-    let (service, other) = (one_at_a_time(case, &upstream).set("BOOKING_RATE", "1/h").start().await, case.api(&upstream).start().await);
+    let (service, other) = (
+        one_at_a_time(case, &upstream).set("BOOKING_RATE", "1/h").start().await,
+        case.api(&upstream).start().await,
+    );
     service.post(&case.key(), &case.body()).await.expect_created();
     let (key, body) = (case.key(), case.body());
     let waiting = service.post(&key, &body).in_flight();
@@ -172,12 +220,19 @@ async fn a_change_is_checked_again_after_its_wait(case: &Case) {
     let service = one_at_a_time(case, &upstream).start().await;
     let made = other.post(&case.key(), &case.body()).await.expect_reserved();
     let _first = take_the_turn(case, &upstream, &service).await;
-    let waiting = service.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 2})).in_flight();
+    let waiting =
+        service.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 2})).in_flight();
     until_waiting(&service, 1).await;
-    assert_eq!(other.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 3})).await.status, 200);
+    assert_eq!(
+        other.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 3})).await.status,
+        200
+    );
     upstream.open_gate("go on");
     let refused = waiting.await.unwrap();
-    assert!(matches!(refused.code().as_deref(), Some("version-stale" | "reservation-busy")), "{refused:?}");
+    assert!(
+        matches!(refused.code().as_deref(), Some("version-stale" | "reservation-busy")),
+        "{refused:?}"
+    );
     assert_eq!(upstream.requests("PATCH").len(), 1);
 }
 
@@ -196,10 +251,17 @@ async fn the_queue_leaves_memory_for_replays(case: &Case) {
         accepted += 1;
     };
     refused.expect_problem(503, "booking-system-busy");
-    assert_eq!(case.database.number(KEYS).await, accepted + 1, "the refused request claimed nothing");
+    assert_eq!(
+        case.database.number(KEYS).await,
+        accepted + 1,
+        "the refused request claimed nothing"
+    );
     service.post(&key, &body).await.expect_replay_of(&done);
     upstream.open_gate("go on");
-    eventually("all accepted requests are booked", async || (upstream.bookings().len() == accepted as usize + 1).then_some(())).await;
+    eventually("all accepted requests are booked", async || {
+        (upstream.bookings().len() == accepted as usize + 1).then_some(())
+    })
+    .await;
 }
 
 async fn a_429_holds_all_calls_back_until_a_probe_succeeds(case: &Case) {
@@ -236,7 +298,10 @@ async fn a_probe_that_gets_429_undoes_no_202(case: &Case) {
     let upstream = case.upstream().await;
     let service = one_at_a_time(case, &upstream).set("BOOKING_TIMEOUT", "8s").start().await;
     let (key, body) = (case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("go on"), Busy(429, "3600")], vec![Busy(429, "3600")], vec![Answer]]);
+    upstream.on_post(
+        &body,
+        [vec![Gate("go on"), Busy(429, "3600")], vec![Busy(429, "3600")], vec![Answer]],
+    );
     let first = service.post(&case.key(), &body).in_flight();
     upstream.wait_for_post(&body).await;
     assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
@@ -264,7 +329,10 @@ async fn a_duplicate_of_a_waiting_request_is_never_told_that_nothing_was_booked(
 async fn a_refusal_is_stored_although_its_lookup_had_to_wait(case: &Case) {
     let upstream = case.upstream().await;
     // The refusal comes after 2 s, and the next turn after 6 s.
-    let setup = one_call_only(case, &upstream).set("BOOKING_RATE", "10/m").set("BOOKING_TIMEOUT", "5s").set("ANSWER_WITHIN", "5s");
+    let setup = one_call_only(case, &upstream)
+        .set("BOOKING_RATE", "10/m")
+        .set("BOOKING_TIMEOUT", "5s")
+        .set("ANSWER_WITHIN", "5s");
     let service = setup.start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Delay(2000), Status(409)]]);
@@ -288,14 +356,21 @@ async fn operators_wait_at_the_same_gate(case: &Case) {
     upstream.on_post(&body, [vec![Book, Close]]);
     service.post(&key, &body).await.expect_problem(503, "outcome-pending");
     let booking = upstream.wait_for_booking(&body).await;
-    let shown = service.get(&format!("/operator/keys/{}/booking", booking.reference)).unchecked().await;
-    assert_eq!((&shown.json()["result"], upstream.request_count()), (&json!("unknown"), 1), "{shown:?}");
+    let shown =
+        service.get(&format!("/operator/keys/{}/booking", booking.reference)).unchecked().await;
+    assert_eq!(
+        (&shown.json()["result"], upstream.request_count()),
+        (&json!("unknown"), 1),
+        "{shown:?}"
+    );
 }
 
-/// Without deduplication, "no such booking" settles nothing yet, so each attempt ends after one lookup.
+/// Without deduplication, "no such booking" settles nothing yet, so each attempt ends after one
+/// lookup.
 async fn retries_do_not_multiply_lookups(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
-    let service = case.api(&upstream).set("ABSENT_AFTER", "1h").set("SCHEDULER", "off").start().await;
+    let service =
+        case.api(&upstream).set("ABSENT_AFTER", "1h").set("SCHEDULER", "off").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Close]]);
     let impatient = async {
@@ -311,7 +386,11 @@ async fn retries_do_not_multiply_lookups(case: &Case) {
 async fn a_database_that_stores_no_claim_sends_the_queue_away(case: &Case) {
     let upstream = case.upstream().await;
     // The first request takes the only turn, and those behind it would get theirs 4 s apart.
-    let setup = case.api(&upstream).set("BOOKING_CONCURRENCY", 1).set("DATABASE_ACQUIRE_TIMEOUT", "4s").set("ANSWER_WITHIN", "10s");
+    let setup = case
+        .api(&upstream)
+        .set("BOOKING_CONCURRENCY", 1)
+        .set("DATABASE_ACQUIRE_TIMEOUT", "4s")
+        .set("ANSWER_WITHIN", "10s");
     let service = setup.start().await;
     let lock = case.database.block_writes().await;
     for reply in together((0..6).map(|_| service.post(&case.key(), &case.body()))).await {

@@ -32,13 +32,19 @@ async fn accounts_cannot_see_each_other(case: &Case) {
 
     service.reservation(&first.id()).token("other-token-1").await.expect_problem(404, "not-found");
     service.delete(&first.id()).token("other-token-1").await.expect_problem(404, "not-found");
-    let patch = service.patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 9})).token("other-token-1").await;
+    let patch = service
+        .patch(&first.id(), &case.key(), &first.etag(), &json!({"quantity": 9}))
+        .token("other-token-1")
+        .await;
     patch.expect_problem(404, "not-found");
     let list = service.get("/reservations").token("other-token-1").await.json();
     assert_eq!(list["items"].as_array().unwrap().len(), 1, "{list}");
     let fresh = case.key();
     service.post(&fresh, &case.body()).await.expect_created();
-    let record = service.get(&format!("/idempotency-keys/{fresh}?operation=createReservation")).token("other-token-1").await;
+    let record = service
+        .get(&format!("/idempotency-keys/{fresh}?operation=createReservation"))
+        .token("other-token-1")
+        .await;
     record.expect_problem(404, "not-found");
     assert_eq!((upstream.requests("PATCH").len(), upstream.requests("DELETE").len()), (0, 0));
 }
@@ -59,16 +65,23 @@ async fn a_key_is_separate_for_each_method_and_route(case: &Case) {
     let one = service.post(&key, &case.body()).await;
     let two = service.post(&case.key(), &case.body()).await;
     let patched = service.patch(&one.id(), &key, &one.etag(), &json!({"quantity": 4})).await;
-    assert_eq!((patched.status, patched.is_replay(), &patched.json()["quantity"]), (200, false, &json!(4)), "{patched:?}");
-    // The same key for another reservation must not replay the first response. The route is the same, so this counts as
-    // another request.
+    assert_eq!(
+        (patched.status, patched.is_replay(), &patched.json()["quantity"]),
+        (200, false, &json!(4)),
+        "{patched:?}"
+    );
+    // The same key for another reservation must not replay the first response. The route is the
+    // same, so this counts as another request.
     let other = service.patch(&two.id(), &key, &two.etag(), &json!({"quantity": 4})).await;
     other.expect_problem(422, "key-reused");
     assert_eq!(other.json()["mismatch"], json!([]), "no member differs: {other:?}");
     let other = service.patch(&two.id(), &key, &two.etag(), &json!({"note": null})).await;
     assert_eq!(other.json()["mismatch"], json!(["/note", "/quantity"]), "{other:?}");
     assert_eq!(service.reservation(&two.id()).await.json()["quantity"], 1);
-    service.patch(&one.id(), &key, &one.etag(), &json!({"quantity": 4})).await.expect_replay_of(&patched);
+    service
+        .patch(&one.id(), &key, &one.etag(), &json!({"quantity": 4}))
+        .await
+        .expect_replay_of(&patched);
 }
 
 async fn an_unknown_fingerprint_version_returns_500_and_not_422(case: &Case) {
@@ -78,7 +91,8 @@ async fn an_unknown_fingerprint_version_returns_500_and_not_422(case: &Case) {
     let first = service.post(&key, &body).await;
     first.expect_created();
     let database = case.database.connect().await;
-    let set_version = |version: u16| format!("UPDATE idempotency_key SET fingerprint_version = {version}");
+    let set_version =
+        |version: u16| format!("UPDATE idempotency_key SET fingerprint_version = {version}");
     database.execute_unprepared(&set_version(99)).await.unwrap();
     for other in [&body, &changed(&body, json!({"quantity": 2}))] {
         let reply = service.post(&key, other).await;
@@ -91,26 +105,44 @@ async fn an_unknown_fingerprint_version_returns_500_and_not_422(case: &Case) {
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// The golden vectors are fingerprints that earlier releases have stored. Keys with these fingerprints must still
-/// replay.
+/// The golden vectors are fingerprints that earlier releases have stored. Keys with these
+/// fingerprints must still replay.
 async fn stored_fingerprints_match_the_golden_vectors(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let vectors: Vec<Value> = serde_json::from_str(include_str!("../golden/fingerprint_v1.json")).unwrap();
+    let vectors: Vec<Value> =
+        serde_json::from_str(include_str!("../golden/fingerprint_v1.json")).unwrap();
     let database = case.database.connect().await;
     let mut creations = 0;
-    for vector in vectors.iter().filter(|vector| vector["route"] == "/reservations" && vector["method"] == "POST") {
+    for vector in vectors
+        .iter()
+        .filter(|vector| vector["route"] == "/reservations" && vector["method"] == "POST")
+    {
         let key = case.key();
         let first = service.post(&key, &vector["body"]).await;
         first.expect_created();
         let id = first.id();
         let (backend, digits) = match case.engine {
-            super::support::Engine::Sqlite => (sea_orm::DbBackend::Sqlite, "lower(hex(fingerprint))"),
-            super::support::Engine::Postgres => (sea_orm::DbBackend::Postgres, "encode(fingerprint, 'hex')"),
+            super::support::Engine::Sqlite => {
+                (sea_orm::DbBackend::Sqlite, "lower(hex(fingerprint))")
+            }
+            super::support::Engine::Postgres => {
+                (sea_orm::DbBackend::Postgres, "encode(fingerprint, 'hex')")
+            }
         };
-        let sql =
-            format!("SELECT {digits} AS fingerprint, fingerprint_version AS version FROM idempotency_key WHERE reservation_id = '{id}'");
-        let row = database.query_one_raw(sea_orm::Statement::from_string(backend, sql)).await.unwrap().unwrap();
-        assert_eq!(row.try_get::<String>("", "fingerprint").unwrap(), vector["sha256"].as_str().unwrap(), "{vector}");
+        let sql = format!(
+            "SELECT {digits} AS fingerprint, fingerprint_version AS version FROM idempotency_key \
+             WHERE reservation_id = '{id}'"
+        );
+        let row = database
+            .query_one_raw(sea_orm::Statement::from_string(backend, sql))
+            .await
+            .unwrap()
+            .unwrap();
+        assert_eq!(
+            row.try_get::<String>("", "fingerprint").unwrap(),
+            vector["sha256"].as_str().unwrap(),
+            "{vector}"
+        );
         creations += 1;
         service.post(&key, &vector["body"]).await.expect_replay_of(&first);
     }

@@ -19,10 +19,20 @@ tests!(both [
 const LOCK: &str = "LOCK TABLE seaql_migrations IN ACCESS EXCLUSIVE MODE";
 
 /// All programs and arguments that open the database.
-const PROGRAMS: [(&str, &[&str]); 6] =
-    [("api", &[]), ("api", &["token", "list"]), ("jobs", &[]), ("jobs", &["--once"]), ("jobs", &["keys", "list"]), ("migration", &["up"])];
+const PROGRAMS: [(&str, &[&str]); 6] = [
+    ("api", &[]),
+    ("api", &["token", "list"]),
+    ("jobs", &[]),
+    ("jobs", &["--once"]),
+    ("jobs", &["keys", "list"]),
+    ("migration", &["up"]),
+];
 
-fn program(case: &Case, upstream: &Upstream, (name, arguments): (&'static str, &'static [&'static str])) -> Setup {
+fn program(
+    case: &Case,
+    upstream: &Upstream,
+    (name, arguments): (&'static str, &'static [&'static str]),
+) -> Setup {
     let setup = match name {
         "api" => case.api(upstream),
         "jobs" => case.jobs(upstream),
@@ -33,15 +43,20 @@ fn program(case: &Case, upstream: &Upstream, (name, arguments): (&'static str, &
 
 /// A slow machine may name the cause only in its second report.
 async fn wait_for_log_line(service: &Service, words: &str) -> String {
-    eventually(words, async || service.log().lines().find(|line| line.contains(words)).map(str::to_owned)).await
+    eventually(words, async || {
+        service.log().lines().find(|line| line.contains(words)).map(str::to_owned)
+    })
+    .await
 }
 
 async fn a_start_that_waits_for_a_lock_names_its_holder_and_continues(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    let lock = case.database.hold_lock(&format!("SET application_name = 'night dump'; {LOCK}")).await;
+    let lock =
+        case.database.hold_lock(&format!("SET application_name = 'night dump'; {LOCK}")).await;
     let waiting = PROGRAMS.map(|command| (command, program(case, &upstream, command).spawn()));
     for ((name, _), process) in &waiting {
-        let line = wait_for_log_line(process, "the table seaql_migrations is held by session").await;
+        let line =
+            wait_for_log_line(process, "the table seaql_migrations is held by session").await;
         assert!(line.starts_with(&format!("{name}: still waiting for ")), "{line}");
         for words in ["night dump", "idle in transaction"] {
             assert!(line.contains(words), "{line}");
@@ -54,13 +69,21 @@ async fn a_start_that_waits_for_a_lock_names_its_holder_and_continues(case: &Cas
         match (name, arguments) {
             ("api", []) => process.wait_until_ready().await,
             ("jobs", []) => {
-                eventually("the scheduler runs", async || process.output().contains("the scheduler runs").then_some(())).await;
+                eventually("the scheduler runs", async || {
+                    process.output().contains("the scheduler runs").then_some(())
+                })
+                .await;
                 process.terminate();
             }
             _ => {}
         }
         if (name, arguments.is_empty()) != ("api", true) {
-            assert_eq!(process.wait_for_exit().await, Some(0), "{name} {arguments:?}: {}", process.log());
+            assert_eq!(
+                process.wait_for_exit().await,
+                Some(0),
+                "{name} {arguments:?}: {}",
+                process.log()
+            );
         }
     }
 }
@@ -95,7 +118,9 @@ async fn a_start_that_waits_for_a_writer_names_its_process(case: &Case) {
     let writer = case.database.block_writes().await;
     for command in PROGRAMS {
         let process = program(case, &upstream, command).spawn();
-        let line = wait_for_log_line(&process, &format!("is locked by process {}", std::process::id())).await;
+        let line =
+            wait_for_log_line(&process, &format!("is locked by process {}", std::process::id()))
+                .await;
         assert!(line.contains("still waiting for"), "{line}");
         process.terminate();
         assert_eq!(process.wait_for_exit().await, Some(1), "{}", process.log());
@@ -108,7 +133,9 @@ async fn a_start_waits_longer_than_a_request(case: &Case) {
     let (upstream, service) = case.start_service().await;
     drop(service);
     let writer = case.database.block_writes().await;
-    let waiting = PROGRAMS.map(|command| program(case, &upstream, command).set("DATABASE_ACQUIRE_TIMEOUT", "500ms").spawn());
+    let waiting = PROGRAMS.map(|command| {
+        program(case, &upstream, command).set("DATABASE_ACQUIRE_TIMEOUT", "500ms").spawn()
+    });
     for process in &waiting {
         wait_for_log_line(process, "still waiting for").await;
         assert!(!process.has_exited(), "{}", process.log());
@@ -126,7 +153,9 @@ async fn a_start_waits_longer_than_a_request(case: &Case) {
 async fn a_sqlite_file_is_created_only_with_its_mode(case: &Case) {
     let file = case.folder().join("new").join("reservations.db");
     let url = format!("sqlite://{}", file.display());
-    let migrate = async |url: &str| case.program("migration").set("DATABASE_URL", url).arguments(["up"]).run().await;
+    let migrate = async |url: &str| {
+        case.program("migration").set("DATABASE_URL", url).arguments(["up"]).run().await
+    };
     let ended = migrate(&url).await;
     assert!(ended.expect_refusal().stderr.contains("?mode=rwc"), "{ended:?}");
     assert!(!file.parent().unwrap().exists());
@@ -136,7 +165,12 @@ async fn a_sqlite_file_is_created_only_with_its_mode(case: &Case) {
 }
 
 async fn an_unusable_sqlite_side_file_is_named(case: &Case) {
-    for (name, folder) in [("notes.db-wal", false), ("drawer.db-wal", true), ("drawer.db-shm", true), ("drawer.db-journal", true)] {
+    for (name, folder) in [
+        ("notes.db-wal", false),
+        ("drawer.db-wal", true),
+        ("drawer.db-shm", true),
+        ("drawer.db-journal", true),
+    ] {
         let file = case.folder().join(name);
         let database = name.split('-').next().unwrap();
         if folder {
@@ -145,7 +179,8 @@ async fn an_unusable_sqlite_side_file_is_named(case: &Case) {
             std::fs::write(&file, "unrelated notes").unwrap();
         }
         let url = format!("sqlite://{}?mode=rwc", case.folder().join(database).display());
-        let ended = case.program("migration").set("DATABASE_URL", &url).arguments(["up"]).run().await;
+        let ended =
+            case.program("migration").set("DATABASE_URL", &url).arguments(["up"]).run().await;
         assert!(ended.expect_refusal().stderr.contains(name), "{ended:?}");
         if folder {
             std::fs::remove_dir(&file).unwrap();
@@ -159,7 +194,8 @@ async fn output_contains_no_terminal_control_characters(case: &Case) {
     const CONTROL_CHARACTERS: &str = "\u{1b}[2J\u{9b}1m\u{202e}\rx";
     let (upstream, service) = case.start_service().await;
     service.post(&case.key(), &case.body()).await.expect_created();
-    let is_printable = |text: &str| text.chars().all(|c| c == '\n' || !(c.is_control() || c == '\u{202e}'));
+    let is_printable =
+        |text: &str| text.chars().all(|c| c == '\n' || !(c.is_control() || c == '\u{202e}'));
     for (name, arguments) in [
         ("api", &[CONTROL_CHARACTERS][..]),
         ("api", &["token", "create", "--account", CONTROL_CHARACTERS]),
@@ -172,20 +208,32 @@ async fn output_contains_no_terminal_control_characters(case: &Case) {
         let setup = if name == "jobs" { case.jobs(&upstream) } else { case.program(name) };
         let ended = setup.arguments(arguments.iter().copied()).run().await;
         assert!(
-            ended.status.is_some_and(|status| status > 0) && is_printable(&ended.stderr) && is_printable(&ended.stdout),
+            ended.status.is_some_and(|status| status > 0)
+                && is_printable(&ended.stderr)
+                && is_printable(&ended.stdout),
             "{arguments:?}: {ended:?}"
         );
     }
     // The same holds for stored values.
-    case.database.execute(&format!("UPDATE idempotency_key SET account = '{CONTROL_CHARACTERS}'")).await;
+    case.database
+        .execute(&format!("UPDATE idempotency_key SET account = '{CONTROL_CHARACTERS}'"))
+        .await;
     let list = case.jobs(&upstream).arguments(["keys", "list"]).run().await;
-    assert!(list.expect_success().stdout.contains("\\u{1b}[2J") && is_printable(&list.stdout), "{list:?}");
+    assert!(
+        list.expect_success().stdout.contains("\\u{1b}[2J") && is_printable(&list.stdout),
+        "{list:?}"
+    );
 }
 
 /// In the middle of an upgrade, a process of the older release may start again.
 async fn every_program_starts_on_the_schema_of_the_next_release(case: &Case) {
     let (upstream, service) = case.start_service().await;
-    case.database.execute("INSERT INTO seaql_migrations (version, applied_at) VALUES ('m20991231_000001_next_release', 0)").await;
+    case.database
+        .execute(
+            "INSERT INTO seaql_migrations (version, applied_at) VALUES \
+         ('m20991231_000001_next_release', 0)",
+        )
+        .await;
     let older = case.api(&upstream).start().await;
     for command in [("jobs", &["--once"][..]), ("migration", &["up"]), ("migration", &["status"])] {
         let process = program(case, &upstream, command).spawn();

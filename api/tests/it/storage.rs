@@ -31,12 +31,12 @@ async fn a_standby_is_not_ready(case: &Case) {
     let (key, body) = (case.key(), case.body());
     let read_only = async |on: &str| {
         let connection = case.database.connect().await;
-        let database =
-            "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET default_transaction_read_only = READ_ONLY', current_database()); END $$";
+        let database = "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET \
+             default_transaction_read_only = READ_ONLY', current_database()); END $$";
         connection.execute_unprepared("SET default_transaction_read_only = off").await.unwrap();
         connection.execute_unprepared(&database.replace("READ_ONLY", on)).await.unwrap();
-        let others =
-            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
+        let others = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = \
+             current_database() AND pid <> pg_backend_pid()";
         connection.execute_unprepared(others).await.unwrap();
         connection.close().await.unwrap();
     };
@@ -54,7 +54,8 @@ async fn without_storage_nothing_is_booked(case: &Case) {
     if case.engine == Engine::Postgres {
         case.database.link().await;
     }
-    let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
+    let service =
+        case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
     service.settle(&case.key(), &case.body()).await.expect_created();
     let (key, body) = (case.key(), case.body());
     let blocked = match case.engine {
@@ -73,11 +74,15 @@ async fn without_storage_nothing_is_booked(case: &Case) {
         // The error of a read must not mention bookings.
         let refused = service.get("/reservations").await;
         refused.expect_problem(503, "storage-unavailable");
-        assert!(!refused.json()["detail"].as_str().unwrap().contains("booking system"), "{refused:?}");
+        assert!(
+            !refused.json()["detail"].as_str().unwrap().contains("booking system"),
+            "{refused:?}"
+        );
     }
     assert!(upstream.posts(&body).is_empty());
     assert_eq!(service.get("/health/live").await.status, 200);
-    let cause = if case.engine == Engine::Postgres { "Connection refused" } else { "is locked by process" };
+    let cause =
+        if case.engine == Engine::Postgres { "Connection refused" } else { "is locked by process" };
     eventually("the log says why", async || service.log().contains(cause).then_some(())).await;
     match blocked {
         Some(blocked) => blocked.release().await,
@@ -87,19 +92,27 @@ async fn without_storage_nothing_is_booked(case: &Case) {
     assert_eq!((reply.status, upstream.posts(&body).len()), (201, 1));
 }
 
-/// A 202 would show the reservation, but the database is down. The error must not say that nothing was sent,
-/// because the change is under way. Its response arrives while the database is still down, and is stored later.
+/// A 202 would show the reservation, but the database is down. The error must not say that nothing
+/// was sent, because the change is under way. Its response arrives while the database is still
+/// down, and is stored later.
 async fn a_running_change_is_never_reported_as_not_sent(case: &Case) {
     let upstream = case.upstream().await;
     let link = case.database.link().await;
-    let setup = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "30s").set("BOOKING_TIMEOUT", "20s");
+    let setup = case
+        .api(&upstream)
+        .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
+        .set("LEASE", "30s")
+        .set("BOOKING_TIMEOUT", "20s");
     let service = setup.start().await;
     let made = service.settle(&case.key(), &case.body()).await;
     made.expect_created();
     upstream.on_change([vec![Gate("go on"), Answer]]);
     let change = service.patch(&made.id(), &case.key(), &made.etag(), &json!({"quantity": 2}));
     let first = change.clone().prefer("wait=2").in_flight();
-    eventually("the booking system receives the change", async || upstream.requests("PATCH").into_iter().next()).await;
+    eventually("the booking system receives the change", async || {
+        upstream.requests("PATCH").into_iter().next()
+    })
+    .await;
     link.down();
     let refused = first.await.unwrap();
     refused.expect_problem(503, "outcome-pending");
@@ -117,7 +130,8 @@ async fn a_busy_database_delays_requests_but_fails_none(case: &Case) {
     let service = case.api(&upstream).set("LEASE", "20s").start().await;
     let bodies: Vec<_> = (0..50).map(|_| (case.key(), case.body())).collect();
     let blocked = case.database.block_writes().await;
-    let replies: Vec<_> = bodies.iter().map(|(key, body)| service.post(key, body).in_flight()).collect();
+    let replies: Vec<_> =
+        bodies.iter().map(|(key, body)| service.post(key, body).in_flight()).collect();
     sleep_ms(2000).await;
     blocked.release().await;
     for reply in together(replies).await {
@@ -128,7 +142,13 @@ async fn a_busy_database_delays_requests_but_fails_none(case: &Case) {
 /// The booking exists, but writes fail for longer than the lease.
 async fn a_response_that_cannot_be_stored_yet_is_stored_later(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "2s").set("ANSWER_WITHIN", "2s").start().await;
+    let service = case
+        .api(&upstream)
+        .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
+        .set("LEASE", "2s")
+        .set("ANSWER_WITHIN", "2s")
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
     let first = service.post(&key, &body).in_flight();
@@ -149,14 +169,19 @@ async fn a_response_that_cannot_be_stored_yet_is_stored_later(case: &Case) {
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// The database is down from before the booking response until after the lease. The caller gets 503 `outcome-pending` when the lease lapses.
+/// The database is down from before the booking response until after the lease. The caller gets 503
+/// `outcome-pending` when the lease lapses.
 /// `ANSWER_WITHIN` is longer than any test. A retry gets the stored response.
 async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Case) {
     let upstream = case.upstream().await;
     if case.engine == Engine::Postgres {
         case.database.link().await;
     }
-    let setup = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "3s").set("BOOKING_TIMEOUT", "20s");
+    let setup = case
+        .api(&upstream)
+        .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
+        .set("LEASE", "3s")
+        .set("BOOKING_TIMEOUT", "20s");
     let service = setup.set("ANSWER_WITHIN", "1h").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
@@ -185,12 +210,16 @@ async fn a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down(case: &Cas
     service.reservation(&reply.id()).await.expect_same_reservation(&reply);
 }
 
-/// The first process loses the database, its lease lapses, and another process takes over and finishes. The first
-/// caller gets either the stored response or `outcome-pending`.
+/// The first process loses the database, its lease lapses, and another process takes over and
+/// finishes. The first caller gets either the stored response or `outcome-pending`.
 async fn after_a_lost_lease_the_caller_gets_the_stored_response_or_503(case: &Case) {
     let upstream = case.upstream().await;
     let settings = |setup: Setup| {
-        setup.set("LEASE", "3s").set("BOOKING_TIMEOUT", "20s").set("ANSWER_WITHIN", "60s").set("DATABASE_ACQUIRE_TIMEOUT", "1s")
+        setup
+            .set("LEASE", "3s")
+            .set("BOOKING_TIMEOUT", "20s")
+            .set("ANSWER_WITHIN", "60s")
+            .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
     };
     let other = settings(case.api(&upstream)).start().await;
     let link = case.database.link().await;
@@ -223,7 +252,11 @@ async fn after_a_lost_lease_the_caller_gets_the_stored_response_or_503(case: &Ca
 
 async fn no_database_connection_is_held_during_a_booking_call(case: &Case) {
     let upstream = case.upstream().await;
-    let setup = case.api(&upstream).set("DATABASE_POOL", "2").set("BOOKING_TIMEOUT", "100s").set("ANSWER_WITHIN", "100s");
+    let setup = case
+        .api(&upstream)
+        .set("DATABASE_POOL", "2")
+        .set("BOOKING_TIMEOUT", "100s")
+        .set("ANSWER_WITHIN", "100s");
     let service = setup.set("BOOKING_CONCURRENCY", "off").start().await;
     let known = (case.key(), case.body());
     let first = service.post(&known.0, &known.1).await;
@@ -232,8 +265,12 @@ async fn no_database_connection_is_held_during_a_booking_call(case: &Case) {
     for (_, body) in &bodies {
         upstream.on_post(body, [vec![Gate("go on"), Answer]]);
     }
-    let waiting: Vec<_> = bodies.iter().map(|(key, body)| service.post(key, body).in_flight()).collect();
-    eventually("all calls are under way", async || bodies.iter().all(|(_, b)| !upstream.posts(b).is_empty()).then_some(())).await;
+    let waiting: Vec<_> =
+        bodies.iter().map(|(key, body)| service.post(key, body).in_flight()).collect();
+    eventually("all calls are under way", async || {
+        bodies.iter().all(|(_, b)| !upstream.posts(b).is_empty()).then_some(())
+    })
+    .await;
     // All calls wait at the gate, and other requests still get a database connection.
     for _ in 0..5 {
         service.post(&known.0, &known.1).await.expect_replay_of(&first);
@@ -253,7 +290,14 @@ async fn stored_responses_keep_their_bytes(case: &Case) {
     let upstream = case.upstream().await;
     let one = case.api(&upstream).start().await;
     let key = case.key();
-    let body = json!({"item_code": "\u{4e88}/\"\\-1", "quantity": 2147483647, "reserved_by": "e\u{301}\u{1f600}", "note": "\t<&>\u{2028}\u{7f} 1.10"});
+    let body = json!(
+        {
+            "item_code": "\u{4e88}/\"\\-1",
+            "quantity": 2147483647,
+            "reserved_by": "e\u{301}\u{1f600}",
+            "note": "\t<&>\u{2028}\u{7f} 1.10"
+        }
+    );
     let first = one.post(&key, &body).await;
     let reservation = first.expect_created();
     for (name, value) in body.as_object().unwrap() {
@@ -268,7 +312,8 @@ async fn stored_responses_keep_their_bytes(case: &Case) {
     one.post(&key, &body).await.expect_replay_of(&first);
 }
 
-/// Writes first block and then fail, as with a full disk or a standby. Reads continue, but no key can be claimed.
+/// Writes first block and then fail, as with a full disk or a standby. Reads continue, but no key
+/// can be claimed.
 async fn a_service_that_cannot_write_is_not_ready(case: &Case) {
     let upstream = case.upstream().await;
     if case.engine == Engine::Postgres {
@@ -280,7 +325,10 @@ async fn a_service_that_cannot_write_is_not_ready(case: &Case) {
     let wait_for_readiness = async |status: u16| {
         eventually("the readiness changes", async || {
             let reply = service.get("/health/ready").await;
-            assert!(reply.status == 200 || reply.code().as_deref() == Some("storage-unavailable"), "{reply:?}");
+            assert!(
+                reply.status == 200 || reply.code().as_deref() == Some("storage-unavailable"),
+                "{reply:?}"
+            );
             (reply.status == status).then_some(())
         })
         .await;
@@ -296,11 +344,22 @@ async fn a_service_that_cannot_write_is_not_ready(case: &Case) {
     let database = case.database.connect().await;
     let (broken, repaired) = match case.engine {
         Engine::Sqlite => (
-            "CREATE TRIGGER full BEFORE INSERT ON idempotency_key BEGIN SELECT RAISE(ROLLBACK, 'the disk is full'); END".to_owned(),
+            "CREATE TRIGGER full BEFORE INSERT ON idempotency_key BEGIN SELECT RAISE(ROLLBACK, \
+             'the disk is full'); END"
+                .to_owned(),
             "DROP TRIGGER full".to_owned(),
         ),
         Engine::Postgres => {
-            let name = case.database.url().rsplit('/').next().unwrap().split('?').next().unwrap().to_owned();
+            let name = case
+                .database
+                .url()
+                .rsplit('/')
+                .next()
+                .unwrap()
+                .split('?')
+                .next()
+                .unwrap()
+                .to_owned();
             let set = format!("ALTER DATABASE {name} SET default_transaction_read_only");
             (format!("{set} = on"), format!("SET default_transaction_read_only = off; {set} = off"))
         }
@@ -318,7 +377,13 @@ async fn a_service_that_cannot_write_is_not_ready(case: &Case) {
     reconnect().await;
     wait_for_readiness(200).await;
     database.close().await.unwrap();
-    assert_eq!(service.get("/health/ready").await.json()["jobs"].to_string().matches("write-check").count(), 0);
+    assert_eq!(
+        service.get("/health/ready").await.json()["jobs"]
+            .to_string()
+            .matches("write-check")
+            .count(),
+        0
+    );
 }
 
 async fn an_in_memory_database_is_refused(case: &Case) {
@@ -345,13 +410,19 @@ async fn a_claim_with_a_lost_acknowledgement_books_once(case: &Case) {
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// The response is committed, but the service never gets the acknowledgement. It may return 201 only after reading the
-/// row back.
+/// The response is committed, but the service never gets the acknowledgement. It may return 201
+/// only after reading the row back.
 async fn a_finalize_with_a_lost_acknowledgement_is_read_back(case: &Case) {
     let upstream = case.upstream().await;
     let link = case.database.link().await;
     // The lease is so long that no renewal occurs. The next write is the finalize.
-    let service = case.api(&upstream).set("SCHEDULER", "off").set("LEASE", "60s").set("BOOKING_TIMEOUT", "10s").start().await;
+    let service = case
+        .api(&upstream)
+        .set("SCHEDULER", "off")
+        .set("LEASE", "60s")
+        .set("BOOKING_TIMEOUT", "10s")
+        .start()
+        .await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Gate("answer now"), Answer]]);
     let first = service.post(&key, &body).in_flight();

@@ -1,5 +1,5 @@
-//! The database is read-only, full, or has no free connection. The service books nothing, and it recovers without a
-//! restart.
+//! The database is read-only, full, or has no free connection. The service books nothing, and it
+//! recovers without a restart.
 
 use super::support::Engine;
 use super::support::prelude::*;
@@ -30,13 +30,18 @@ async fn expect_normal_booking(service: &Service, upstream: &Upstream, key: &str
 
 async fn a_read_only_database_books_nothing(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
+    let service =
+        case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
     service.settle(&case.key(), &case.body()).await.expect_created();
     let (key, body, name) = (case.key(), case.body(), case.database.name());
-    case.database.run_as_admin(&format!("ALTER DATABASE {name} SET default_transaction_read_only = on")).await;
+    case.database
+        .run_as_admin(&format!("ALTER DATABASE {name} SET default_transaction_read_only = on"))
+        .await;
     case.database.end_sessions(None).await;
     expect_no_booking(&service, &upstream, &key, &body).await;
-    case.database.run_as_admin(&format!("ALTER DATABASE {name} RESET default_transaction_read_only")).await;
+    case.database
+        .run_as_admin(&format!("ALTER DATABASE {name} RESET default_transaction_read_only"))
+        .await;
     case.database.end_sessions(None).await;
     expect_normal_booking(&service, &upstream, &key, &body).await;
 }
@@ -44,7 +49,11 @@ async fn a_read_only_database_books_nothing(case: &Case) {
 async fn a_database_without_free_connections_books_nothing(case: &Case) {
     let upstream = case.upstream().await;
     let url = case.database.owner_url().await;
-    let setup = case.api(&upstream).set("DATABASE_URL", url).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s");
+    let setup = case
+        .api(&upstream)
+        .set("DATABASE_URL", url)
+        .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
+        .set("LEASE", "5s");
     let service = setup.start().await;
     service.settle(&case.key(), &case.body()).await.expect_created();
     let (key, body, name) = (case.key(), case.body(), case.database.name());
@@ -55,18 +64,24 @@ async fn a_database_without_free_connections_books_nothing(case: &Case) {
     expect_normal_booking(&service, &upstream, &key, &body).await;
 }
 
-/// The table of keys has free pages, and that of reservations cannot grow. So a claim succeeds and its outcome cannot be stored.
+/// The table of keys has free pages, and that of reservations cannot grow. So a claim succeeds and
+/// its outcome cannot be stored.
 async fn a_disk_with_room_for_claims_only_stops_new_bookings(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "5s").start().await;
     let confirmed = service.post(&case.key(), &case.body()).await;
     confirmed.expect_created();
     let fill = match case.engine {
-        Engine::Sqlite => "CREATE TRIGGER full BEFORE INSERT ON reservation BEGIN SELECT RAISE(ABORT, 'database or disk is full'); END",
+        Engine::Sqlite => {
+            "CREATE TRIGGER full BEFORE INSERT ON reservation BEGIN SELECT RAISE(ABORT, 'database \
+             or disk is full'); END"
+        }
         Engine::Postgres => {
             "CREATE FUNCTION full_disk() RETURNS trigger LANGUAGE plpgsql AS \
-             $$ BEGIN RAISE 'could not extend file: No space left on device' USING ERRCODE = 'disk_full'; END $$; \
-             CREATE TRIGGER full_disk BEFORE INSERT ON reservation FOR EACH ROW EXECUTE FUNCTION full_disk()"
+             $$ BEGIN RAISE 'could not extend file: No space left on device' USING ERRCODE = \
+             'disk_full'; END $$; \
+             CREATE TRIGGER full_disk BEFORE INSERT ON reservation FOR EACH ROW EXECUTE FUNCTION \
+             full_disk()"
         }
     };
     case.database.execute(fill).await;
@@ -78,10 +93,18 @@ async fn a_disk_with_room_for_claims_only_stops_new_bookings(case: &Case) {
         let (key, body) = (case.key(), case.body());
         expect_no_booking(&service, &upstream, &key, &body).await;
     }
-    let change = service.patch(&confirmed.id(), &case.key(), &confirmed.etag(), &json!({"quantity": 2})).await;
+    let change = service
+        .patch(&confirmed.id(), &case.key(), &confirmed.etag(), &json!({"quantity": 2}))
+        .await;
     change.expect_problem(503, "storage-unavailable");
 
-    case.database.execute(if case.engine == Engine::Sqlite { "DROP TRIGGER full" } else { "DROP FUNCTION full_disk CASCADE" }).await;
+    case.database
+        .execute(if case.engine == Engine::Sqlite {
+            "DROP TRIGGER full"
+        } else {
+            "DROP FUNCTION full_disk CASCADE"
+        })
+        .await;
     first.await.unwrap().expect_created();
     service.wait_for_readiness(200).await;
     let (key, body) = (case.key(), case.body());
@@ -91,7 +114,11 @@ async fn a_disk_with_room_for_claims_only_stops_new_bookings(case: &Case) {
 /// The disk is full before the claim, and then between the booking and the finalize.
 async fn a_full_disk_causes_no_booking_and_no_loss(case: &Case) {
     let upstream = case.upstream().await;
-    let setup = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "2s").set("ANSWER_WITHIN", "2s");
+    let setup = case
+        .api(&upstream)
+        .set("DATABASE_ACQUIRE_TIMEOUT", "1s")
+        .set("LEASE", "2s")
+        .set("ANSWER_WITHIN", "2s");
     let service = setup.start().await;
     service.settle(&case.key(), &case.body()).await.expect_created();
     let (key, body) = (case.key(), case.body());
@@ -112,15 +139,21 @@ async fn a_full_disk_causes_no_booking_and_no_loss(case: &Case) {
     sleep_ms(2500).await;
     service.set_disk_full(false);
     let reply = service.settle(&key, &body).await;
-    assert_eq!((reply.status, reply.id(), upstream.bookings_of(&body).len()), (201, booking.reference, 1), "{reply:?}");
+    assert_eq!(
+        (reply.status, reply.id(), upstream.bookings_of(&body).len()),
+        (201, booking.reference, 1),
+        "{reply:?}"
+    );
     case.expect_no_orphans(&upstream, &service).await;
 }
 
-/// An operator restores a backup while the service runs: first the old file is moved away, then the backup is put in
-/// its place. The service must not write to the moved file, because those writes would be lost.
+/// An operator restores a backup while the service runs: first the old file is moved away, then the
+/// backup is put in its place. The service must not write to the moved file, because those writes
+/// would be lost.
 async fn a_database_file_can_be_replaced_while_the_service_runs(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
+    let service =
+        case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "1s").set("LEASE", "5s").start().await;
     let (first_key, first_body) = (case.key(), case.body());
     let first = service.settle(&first_key, &first_body).await;
     first.expect_created();
@@ -157,9 +190,14 @@ async fn a_read_only_file_is_refused_at_the_start(case: &Case) {
     };
     read_only(true);
     // Root ignores file permissions, so drop its capabilities.
-    let without_root_rights = "if [ \"$(id -u)\" = 0 ]; then exec setpriv --inh-caps=-all --bounding-set=-all \"$@\"; else exec \"$@\"; fi";
+    let without_root_rights = "if [ \"$(id -u)\" = 0 ]; then exec setpriv --inh-caps=-all \
+         --bounding-set=-all \"$@\"; else exec \"$@\"; fi";
     let refused = case.api(&upstream).wrapped_by(without_root_rights).run().await;
-    assert!(refused.expect_refusal().stderr.contains("readonly") || refused.stderr.contains("read-only"), "{refused:?}");
+    assert!(
+        refused.expect_refusal().stderr.contains("readonly")
+            || refused.stderr.contains("read-only"),
+        "{refused:?}"
+    );
     read_only(false);
     service.restart().await;
     service.post(&case.key(), &case.body()).await.expect_created();

@@ -22,7 +22,11 @@ async fn two_hundred_duplicates_at_two_processes_book_once(case: &Case) {
     let (mut replays, mut conflicts) = (0, 0);
     for _ in 0..rounds {
         let (key, body) = (case.key(), case.body());
-        let replies = together((0..200).map(|n| if n % 2 == 0 { one.post(&key, &body) } else { two.post(&key, &body) })).await;
+        let replies = together(
+            (0..200)
+                .map(|n| if n % 2 == 0 { one.post(&key, &body) } else { two.post(&key, &body) }),
+        )
+        .await;
         let fresh: Vec<_> = replies.iter().filter(|r| r.status == 201 && !r.is_replay()).collect();
         assert_eq!(fresh.len(), 1, "{} first responses", fresh.len());
         for reply in &replies {
@@ -44,7 +48,10 @@ async fn two_hundred_duplicates_at_two_processes_book_once(case: &Case) {
             reply.expect_created();
         }
     }
-    eprintln!("{rounds} rounds of 200: one first response and one booking each, {conflicts} conflicts, {replays} replays");
+    eprintln!(
+        "{rounds} rounds of 200: one first response and one booking each, {conflicts} conflicts, \
+         {replays} replays"
+    );
 }
 
 async fn concurrent_starts_create_one_schema(case: &Case) {
@@ -53,9 +60,10 @@ async fn concurrent_starts_create_one_schema(case: &Case) {
         case.program("migration").arguments(["up"]).run().await.expect_success();
         case.jobs(&upstream).arguments(["keys", "list"]).run().await.expect_success();
     };
-    let (services, ()) = tokio::join!(together((0..5).map(|_| Box::pin(case.api(&upstream).start()))), async {
-        tokio::join!(run_tools(), run_tools(), run_tools());
-    });
+    let (services, ()) =
+        tokio::join!(together((0..5).map(|_| Box::pin(case.api(&upstream).start()))), async {
+            tokio::join!(run_tools(), run_tools(), run_tools());
+        });
     let (key, body) = (case.key(), case.body());
     let first = services[0].post(&key, &body).await;
     first.expect_created();
@@ -70,7 +78,8 @@ async fn concurrent_starts_create_one_schema(case: &Case) {
 
 async fn a_killed_migration_is_never_half_applied(case: &Case) {
     let upstream = case.upstream().await;
-    let migration = |url: &str| case.program("migration").set("DATABASE_URL", url).arguments(["up"]);
+    let migration =
+        |url: &str| case.program("migration").set("DATABASE_URL", url).arguments(["up"]);
     let started = std::time::Instant::now();
     migration(&case.database.sibling_url("whole").await).run().await.expect_success();
     let whole = started.elapsed();
@@ -81,12 +90,19 @@ async fn a_killed_migration_is_never_half_applied(case: &Case) {
         // The kills cover the time from before the connection until after the commit.
         tokio::time::sleep(whole * round / 16).await;
         migration.kill_9();
-        let status = || case.program("migration").set("DATABASE_URL", &url).arguments(["status"]).run();
+        let status =
+            || case.program("migration").set("DATABASE_URL", &url).arguments(["status"]).run();
         let seen = status().await;
-        let (applied, pending) = (seen.expect_success().stdout.contains("applied"), seen.stdout.contains("pending"));
+        let (applied, pending) =
+            (seen.expect_success().stdout.contains("applied"), seen.stdout.contains("pending"));
         assert!(!(applied && pending), "{}", seen.stdout);
         interrupted += u32::from(pending);
-        case.api(&upstream).set("DATABASE_URL", &url).arguments(["token", "create", "--account", "acme"]).run().await.expect_success();
+        case.api(&upstream)
+            .set("DATABASE_URL", &url)
+            .arguments(["token", "create", "--account", "acme"])
+            .run()
+            .await
+            .expect_success();
         assert!(!status().await.expect_success().stdout.contains("pending"));
     }
     eprintln!("{interrupted} of 12 migrations were interrupted");
@@ -113,18 +129,26 @@ async fn other_processes_start_while_one_dies_during_its_migration(case: &Case) 
         }
         let status = fresh.program("migration").arguments(["status"]).run().await;
         let lines: Vec<_> = status.expect_success().stdout.lines().collect();
-        assert!(lines.len() >= 6 && lines.iter().all(|line| line.starts_with("applied ")), "{}", status.stdout);
+        assert!(
+            lines.len() >= 6 && lines.iter().all(|line| line.starts_with("applied ")),
+            "{}",
+            status.stdout
+        );
         let rows = fresh.database.rows_with("m202612").await;
         assert_eq!(rows, lines.len() as i64, "a migration is recorded twice or not at all");
         fresh.verify_and_remove().await;
     }
 }
 
-/// One process works on a schema without the last migration. Two processes of the next release then start at once.
+/// One process works on a schema without the last migration. Two processes of the next release then
+/// start at once.
 async fn an_upgrade_under_load_fails_no_request(case: &Case) {
     let (upstream, old) = case.start_service().await;
     let database = case.database.connect().await;
-    for sql in ["DROP TABLE operator_action", "DELETE FROM seaql_migrations WHERE version = 'm20261202_000006_create_operator_action'"] {
+    for sql in [
+        "DROP TABLE operator_action",
+        "DELETE FROM seaql_migrations WHERE version = 'm20261202_000006_create_operator_action'",
+    ] {
         database.execute_unprepared(sql).await.unwrap();
     }
     database.close().await.unwrap();

@@ -21,7 +21,13 @@ fn text(case: &Case, quantity: &str) -> String {
 
 /// The same body with its members in reverse order.
 fn reversed(body: &Value) -> String {
-    let members: Vec<_> = body.as_object().unwrap().iter().rev().map(|(name, value)| format!("\"{name}\":{value}")).collect();
+    let members: Vec<_> = body
+        .as_object()
+        .unwrap()
+        .iter()
+        .rev()
+        .map(|(name, value)| format!("\"{name}\":{value}"))
+        .collect();
     format!("{{{}}}", members.join(","))
 }
 
@@ -38,9 +44,22 @@ async fn an_invalid_body_lists_its_errors_and_claims_nothing(case: &Case) {
     };
     let day = |time: &str| format!("2031-05-06T{time}");
     let mut bodies: Vec<(String, &str)> = Vec::new();
-    for number in
-        ["1.0", "1e0", "10E-1", "\"1\"", "0", "-0", "-1", "2147483648", "18446744073709551616", "1e400", "null", "true", "[1]", "{}"]
-    {
+    for number in [
+        "1.0",
+        "1e0",
+        "10E-1",
+        "\"1\"",
+        "0",
+        "-0",
+        "-1",
+        "2147483648",
+        "18446744073709551616",
+        "1e400",
+        "null",
+        "true",
+        "[1]",
+        "{}",
+    ] {
         bodies.push((text(case, number), "/quantity"));
     }
     bodies.extend([
@@ -70,10 +89,21 @@ async fn an_invalid_body_lists_its_errors_and_claims_nothing(case: &Case) {
     ]);
     for (body, pointer) in bodies {
         let reply = service.request("POST", "/reservations").key(&key).body(&body).await;
-        assert_eq!((reply.status, reply.code().as_deref()), (400, Some("request-invalid")), "{body}: {reply:?}");
+        assert_eq!(
+            (reply.status, reply.code().as_deref()),
+            (400, Some("request-invalid")),
+            "{body}: {reply:?}"
+        );
         let errors = reply.json()["errors"].as_array().cloned().unwrap_or_default();
-        assert!(!errors.is_empty() && errors.iter().all(|e| e["pointer"].is_string() && e["detail"].is_string()), "{body}: {reply:?}");
-        assert!(errors.iter().any(|e| e["pointer"].as_str().unwrap().ends_with(pointer)), "{body}: {reply:?}");
+        assert!(
+            !errors.is_empty()
+                && errors.iter().all(|e| e["pointer"].is_string() && e["detail"].is_string()),
+            "{body}: {reply:?}"
+        );
+        assert!(
+            errors.iter().any(|e| e["pointer"].as_str().unwrap().ends_with(pointer)),
+            "{body}: {reply:?}"
+        );
     }
     assert_eq!((service.key_state(&key).await, upstream.request_count()), (None, 0));
     service.post(&key, &good).await.expect_created();
@@ -83,7 +113,8 @@ async fn a_request_is_the_same_in_every_spelling(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let key = case.key();
     let body = json!({
-        "item_code": "SAME-1", "quantity": 1, "reserved_by": "Jos\u{e9}/x", "starts_at": "2031-05-06T10:00:00+09:00", "ends_at": "2031-05-06T12:00:00+09:00",
+        "item_code": "SAME-1", "quantity": 1, "reserved_by": "Jos\u{e9}/x",
+        "starts_at": "2031-05-06T10:00:00+09:00", "ends_at": "2031-05-06T12:00:00+09:00",
     });
     let first = service.post(&key, &body).await;
     first.expect_created();
@@ -117,7 +148,15 @@ async fn a_request_is_the_same_in_every_spelling(case: &Case) {
 async fn a_body_with_another_meaning_is_another_request(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let key = case.key();
-    let body = json!({"item_code": "OTHER-1", "quantity": 1, "reserved_by": "Jos\u{e9}", "note": "n", "starts_at": "2031-05-06T10:00:00Z"});
+    let body = json!(
+        {
+            "item_code": "OTHER-1",
+            "quantity": 1,
+            "reserved_by": "Jos\u{e9}",
+            "note": "n",
+            "starts_at": "2031-05-06T10:00:00Z"
+        }
+    );
     let first = service.post(&key, &body).await;
     first.expect_created();
     for (change, pointer) in [
@@ -132,17 +171,25 @@ async fn a_body_with_another_meaning_is_another_request(case: &Case) {
         (json!({"ends_at": "2031-05-07T10:00:00Z"}), "/ends_at"),
     ] {
         let reply = service.post(&key, &changed(&body, change.clone())).await;
-        assert_eq!((reply.status, reply.code().as_deref()), (422, Some("key-reused")), "{change}: {reply:?}");
+        assert_eq!(
+            (reply.status, reply.code().as_deref()),
+            (422, Some("key-reused")),
+            "{change}: {reply:?}"
+        );
         assert!(reply.header("retry-after").is_none(), "{reply:?}");
-        assert_eq!(reply.json()["mismatch"].to_string().matches('/').count(), 1, "{change}: {reply:?}");
+        assert_eq!(
+            reply.json()["mismatch"].to_string().matches('/').count(),
+            1,
+            "{change}: {reply:?}"
+        );
         assert!(reply.json()["mismatch"].to_string().contains(pointer), "{change}: {reply:?}");
     }
     service.post(&key, &body).await.expect_replay_of(&first);
     assert_eq!(upstream.posts(&body).len(), 1);
 }
 
-/// The retry spells a number differently, or has an unknown or duplicate member. It is refused before the key
-/// lookup and does not affect the key.
+/// The retry spells a number differently, or has an unknown or duplicate member. It is refused
+/// before the key lookup and does not affect the key.
 async fn an_invalid_retry_does_not_change_the_record(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());
@@ -150,14 +197,21 @@ async fn an_invalid_retry_does_not_change_the_record(case: &Case) {
     first.expect_created();
     let record = service.key_record(&key).await;
     let text = body.to_string();
-    let with_quantity = |number: &str| text.replace("\"quantity\":1", &format!("\"quantity\":{number}"));
-    let mut retries: Vec<_> = ["1.0", "1e0", "10E-1", "\"1\"", "01", "+1", "1.", "0", "-0", "null"].map(with_quantity).to_vec();
+    let with_quantity =
+        |number: &str| text.replace("\"quantity\":1", &format!("\"quantity\":{number}"));
+    let mut retries: Vec<_> = ["1.0", "1e0", "10E-1", "\"1\"", "01", "+1", "1.", "0", "-0", "null"]
+        .map(with_quantity)
+        .to_vec();
     retries.push(text.replace('{', "{\"surplus\": 1, "));
     retries.push(text.replace('{', "{\"quantity\": 1, "));
     for retry in retries {
         assert_ne!(retry, text);
         let reply = service.request("POST", "/reservations").key(&key).body(&retry).await;
-        assert_eq!((reply.status, reply.code().as_deref()), (400, Some("request-invalid")), "{retry}: {reply:?}");
+        assert_eq!(
+            (reply.status, reply.code().as_deref()),
+            (400, Some("request-invalid")),
+            "{retry}: {reply:?}"
+        );
         assert_eq!(service.key_record(&key).await, record, "{retry}");
         service.post(&key, &body).await.expect_replay_of(&first);
     }
@@ -170,9 +224,14 @@ async fn all_errors_of_a_body_are_reported_together(case: &Case) {
     let reply = service.request("POST", "/reservations").key(&case.key()).body(body).await;
     reply.expect_problem(400, "request-invalid");
     let errors = reply.json()["errors"].as_array().unwrap().clone();
-    let mut pointers: Vec<_> = errors.iter().map(|error| error["pointer"].as_str().unwrap()).collect();
+    let mut pointers: Vec<_> =
+        errors.iter().map(|error| error["pointer"].as_str().unwrap()).collect();
     pointers.sort_unstable();
-    assert_eq!(pointers, ["/item_code", "/more", "/note", "/quantity", "/reserved_by", "/starts_at", "/surplus"], "{reply:?}");
+    assert_eq!(
+        pointers,
+        ["/item_code", "/more", "/note", "/quantity", "/reserved_by", "/starts_at", "/surplus"],
+        "{reply:?}"
+    );
     // The errors must not repeat the invalid values.
     assert!(!reply.text().contains("soon"), "{reply:?}");
     assert_eq!(upstream.request_count(), 0);
@@ -180,7 +239,14 @@ async fn all_errors_of_a_body_are_reported_together(case: &Case) {
 
 async fn lengths_are_counted_in_characters(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let body = json!({"item_code": "\u{4e88}".repeat(64), "quantity": 2147483647, "reserved_by": "\u{7d04}".repeat(128), "note": "\u{1f600}".repeat(1000)});
+    let body = json!(
+        {
+            "item_code": "\u{4e88}".repeat(64),
+            "quantity": 2147483647,
+            "reserved_by": "\u{7d04}".repeat(128),
+            "note": "\u{1f600}".repeat(1000)
+        }
+    );
     let key = case.key();
     let first = service.post(&key, &body).await;
     let reservation = first.expect_created();
@@ -194,10 +260,21 @@ async fn a_query_never_changes_the_meaning_of_a_request(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (key, body) = (case.key(), case.body());
     for query in ["dry_run=1", "x=1&y=2", "y=2&x=1", "x=1", "x=2", "x", "%78=1", "="] {
-        service.request("POST", &format!("/reservations?{query}")).key(&key).json(&body).await.expect_problem(400, "request-invalid");
+        service
+            .request("POST", &format!("/reservations?{query}"))
+            .key(&key)
+            .json(&body)
+            .await
+            .expect_problem(400, "request-invalid");
     }
-    for target in ["/reservations/", "//reservations", "/reservations%2F", "/reservations%3Fdry_run=1", "/Reservations", "/./reservations"]
-    {
+    for target in [
+        "/reservations/",
+        "//reservations",
+        "/reservations%2F",
+        "/reservations%3Fdry_run=1",
+        "/Reservations",
+        "/./reservations",
+    ] {
         let elsewhere = service.request("POST", target).key(&key).json(&body).await;
         assert!(matches!(elsewhere.status, 404 | 405), "{target}: {elsewhere:?}");
     }
@@ -205,7 +282,12 @@ async fn a_query_never_changes_the_meaning_of_a_request(case: &Case) {
     let first = service.post(&key, &body).await;
     first.expect_created();
     // A stored response is not replayed for a request with a query either.
-    service.request("POST", "/reservations?dry_run=1").key(&key).json(&body).await.expect_problem(400, "request-invalid");
+    service
+        .request("POST", "/reservations?dry_run=1")
+        .key(&key)
+        .json(&body)
+        .await
+        .expect_problem(400, "request-invalid");
     // An escaped path is either the same path or unknown.
     let escaped = service.request("POST", "/%72eservations").key(&key).json(&body).await;
     assert!(escaped.status == 404 || escaped.is_replay(), "{escaped:?}");

@@ -1,4 +1,5 @@
-//! Webhooks: a receiver of our own fails, hangs and restarts, and the processes that send are killed.
+//! Webhooks: a receiver of our own fails, hangs and restarts, and the processes that send are
+//! killed.
 
 use super::support::prelude::*;
 use super::support::receiver::{Receiver, Then};
@@ -6,7 +7,10 @@ use super::support::service::{Exit, Setup};
 use crate::common::dice::Dice;
 use std::collections::{BTreeMap, BTreeSet};
 
-tests!(both [every_event_arrives_in_order_although_everything_fails, a_202_is_followed_by_an_event_if_nothing_was_sent] sqlite [
+tests!(both [
+    every_event_arrives_in_order_although_everything_fails,
+    a_202_is_followed_by_an_event_if_nothing_was_sent
+] sqlite [
     an_answer_decides_what_follows,
     a_webhook_that_answered_410_loses_no_event,
     send_again_does_not_wait_for_retry_after,
@@ -26,29 +30,52 @@ async fn create(case: &Case, receiver: &Receiver) -> String {
     secret
 }
 
-/// Makes a failed event due at once. The pauses last for hours. PostgreSQL may refuse this, because answers are noted at the same time.
+/// Makes a failed event due at once. The pauses last for hours. PostgreSQL may refuse this, because
+/// answers are noted at the same time.
 async fn skip_pauses(case: &Case) {
     let skip = "UPDATE webhook_event SET next_attempt_at_ms = 1 WHERE attempts > 0 AND next_attempt_at_ms > 1";
-    eventually("the pauses are skipped", async || (!case.database.refuses(skip).await).then_some(())).await;
+    eventually("the pauses are skipped", async || {
+        (!case.database.refuses(skip).await).then_some(())
+    })
+    .await;
 }
 
-/// Makes events due at once that wait for longer than a call takes. Those under way stay as they are.
+/// Makes events due at once that wait for longer than a call takes. Those under way stay as they
+/// are.
 async fn skip_long_pauses(case: &Case) {
     #[expect(clippy::disallowed_methods, reason = "the database runs on this machine")]
     let now_ms = chrono::Utc::now().timestamp_millis();
-    case.database.execute(&format!("UPDATE webhook_event SET next_attempt_at_ms = 1 WHERE next_attempt_at_ms > {now_ms} + 31000")).await;
+    case.database
+        .execute(&format!(
+            "UPDATE webhook_event SET next_attempt_at_ms = 1 WHERE next_attempt_at_ms > {now_ms} + \
+             31000"
+        ))
+        .await;
 }
 
-/// Reserves and changes, and sometimes cancels or is refused. Returns the types of the events, in their order.
-async fn live(case: &Case, upstream: &Upstream, service: &Service, number: usize) -> Vec<&'static str> {
+/// Reserves and changes, and sometimes cancels or is refused. Returns the types of the events, in
+/// their order.
+async fn live(
+    case: &Case,
+    upstream: &Upstream,
+    service: &Service,
+    number: usize,
+) -> Vec<&'static str> {
     let body = case.body();
     if number % 10 == 9 {
         upstream.on_post(&body, [vec![Status(409)]]);
-        service.post(&case.key(), &body).until_final().await.expect_problem(422, "booking-rejected");
+        service
+            .post(&case.key(), &body)
+            .until_final()
+            .await
+            .expect_problem(422, "booking-rejected");
         return vec!["reservation.rejected"];
     }
     let created = service.post(&case.key(), &body).until_final().await;
-    let changed = service.patch(&created.id(), &case.key(), &created.etag(), &json!({"quantity": 2})).until_final().await;
+    let changed = service
+        .patch(&created.id(), &case.key(), &created.etag(), &json!({"quantity": 2}))
+        .until_final()
+        .await;
     assert_eq!(changed.status, 200, "{changed:?}");
     if !number.is_multiple_of(3) {
         return vec!["reservation.confirmed", "reservation.changed"];
@@ -59,27 +86,35 @@ async fn live(case: &Case, upstream: &Upstream, service: &Service, number: usize
 
 /// `EVENTS=10000 MINUTES=60` plays more of them.
 async fn every_event_arrives_in_order_although_everything_fails(case: &Case) {
-    let events: usize = std::env::var("EVENTS").map_or(200, |events| events.parse().expect("a number"));
+    let events: usize =
+        std::env::var("EVENTS").map_or(200, |events| events.parse().expect("a number"));
     let at_once = (events / 100).clamp(4, 16);
     let upstream = case.upstream().await;
-    // This test needs the machine for itself. If it does not get it, callers wait longer, and another worker goes on sooner.
-    let patient = |setup: Setup| setup.set("BOOKING_TIMEOUT", "10s").set("BOOKING_CONNECT_TIMEOUT", "2s").set("LEASE", "10s");
+    // This test needs the machine for itself. If it does not get it, callers wait longer, and
+    // another worker goes on sooner.
+    let patient = |setup: Setup| {
+        setup.set("BOOKING_TIMEOUT", "10s").set("BOOKING_CONNECT_TIMEOUT", "2s").set("LEASE", "10s")
+    };
     let service = patient(case.api(&upstream)).set("SCHEDULER", "off").start().await;
-    let receiver = Receiver::start(|number| match Dice::of(number as u64, "receiver").between(0, 999) {
-        0..100 => Then::Say("500 Oops"),
-        100..150 => Then::Drop,
-        150..155 => Then::Hang,
-        155..157 => Then::Say("503 Busy\r\nRetry-After: 1"),
-        _ => Then::Say("204 Fine"),
-    })
-    .await;
+    let receiver =
+        Receiver::start(|number| match Dice::of(number as u64, "receiver").between(0, 999) {
+            0..100 => Then::Say("500 Oops"),
+            100..150 => Then::Drop,
+            150..155 => Then::Hang,
+            155..157 => Then::Say("503 Busy\r\nRetry-After: 1"),
+            _ => Then::Say("204 Fine"),
+        })
+        .await;
     create(case, &receiver).await;
     let sender = || patient(case.jobs(&upstream)).spawn();
     let mut senders = [sender(), sender()];
     let (mut expected, mut dice) = (BTreeMap::<_, usize>::new(), Dice::of(1, "kills"));
     let mut settled = 0;
     for batch in 0.. {
-        for types in together((0..at_once).map(|at| live(case, &upstream, &service, at_once * batch + at))).await {
+        for types in
+            together((0..at_once).map(|at| live(case, &upstream, &service, at_once * batch + at)))
+                .await
+        {
             settled += types.len();
             *expected.entry(types).or_default() += 1;
         }
@@ -113,18 +148,27 @@ async fn every_event_arrives_in_order_although_everything_fails(case: &Case) {
         .await;
     }
 
-    let (mut seen, mut of_reservation, mut keys) = (BTreeSet::new(), BTreeMap::<_, Vec<String>>::new(), BTreeSet::new());
+    let (mut seen, mut of_reservation, mut keys) =
+        (BTreeSet::new(), BTreeMap::<_, Vec<String>>::new(), BTreeSet::new());
     for (id, event) in receiver.accepted() {
         if seen.insert(id) {
             let text = |value: &Value| value.as_str().unwrap().to_owned();
-            of_reservation.entry(text(&event["data"]["reservation_id"])).or_default().push(text(&event["type"]));
+            of_reservation
+                .entry(text(&event["data"]["reservation_id"]))
+                .or_default()
+                .push(text(&event["type"]));
             keys.insert(text(&event["data"]["key_id"]));
         }
     }
     let mut found = BTreeMap::<_, usize>::new();
-    of_reservation.values().for_each(|types| *found.entry(types.iter().map(String::as_str).collect()).or_default() += 1);
+    of_reservation.values().for_each(|types| {
+        *found.entry(types.iter().map(String::as_str).collect()).or_default() += 1
+    });
     assert_eq!(found, expected, "events in the order in which they first arrived");
-    let settled_keys = case.database.texts("SELECT reference AS name FROM idempotency_key WHERE state = 'completed'").await;
+    let settled_keys = case
+        .database
+        .texts("SELECT reference AS name FROM idempotency_key WHERE state = 'completed'")
+        .await;
     assert_eq!(keys, settled_keys.into_iter().collect());
     assert_eq!(receiver.forged(), 0, "the public library verifies every signature");
 }
@@ -143,7 +187,10 @@ async fn an_answer_decides_what_follows(case: &Case) {
     let created = service.post(&case.key(), &order).await;
     let listed = eventually("each receiver has answered", async || {
         let listed = webhook(case, &["deliveries"]).await.expect_success().stdout.clone();
-        (["410", "429", "302"].iter().all(|status| listed.contains(&format!("last answer: {status}")))).then_some(listed)
+        (["410", "429", "302"]
+            .iter()
+            .all(|status| listed.contains(&format!("last answer: {status}"))))
+        .then_some(listed)
     })
     .await;
     assert_eq!(listed.matches(&created.id()).count(), 3, "{listed}");
@@ -155,16 +202,27 @@ async fn an_answer_decides_what_follows(case: &Case) {
         (moved.requests().len() >= 3).then_some(())
     })
     .await;
-    assert_eq!((gone.requests().len(), busy.requests().len(), elsewhere.requests().len()), (1, 1, 0));
+    assert_eq!(
+        (gone.requests().len(), busy.requests().len(), elsewhere.requests().len()),
+        (1, 1, 0)
+    );
     let event: Value = serde_json::from_slice(&gone.requests()[0].body).unwrap();
-    assert_eq!((event["type"].as_str(), event["data"]["client_reference"].as_str()), (Some("reservation.confirmed"), Some("order-17")));
+    assert_eq!(
+        (event["type"].as_str(), event["data"]["client_reference"].as_str()),
+        (Some("reservation.confirmed"), Some("order-17"))
+    );
     assert!(!event.to_string().contains("hanako"), "no personal data: {event}");
 }
 
 async fn a_202_is_followed_by_an_event_if_nothing_was_sent(case: &Case) {
     let upstream = case.upstream().await;
     let busy = case.api(&upstream).start().await;
-    let away = case.api(&upstream).set("BOOKING_URL", format!("http://127.0.0.1:{}", free_port())).set("SCHEDULER", "off").start().await;
+    let away = case
+        .api(&upstream)
+        .set("BOOKING_URL", format!("http://127.0.0.1:{}", free_port()))
+        .set("SCHEDULER", "off")
+        .start()
+        .await;
     let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
     create(case, &receiver).await;
     for service in [&busy, &away] {
@@ -172,33 +230,51 @@ async fn a_202_is_followed_by_an_event_if_nothing_was_sent(case: &Case) {
         upstream.on_post(&body, [vec![Status(429)]]);
         let accepted = service.post(&case.key(), &body).header("Prefer", "respond-async").await;
         assert_eq!(accepted.status, 202, "{accepted:?}");
-        let is_its = |(_, event): &(String, Value)| event["data"]["reservation_id"] == accepted.id();
-        let (_, event) = eventually("the event arrives", async || receiver.accepted().into_iter().find(is_its)).await;
+        let is_its =
+            |(_, event): &(String, Value)| event["data"]["reservation_id"] == accepted.id();
+        let (_, event) =
+            eventually("the event arrives", async || receiver.accepted().into_iter().find(is_its))
+                .await;
         assert_eq!(event["type"], "reservation.not_booked");
     }
 }
 
 async fn a_webhook_that_answered_410_loses_no_event(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let receiver = Receiver::start(|number| Then::Say(if number == 0 { "410 Gone" } else { "204 Fine" })).await;
+    let receiver =
+        Receiver::start(|number| Then::Say(if number == 0 { "410 Gone" } else { "204 Fine" }))
+            .await;
     create(case, &receiver).await;
     service.post(&case.key(), &case.body()).await.expect_created();
-    let is_off = async || service.get("/metrics").await.text().contains("\nreservation_api_disabled_webhooks 1\n").then_some(());
+    let is_off = async || {
+        service
+            .get("/metrics")
+            .await
+            .text()
+            .contains("\nreservation_api_disabled_webhooks 1\n")
+            .then_some(())
+    };
     eventually("the metric shows it", is_off).await;
     service.post(&case.key(), &case.body()).await.expect_created();
     case.wait_for_jobs().await;
     assert_eq!(receiver.requests().len(), 1);
     webhook(case, &["enable", "1"]).await.expect_success();
-    eventually("both events arrive", async || (receiver.accepted_ids().len() == 2).then_some(())).await;
+    eventually("both events arrive", async || (receiver.accepted_ids().len() == 2).then_some(()))
+        .await;
 }
 
 async fn send_again_does_not_wait_for_retry_after(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let receiver = Receiver::start(|number| Then::Say(if number == 0 { "503 Away\r\nRetry-After: 86400" } else { "204 Fine" })).await;
+    let receiver = Receiver::start(|number| {
+        Then::Say(if number == 0 { "503 Away\r\nRetry-After: 86400" } else { "204 Fine" })
+    })
+    .await;
     create(case, &receiver).await;
     service.post(&case.key(), &case.body()).await.expect_created();
-    eventually("the answer is noted", async || webhook(case, &["deliveries"]).await.stdout.contains("last answer: 503").then_some(()))
-        .await;
+    eventually("the answer is noted", async || {
+        webhook(case, &["deliveries"]).await.stdout.contains("last answer: 503").then_some(())
+    })
+    .await;
     webhook(case, &["send-again", "1"]).await.expect_success();
     eventually("the event arrives", async || (receiver.accepted().len() == 1).then_some(())).await;
 }
@@ -211,19 +287,34 @@ async fn a_receiver_that_hangs_delays_no_other(case: &Case) {
     create(case, &works).await;
     for round in 1..=2 {
         service.post(&case.key(), &case.body()).await.expect_created();
-        eventually("the other receiver has the event", async || (works.accepted().len() == round).then_some(())).await;
+        eventually("the other receiver has the event", async || {
+            (works.accepted().len() == round).then_some(())
+        })
+        .await;
     }
-    assert_eq!((hangs.requests().is_empty(), hangs.given_up()), (false, 0), "the first call still hangs");
+    assert_eq!(
+        (hangs.requests().is_empty(), hangs.given_up()),
+        (false, 0),
+        "the first call still hangs"
+    );
 }
 
 async fn a_webhook_for_an_account_without_callers_says_so(case: &Case) {
     case.program("migration").arguments(["up"]).run().await.expect_success();
     let says = async |account: &str| {
-        webhook(case, &["create", "--account", account, "https://shop.example/"]).await.expect_success().stderr.clone()
+        webhook(case, &["create", "--account", account, "https://shop.example/"])
+            .await
+            .expect_success()
+            .stderr
+            .clone()
     };
     assert!(says("acme").await.contains("all reservations belong to the account `local`"));
     assert!(!says("local").await.contains("yet"));
-    case.program("api").arguments(["token", "create", "--account", "acme"]).run().await.expect_success();
+    case.program("api")
+        .arguments(["token", "create", "--account", "acme"])
+        .run()
+        .await
+        .expect_success();
     assert!(!says("acme").await.contains("yet"));
     assert!(says("local").await.contains("No token belongs to this account yet"));
 }
@@ -237,7 +328,9 @@ async fn operators_manage_webhooks_on_the_command_line(case: &Case) {
     let secret = create(case, &receiver).await;
     assert!(secret.starts_with("whsec_"), "{secret}");
     assert!(webhook(case, &["test", "1"]).await.expect_success().stdout.contains("204"));
-    let signatures = || receiver.requests().last().unwrap().header("webhook-signature").unwrap().split(' ').count();
+    let signatures = || {
+        receiver.requests().last().unwrap().header("webhook-signature").unwrap().split(' ').count()
+    };
     assert_eq!(signatures(), 1);
     assert_ne!(webhook(case, &["rotate", "1"]).await.expect_success().stdout.trim(), secret);
     webhook(case, &["test", "1"]).await.expect_success();
@@ -249,19 +342,30 @@ async fn operators_manage_webhooks_on_the_command_line(case: &Case) {
         (listed[0]["state"] == "delivered").then(|| listed[0].clone())
     })
     .await;
-    assert_eq!((delivery["last_answer"].as_str(), delivery["event_type"].as_str()), (Some("204"), Some("reservation.confirmed")));
+    assert_eq!(
+        (delivery["last_answer"].as_str(), delivery["event_type"].as_str()),
+        (Some("204"), Some("reservation.confirmed"))
+    );
     let cut = webhook(case, &["deliveries", "--limit", "0"]).await;
     assert!(cut.expect_success().stderr.contains("there are more events"), "{cut:?}");
     let id = delivery["id"].to_string();
     let calls = receiver.requests().len();
     webhook(case, &["send-again", &id]).await.expect_success();
-    eventually("the event is sent again", async || (receiver.requests().len() > calls).then_some(())).await;
+    eventually("the event is sent again", async || {
+        (receiver.requests().len() > calls).then_some(())
+    })
+    .await;
     webhook(case, &["send-again", "--webhook", "1", "--since", "1h"]).await.expect_success();
-    eventually("it is sent a third time", async || (receiver.requests().len() > calls + 1).then_some(())).await;
-    let again = service.request("POST", &format!("/operator/deliveries/{id}/send-again")).unchecked().await;
+    eventually("it is sent a third time", async || {
+        (receiver.requests().len() > calls + 1).then_some(())
+    })
+    .await;
+    let again =
+        service.request("POST", &format!("/operator/deliveries/{id}/send-again")).unchecked().await;
     assert_eq!((again.status, again.json()["count"].as_i64()), (200, Some(1)));
     let since = json!({"webhook": 1, "since_s": 3600});
-    let again = service.request("POST", "/operator/deliveries/send-again").json(&since).unchecked().await;
+    let again =
+        service.request("POST", "/operator/deliveries/send-again").json(&since).unchecked().await;
     assert_eq!((again.status, again.json()["count"].as_i64()), (200, Some(1)));
     let unknown = service.request("POST", "/operator/deliveries/99/send-again").unchecked().await;
     assert_eq!(unknown.status, 404);
@@ -277,10 +381,15 @@ async fn operators_manage_webhooks_on_the_command_line(case: &Case) {
 async fn a_role_that_owns_nothing_makes_webhooks(case: &Case) {
     let (_upstream, service) = case.start_service().await;
     let (url, role) = (case.database.role_url().await, case.database.role());
-    case.database.execute(&format!("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO {role}")).await;
+    case.database
+        .execute(&format!(
+            "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA public TO {role}"
+        ))
+        .await;
     let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
     let create = ["webhook", "create", "--account", "local", &receiver.url()];
     case.program("api").set("DATABASE_URL", url).arguments(create).run().await.expect_success();
     service.post(&case.key(), &case.body()).await.expect_created();
-    eventually("the event has arrived", async || (receiver.accepted().len() == 1).then_some(())).await;
+    eventually("the event has arrived", async || (receiver.accepted().len() == 1).then_some(()))
+        .await;
 }

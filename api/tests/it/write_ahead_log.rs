@@ -19,7 +19,9 @@ async fn the_write_ahead_log_shrinks_after_a_long_read(case: &Case) {
     let reader = case.database.connect().await;
     reader.execute_unprepared("BEGIN; SELECT count(*) FROM idempotency_key").await.unwrap();
     while size() < 9 * MIB {
-        let bodies: Vec<_> = (0..50).map(|_| (case.key(), changed(&case.body(), json!({"note": "n".repeat(900)})))).collect();
+        let bodies: Vec<_> = (0..50)
+            .map(|_| (case.key(), changed(&case.body(), json!({"note": "n".repeat(900)}))))
+            .collect();
         for reply in together(bodies.iter().map(|(key, body)| service.post(key, body))).await {
             reply.expect_created();
         }

@@ -1,4 +1,5 @@
-//! Reads one operation as JSON from standard input, runs it and prints its outcome as JSON. ../../cases uses it.
+//! Reads one operation as JSON from standard input, runs it and prints its outcome as JSON.
+//! ../../cases uses it.
 
 use std::time::Duration;
 
@@ -20,13 +21,16 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     };
     let create_client = || {
-        let client =
-            if text("operation") == "ensure" { Client::without_store(text("base_url")) } else { Client::new(text("base_url"), store) }?
-                .deadline(seconds("deadline").unwrap_or_default())
-                .attempt_timeout(seconds("attempt_timeout").unwrap_or_default())?
-                .pause(seconds("pause").unwrap_or_default())?
-                .keep_for(seconds("keep_for").unwrap_or(Duration::from_secs(72000)))?
-                .respond_async(task["respond_async"] == true);
+        let client = if text("operation") == "ensure" {
+            Client::without_store(text("base_url"))
+        } else {
+            Client::new(text("base_url"), store)
+        }?
+        .deadline(seconds("deadline").unwrap_or_default())
+        .attempt_timeout(seconds("attempt_timeout").unwrap_or_default())?
+        .pause(seconds("pause").unwrap_or_default())?
+        .keep_for(seconds("keep_for").unwrap_or(Duration::from_secs(72000)))?
+        .respond_async(task["respond_async"] == true);
         if let Some(token) = task["token"].as_str() { client.token(token) } else { Ok(client) }
     };
     let client = match create_client() {
@@ -40,7 +44,10 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
 
     let outcome = match text("operation") {
         "ensure" => {
-            let (body, extras) = (serde_json::from_value(task["body"].clone())?, serde_json::from_value(task["body"].clone())?);
+            let (body, extras) = (
+                serde_json::from_value(task["body"].clone())?,
+                serde_json::from_value(task["body"].clone())?,
+            );
             describe_with_extras(client.ensure_with_extras(text("intent"), &body, &extras).await)?
         }
         "get" => describe_with_extras(client.get_with_extras(text("id")).await)?,
@@ -50,17 +57,26 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
                 client.create(earlier, &body).await?;
             }
             describe(match task["body"]["client_reference"].as_str() {
-                Some(reference) => client.create_with_reference(text("intent"), &body, reference).await.map(Some),
+                Some(reference) => {
+                    client.create_with_reference(text("intent"), &body, reference).await.map(Some)
+                }
                 None => client.create(text("intent"), &body).await.map(Some),
             })?
         }
-        "change" => describe(client.change(text("intent"), text("id"), &change(&task["body"]), text("if_match")).await.map(Some))?,
+        "change" => describe(
+            client
+                .change(text("intent"), text("id"), &change(&task["body"]), text("if_match"))
+                .await
+                .map(Some),
+        )?,
         "look-up" => describe(client.look_up(text("intent")).await)?,
         "unfinished" => json!({"result": "done", "intents": client.unfinished()?}),
         "resume" => {
             let wanted = task["wanted"].as_array().cloned().unwrap_or_default();
             let mut outcomes = serde_json::Map::new();
-            for (intent, outcome) in client.resume(|intent| wanted.iter().any(|name| name == intent)).await? {
+            for (intent, outcome) in
+                client.resume(|intent| wanted.iter().any(|name| name == intent)).await?
+            {
                 outcomes.insert(intent, describe(outcome.map(Some))?["result"].take());
             }
             json!({"result": "done", "outcomes": outcomes})
@@ -123,7 +139,9 @@ fn result_of(error: &Error) -> Option<&'static str> {
         Error::KeyReused { .. } => Some("key-reused"),
         Error::OutcomeUnknown { .. } => Some("unknown"),
         Error::IntentMismatch { .. } => Some("intent-mismatch"),
-        Error::Store { source, .. } if source.kind() == std::io::ErrorKind::InvalidData => Some("damaged"),
+        Error::Store { source, .. } if source.kind() == std::io::ErrorKind::InvalidData => {
+            Some("damaged")
+        }
         Error::Store { .. } => Some("store-failed"),
         _ => None,
     }

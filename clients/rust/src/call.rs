@@ -2,7 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use backon::{BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder, Sleeper as _, TokioSleeper};
+use backon::{
+    BackoffBuilder as _, ExponentialBackoff, ExponentialBuilder, Sleeper as _, TokioSleeper,
+};
 use reqwest::header::{self, HeaderMap};
 use reqwest::{Method, StatusCode};
 use serde_json::Value;
@@ -34,8 +36,23 @@ pub(crate) struct Outgoing {
 }
 
 impl Outgoing {
-    pub(crate) fn unkeyed(method: Method, path: String, success: u16, is_expected: fn(&Value) -> bool) -> Self {
-        Self { method, path, key: None, if_match: None, prefer: None, body: None, success, may_find: false, is_expected }
+    pub(crate) fn unkeyed(
+        method: Method,
+        path: String,
+        success: u16,
+        is_expected: fn(&Value) -> bool,
+    ) -> Self {
+        Self {
+            method,
+            path,
+            key: None,
+            if_match: None,
+            prefer: None,
+            body: None,
+            success,
+            may_find: false,
+            is_expected,
+        }
     }
 
     pub(crate) fn keyed(record: &Record, prefer: Option<String>) -> Self {
@@ -78,16 +95,27 @@ impl<'a> Call<'a> {
         if settings.deadline.is_zero() {
             return Err(unknown("the deadline left no time to send the request", 0));
         }
-        let pauses =
-            ExponentialBuilder::new().with_min_delay(settings.pause).with_max_delay(LONGEST_PAUSE).with_factor(2.0).without_max_times();
+        let pauses = ExponentialBuilder::new()
+            .with_min_delay(settings.pause)
+            .with_max_delay(LONGEST_PAUSE)
+            .with_factor(2.0)
+            .without_max_times();
         let end = Instant::now() + settings.deadline.min(LONGEST_DEADLINE);
-        Ok(Self { settings, end, pauses: pauses.build(), last_problem: None, has_warned: false, attempts: 0 })
+        Ok(Self {
+            settings,
+            end,
+            pauses: pauses.build(),
+            last_problem: None,
+            has_warned: false,
+            attempts: 0,
+        })
     }
 
     /// Waits before the next attempt.
     ///
     /// # Errors
-    /// The error of the caller if a retry would not help, or [`Error::OutcomeUnknown`] if it would start after the deadline.
+    /// The error of the caller if a retry would not help, or [`Error::OutcomeUnknown`] if it would
+    /// start after the deadline.
     pub(crate) async fn pause(&mut self, failure: Failure) -> Result<(), Error> {
         let Inconclusive { reason, after, problem, accepted } = match failure {
             Failure::Inconclusive(inconclusive) => inconclusive,
@@ -123,26 +151,45 @@ impl<'a> Call<'a> {
     pub(crate) async fn send(&mut self, outgoing: &mut Outgoing) -> Result<Success, Failure> {
         self.attempts += 1;
         let received = self.exchange(outgoing).await?;
-        let success = if outgoing.may_find && received.status == StatusCode::OK { 200 } else { outgoing.success };
+        let success = if outgoing.may_find && received.status == StatusCode::OK {
+            200
+        } else {
+            outgoing.success
+        };
         let result = read(success, outgoing.is_expected, &received, self.attempts);
         if let Err(Failure::Inconclusive(Inconclusive { accepted: true, .. })) = &result {
             // From now on the server holds the connection until it has the result.
-            outgoing.prefer = Some(format!("wait={}", (self.settings.attempt_timeout.as_secs() / 2).clamp(1, 10)));
+            outgoing.prefer = Some(format!(
+                "wait={}",
+                (self.settings.attempt_timeout.as_secs() / 2).clamp(1, 10)
+            ));
         }
         result
     }
 
-    pub(crate) async fn get(&mut self, path: String, is_expected: fn(&Value) -> bool) -> Result<Success, Failure> {
+    pub(crate) async fn get(
+        &mut self,
+        path: String,
+        is_expected: fn(&Value) -> bool,
+    ) -> Result<Success, Failure> {
         self.send(&mut Outgoing::unkeyed(Method::GET, path, 200, is_expected)).await
     }
 
     /// Sends a request once and returns whatever responds.
     pub(crate) async fn exchange(&self, outgoing: &Outgoing) -> Result<Received, Failure> {
-        let timeout = self.settings.attempt_timeout.min(self.end.saturating_duration_since(Instant::now()));
+        let timeout =
+            self.settings.attempt_timeout.min(self.end.saturating_duration_since(Instant::now()));
         let request = request(self.settings, outgoing, timeout).map_err(Error::from)?;
-        let mut response = self.settings.http.execute(request).await.map_err(|error| Inconclusive::no_response(root(&error)))?;
+        let mut response = self
+            .settings
+            .http
+            .execute(request)
+            .await
+            .map_err(|error| Inconclusive::no_response(root(&error)))?;
         let mut content = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(|error| Inconclusive::no_response(root(&error)))? {
+        while let Some(chunk) =
+            response.chunk().await.map_err(|error| Inconclusive::no_response(root(&error)))?
+        {
             content.extend_from_slice(&chunk);
             if content.len() > LARGEST_RESPONSE {
                 return Err(Inconclusive::no_response("it is larger than 1 MiB").into());
@@ -153,10 +200,18 @@ impl<'a> Call<'a> {
 }
 
 /// Fails if the request is invalid, so that nothing is stored or retried.
-pub(crate) fn request(settings: &Settings, outgoing: &Outgoing, timeout: Duration) -> Result<reqwest::Request, reqwest::Error> {
+pub(crate) fn request(
+    settings: &Settings,
+    outgoing: &Outgoing,
+    timeout: Duration,
+) -> Result<reqwest::Request, reqwest::Error> {
     let url = format!("{}{}", settings.base_url, outgoing.path);
     // A proxy that compresses a response makes its ETag weak.
-    let mut request = settings.http.request(outgoing.method.clone(), url).timeout(timeout).header(header::ACCEPT_ENCODING, "identity");
+    let mut request = settings
+        .http
+        .request(outgoing.method.clone(), url)
+        .timeout(timeout)
+        .header(header::ACCEPT_ENCODING, "identity");
     if let Some(token) = &settings.token {
         request = request.bearer_auth(token);
     }

@@ -15,7 +15,8 @@ use crate::response::Success;
 use crate::server::Server;
 use crate::store::NoStore;
 use crate::{
-    ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem, Reservation, SavedAnswer, SavedRequest, Store,
+    ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem,
+    Reservation, SavedAnswer, SavedRequest, Store,
 };
 
 const LARGEST_PAUSE_SETTING: Duration = Duration::from_secs(3600);
@@ -27,7 +28,8 @@ pub struct Answer {
     pub reservation: Reservation,
     /// Pass it to [`Client::change`] as `if_match`.
     pub etag: Option<String>,
-    /// True if an earlier attempt did the work: the server replayed its stored response, or [`Client::ensure`] found the reservation.
+    /// True if an earlier attempt did the work: the server replayed its stored response, or
+    /// [`Client::ensure`] found the reservation.
     pub replayed: bool,
     /// Number of HTTP requests that this call sent. 0 if the response was already in the store.
     pub attempts: u32,
@@ -54,22 +56,32 @@ pub(crate) struct Settings {
 }
 
 impl Client {
-    /// `base_url` is the address of the reservation server. The client keeps its intents and their keys in `store`.
+    /// `base_url` is the address of the reservation server. The client keeps its intents and their
+    /// keys in `store`.
     ///
     /// # Errors
-    /// [`Error::Setting`] if `base_url` is invalid. [`Error::Request`] if the HTTP client cannot be created.
+    /// [`Error::Setting`] if `base_url` is invalid. [`Error::Request`] if the HTTP client cannot be
+    /// created.
     pub fn new(base_url: &str, store: impl Store + 'static) -> Result<Self, Error> {
-        let url = reqwest::Url::parse(base_url).ok().filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
+        let url = reqwest::Url::parse(base_url)
+            .ok()
+            .filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host());
         if url.is_none() {
-            return Err(setting_error("base_url", &format!("an http:// or https:// URL with a host, not {base_url:?}")));
+            return Err(setting_error(
+                "base_url",
+                &format!("an http:// or https:// URL with a host, not {base_url:?}"),
+            ));
         }
         // A redirect would send the body to another address, or turn the POST into a GET.
         let builder = || reqwest::Client::builder().redirect(reqwest::redirect::Policy::none());
         let http = builder().build();
         // Plain HTTP works on a machine without CA certificates too.
         #[cfg(feature = "tls")]
-        let http =
-            if url.is_some_and(|url| url.scheme() == "http") { http.or_else(|_| builder().tls_certs_only([]).build()) } else { http };
+        let http = if url.is_some_and(|url| url.scheme() == "http") {
+            http.or_else(|_| builder().tls_certs_only([]).build())
+        } else {
+            http
+        };
         let settings = Settings {
             base_url: base_url.trim_end_matches('/').to_owned(),
             http: http?,
@@ -79,10 +91,17 @@ impl Client {
             pause: Duration::from_secs(1),
             keep_for: Duration::from_secs(20 * 3600),
         };
-        Ok(Self { settings, store: store.into_intent_store(), respond_async: false, server: Server::default(), witness: Mutex::default() })
+        Ok(Self {
+            settings,
+            store: store.into_intent_store(),
+            respond_async: false,
+            server: Server::default(),
+            witness: Mutex::default(),
+        })
     }
 
-    /// A client for [`Client::ensure`], [`Client::get`] and [`Client::cancel`]. The methods that need a store fail with [`Error::Store`].
+    /// A client for [`Client::ensure`], [`Client::get`] and [`Client::cancel`]. The methods that
+    /// need a store fail with [`Error::Store`].
     ///
     /// # Errors
     /// Like [`Client::new`].
@@ -96,7 +115,8 @@ impl Client {
     /// [`Error::Setting`] if the token is empty or cannot be sent in a header.
     pub fn token(mut self, token: impl Into<String>) -> Result<Self, Error> {
         let token = token.into();
-        let visible = token.bytes().all(|byte| (b' '..=b'~').contains(&byte)) && token.trim() == token;
+        let visible =
+            token.bytes().all(|byte| (b' '..=b'~').contains(&byte)) && token.trim() == token;
         if token.is_empty() || !visible {
             return Err(setting_error("token", "visible ASCII characters"));
         }
@@ -104,14 +124,16 @@ impl Client {
         Ok(self)
     }
 
-    /// Limits one call, including all attempts and pauses; 120 s by default. With zero nothing is sent.
+    /// Limits one call, including all attempts and pauses; 120 s by default. With zero nothing is
+    /// sent.
     #[must_use]
     pub fn deadline(mut self, deadline: Duration) -> Self {
         self.settings.deadline = deadline;
         self
     }
 
-    /// Limits one attempt; 40 s by default. A value above the server's `ANSWER_WITHIN` (25 s) saves retries.
+    /// Limits one attempt; 40 s by default. A value above the server's `ANSWER_WITHIN` (25 s) saves
+    /// retries.
     ///
     /// # Errors
     /// [`Error::Setting`] if `timeout` is zero.
@@ -131,13 +153,17 @@ impl Client {
     /// [`Error::Setting`] if `pause` is longer than an hour.
     pub fn pause(mut self, pause: Duration) -> Result<Self, Error> {
         if pause > LARGEST_PAUSE_SETTING {
-            return Err(setting_error("pause", &format!("at most {LARGEST_PAUSE_SETTING:?}, not {pause:?}")));
+            return Err(setting_error(
+                "pause",
+                &format!("at most {LARGEST_PAUSE_SETTING:?}, not {pause:?}"),
+            ));
         }
         self.settings.pause = pause;
         Ok(self)
     }
 
-    /// Sets the age of a key from which the client first finds out what happened before it sends the request again; 20 h by default.
+    /// Sets the age of a key from which the client first finds out what happened before it sends
+    /// the request again; 20 h by default.
     ///
     /// The server forgets keys, and would then book again.
     ///
@@ -151,7 +177,8 @@ impl Client {
         Ok(self)
     }
 
-    /// Lets the server respond to [`Client::create`] and [`Client::ensure`] before the booking is finished. The client then polls.
+    /// Lets the server respond to [`Client::create`] and [`Client::ensure`] before the booking is
+    /// finished. The client then polls.
     #[must_use]
     pub fn respond_async(mut self, respond_async: bool) -> Self {
         self.respond_async = respond_async;
@@ -170,9 +197,14 @@ impl Client {
     /// `intent` is your own name for the operation, such as an order number.
     ///
     /// # Errors
-    /// After [`Error::OutcomeUnknown`] or [`Error::Store`] the reservation may exist: make the same call again.
+    /// After [`Error::OutcomeUnknown`] or [`Error::Store`] the reservation may exist: make the same
+    /// call again.
     /// See [`Error`] for the others.
-    pub async fn create(&self, intent: &str, reservation: &NewReservation) -> Result<Answer, Error> {
+    pub async fn create(
+        &self,
+        intent: &str,
+        reservation: &NewReservation,
+    ) -> Result<Answer, Error> {
         self.create_with(intent, to_map(reservation)).await
     }
 
@@ -183,7 +215,12 @@ impl Client {
     ///
     /// # Errors
     /// Like [`Client::create`].
-    pub async fn create_with_reference(&self, intent: &str, reservation: &NewReservation, client_reference: &str) -> Result<Answer, Error> {
+    pub async fn create_with_reference(
+        &self,
+        intent: &str,
+        reservation: &NewReservation,
+        client_reference: &str,
+    ) -> Result<Answer, Error> {
         let mut body = to_map(reservation);
         body.insert("client_reference".to_owned(), client_reference.into());
         self.create_with(intent, body).await
@@ -191,7 +228,9 @@ impl Client {
 
     async fn create_with(&self, intent: &str, body: Map<String, Value>) -> Result<Answer, Error> {
         let request = SavedRequest { if_match: None, body };
-        self.begin(intent, "POST", "/reservations".to_owned(), request).await.map_err(|error| error.with_intent(intent))
+        self.begin(intent, "POST", "/reservations".to_owned(), request)
+            .await
+            .map_err(|error| error.with_intent(intent))
     }
 
     /// Changes a reservation. Calls with the same intent change it at most once.
@@ -199,25 +238,38 @@ impl Client {
     /// `if_match` is the `ETag` of the version that the change is based on.
     ///
     /// # Errors
-    /// After [`Error::OutcomeUnknown`] or [`Error::Store`] the change may have been made: make the same call again.
+    /// After [`Error::OutcomeUnknown`] or [`Error::Store`] the change may have been made: make the
+    /// same call again.
     /// See [`Error`] for the others.
-    pub async fn change(&self, intent: &str, id: &str, change: &ChangeReservation, if_match: &str) -> Result<Answer, Error> {
+    pub async fn change(
+        &self,
+        intent: &str,
+        id: &str,
+        change: &ChangeReservation,
+        if_match: &str,
+    ) -> Result<Answer, Error> {
         let request = SavedRequest { if_match: Some(if_match.to_owned()), body: to_map(change) };
-        self.begin(intent, "PATCH", reservation_path(id), request).await.map_err(|error| error.with_intent(intent))
+        self.begin(intent, "PATCH", reservation_path(id), request)
+            .await
+            .map_err(|error| error.with_intent(intent))
     }
 
     /// Cancels a reservation. It needs no intent, because cancelling twice has no further effect.
     ///
     /// # Errors
-    /// After [`Error::OutcomeUnknown`] the reservation may be cancelled: call again. See [`Error`] for the others.
+    /// After [`Error::OutcomeUnknown`] the reservation may be cancelled: call again. See [`Error`]
+    /// for the others.
     pub async fn cancel(&self, id: &str) -> Result<(), Error> {
-        self.settle(Outgoing::unkeyed(Method::DELETE, reservation_path(id), 204, |_| true)).await.map(|_| ())
+        self.settle(Outgoing::unkeyed(Method::DELETE, reservation_path(id), 204, |_| true))
+            .await
+            .map(|_| ())
     }
 
     /// Reads the current state of a reservation.
     ///
     /// # Errors
-    /// [`Error::NeedsCorrection`] with the code `not-found` if there is no such reservation. See [`Error`] for the others.
+    /// [`Error::NeedsCorrection`] with the code `not-found` if there is no such reservation. See
+    /// [`Error`] for the others.
     pub async fn get(&self, id: &str) -> Result<Answer, Error> {
         self.get_with_reference(id).await.map(|(answer, _)| answer)
     }
@@ -227,9 +279,12 @@ impl Client {
     /// # Errors
     /// Like [`Client::get`].
     pub async fn get_with_reference(&self, id: &str) -> Result<(Answer, Option<String>), Error> {
-        let (done, attempts) = self.settle(Outgoing::unkeyed(Method::GET, reservation_path(id), 200, is_reservation)).await?;
+        let (done, attempts) = self
+            .settle(Outgoing::unkeyed(Method::GET, reservation_path(id), 200, is_reservation))
+            .await?;
         self.remember(&done.answer);
-        let reference = done.answer.body.get("client_reference").and_then(Value::as_str).map(str::to_owned);
+        let reference =
+            done.answer.body.get("client_reference").and_then(Value::as_str).map(str::to_owned);
         Ok((finish(done.answer, false, attempts)?, reference))
     }
 
@@ -238,25 +293,30 @@ impl Client {
     /// # Errors
     /// Like [`Client::get`].
     pub async fn get_with_extras(&self, id: &str) -> Result<(Answer, Extras), Error> {
-        let (done, attempts) = self.settle(Outgoing::unkeyed(Method::GET, reservation_path(id), 200, is_reservation)).await?;
+        let (done, attempts) = self
+            .settle(Outgoing::unkeyed(Method::GET, reservation_path(id), 200, is_reservation))
+            .await?;
         finish_with_extras(done.answer, false, attempts)
     }
 
     /// Asks the server what happened to an intent. Books nothing.
     ///
-    /// Use it if one attempt got no final response and a later one was refused with [`Error::NeedsCorrection`].
-    /// The first attempt may have booked, so the intent accepts no other request until this call finds out.
+    /// Use it if one attempt got no final response and a later one was refused with
+    /// [`Error::NeedsCorrection`].
+    /// The first attempt may have booked, so the intent accepts no other request until this call
+    /// finds out.
     /// Use a token of the same account: to other accounts the key looks unknown.
     ///
-    /// If the request took effect, returns the reservation as it is now. Later calls under the intent return it too.
+    /// If the request took effect, returns the reservation as it is now. Later calls under the
+    /// intent return it too.
     ///
-    /// If the server accepted no request, returns `None`. You may then send a corrected request under the same intent,
-    /// with [`Client::create`] or [`Client::change`]. If the lost attempt arrives after that, the key lets only one of the
-    /// two book.
+    /// If the server accepted no request, returns `None`. You may then send a corrected request
+    /// under the same intent, with [`Client::create`] or [`Client::change`]. If the lost attempt
+    /// arrives after that, the key lets only one of the two book.
     ///
     /// # Errors
-    /// [`Error::Rejected`] if the booking system rejected the request, and [`Error::OutcomeUnknown`] if the outcome is
-    /// still open. See [`Error`] for the others.
+    /// [`Error::Rejected`] if the booking system rejected the request, and
+    /// [`Error::OutcomeUnknown`] if the outcome is still open. See [`Error`] for the others.
     pub async fn look_up(&self, intent: &str) -> Result<Option<Answer>, Error> {
         let Some(record) = self.stored(intent)? else { return Ok(None) };
         self.ask(record).await.map_err(|error| error.with_intent(intent))
@@ -270,20 +330,27 @@ impl Client {
         self.store.unfinished()
     }
 
-    /// Continues all unfinished intents, one after the other, with their stored requests. Call it after a start.
+    /// Continues all unfinished intents, one after the other, with their stored requests. Call it
+    /// after a start.
     ///
-    /// `wanted` says whether the order of an intent exists. Nothing is sent for an order that was rolled back.
-    /// For each other intent the result holds what [`Client::create`] or [`Client::change`] would return.
+    /// `wanted` says whether the order of an intent exists. Nothing is sent for an order that was
+    /// rolled back.
+    /// For each other intent the result holds what [`Client::create`] or [`Client::change`] would
+    /// return.
     ///
     /// # Errors
     /// The error of the store if it cannot list the intents.
-    pub async fn resume(&self, mut wanted: impl FnMut(&str) -> bool) -> std::io::Result<Vec<(String, Result<Answer, Error>)>> {
+    pub async fn resume(
+        &self,
+        mut wanted: impl FnMut(&str) -> bool,
+    ) -> std::io::Result<Vec<(String, Result<Answer, Error>)>> {
         let mut outcomes = Vec::new();
         for intent in self.unfinished()? {
             let outcome = if wanted(&intent) {
                 self.resume_one(&intent).await
             } else {
-                // Fails for a damaged record: the program may not know the name under which it is listed.
+                // Fails for a damaged record: the program may not know the name under which it is
+                // listed.
                 self.stored(&intent).map(|_| None)
             };
             outcomes.extend(outcome.transpose().map(|outcome| (intent, outcome)));
@@ -291,20 +358,29 @@ impl Client {
         Ok(outcomes)
     }
 
-    /// Continues one intent of [`Client::unfinished`] with its stored request. Returns `None` if there is no such intent.
+    /// Continues one intent of [`Client::unfinished`] with its stored request. Returns `None` if
+    /// there is no such intent.
     ///
-    /// Use it to learn each outcome at once, because [`Client::resume`] returns only after the last intent.
+    /// Use it to learn each outcome at once, because [`Client::resume`] returns only after the last
+    /// intent.
     ///
     /// # Errors
     /// Like [`Client::create`] or [`Client::change`].
     pub async fn resume_one(&self, intent: &str) -> Result<Option<Answer>, Error> {
         let Some(record) = self.stored(intent)? else { return Ok(None) };
         let request = record.request.clone();
-        self.continue_with(None, record, request, None, None).await.map(Some).map_err(|error| error.with_intent(intent))
+        self.continue_with(None, record, request, None, None)
+            .await
+            .map(Some)
+            .map_err(|error| error.with_intent(intent))
     }
 
     fn stored(&self, intent: &str) -> Result<Option<IntentRecord>, Error> {
-        self.store.find_intent(intent).transpose().map(|record| self.checked(intent, record)).transpose()
+        self.store
+            .find_intent(intent)
+            .transpose()
+            .map(|record| self.checked(intent, record))
+            .transpose()
     }
 
     /// Sends a request without a key until the response is final.
@@ -314,8 +390,13 @@ impl Client {
     }
 
     /// If the outcome stays unknown, the error says that `path` shows it.
-    pub(crate) async fn settle_at(&self, mut outgoing: Outgoing, path: &str) -> Result<(Success, u32), Error> {
-        let located = |error: Error| error.with_location(&format!("{}{path}", self.settings.base_url));
+    pub(crate) async fn settle_at(
+        &self,
+        mut outgoing: Outgoing,
+        path: &str,
+    ) -> Result<(Success, u32), Error> {
+        let located =
+            |error: Error| error.with_location(&format!("{}{path}", self.settings.base_url));
         let mut call = Call::new(&self.settings).map_err(located)?;
         loop {
             match call.send(&mut outgoing).await {
@@ -335,17 +416,24 @@ pub(crate) fn to_map(value: &impl serde::Serialize) -> Map<String, Value> {
     if let Ok(Value::Object(members)) = serde_json::to_value(value) { members } else { Map::new() }
 }
 
-pub(crate) fn finish_with_extras(saved: SavedAnswer, replayed: bool, attempts: u32) -> Result<(Answer, Extras), Error> {
-    let extras = Extras::deserialize(&saved.body).map_err(|error| unknown(error.to_string(), attempts))?;
+pub(crate) fn finish_with_extras(
+    saved: SavedAnswer,
+    replayed: bool,
+    attempts: u32,
+) -> Result<(Answer, Extras), Error> {
+    let extras =
+        Extras::deserialize(&saved.body).map_err(|error| unknown(error.to_string(), attempts))?;
     Ok((finish(saved, replayed, attempts)?, extras))
 }
 
 /// Deserializing cannot fail here: `check` or `read` has validated the body.
 pub(crate) fn finish(saved: SavedAnswer, replayed: bool, attempts: u32) -> Result<Answer, Error> {
     if saved.status >= 400 {
-        let problem = Problem::deserialize(saved.body).map_err(|error| unknown(error.to_string(), attempts))?;
+        let problem = Problem::deserialize(saved.body)
+            .map_err(|error| unknown(error.to_string(), attempts))?;
         return Err(refusal(Box::new(problem), attempts));
     }
-    let reservation = Reservation::deserialize(saved.body).map_err(|error| unknown(error.to_string(), attempts))?;
+    let reservation = Reservation::deserialize(saved.body)
+        .map_err(|error| unknown(error.to_string(), attempts))?;
     Ok(Answer { reservation, etag: saved.etag, replayed, attempts })
 }

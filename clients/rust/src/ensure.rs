@@ -9,24 +9,34 @@ use crate::models::is_reservation;
 use crate::outcome::list_path;
 use crate::{Answer, Client, Error, Extras, NewReservation};
 
-const OLD_SERVER: &str =
-    "The server is older than 0.4.0 and has no ensure. This request booked nothing. Upgrade every process of the server.";
+const OLD_SERVER: &str = "The server is older than 0.4.0 and has no ensure. This request booked \
+     nothing. Upgrade every process of the server.";
 
 impl Client {
-    /// Books an order unless it has a reservation, and returns the reservation as it is now. It needs no store.
+    /// Books an order unless it has a reservation, and returns the reservation as it is now. It
+    /// needs no store.
     ///
     /// `reference` is your order number. It must be unique in your account, forever.
     /// Call again with the same arguments at any time, from any process.
-    /// Check the `status` of the reservation: somebody may have cancelled it since an earlier call booked it.
+    /// Check the `status` of the reservation: somebody may have cancelled it since an earlier call
+    /// booked it.
     ///
     /// # Errors
     /// After [`Error::OutcomeUnknown`] the reservation may exist: make the same call again.
-    /// [`Error::KeyReused`] means that the reference belongs to a different order. See [`Error`] for the others.
-    pub async fn ensure(&self, reference: &str, reservation: &NewReservation) -> Result<Answer, Error> {
-        self.ensure_with_extras(reference, reservation, &Extras::default()).await.map(|(answer, _)| answer)
+    /// [`Error::KeyReused`] means that the reference belongs to a different order. See [`Error`]
+    /// for the others.
+    pub async fn ensure(
+        &self,
+        reference: &str,
+        reservation: &NewReservation,
+    ) -> Result<Answer, Error> {
+        self.ensure_with_extras(reference, reservation, &Extras::default())
+            .await
+            .map(|(answer, _)| answer)
     }
 
-    /// Like [`Client::ensure`], with a contact and metadata. Also returns those that the reservation has.
+    /// Like [`Client::ensure`], with a contact and metadata. Also returns those that the
+    /// reservation has.
     ///
     /// # Errors
     /// Like [`Client::ensure`].
@@ -43,12 +53,20 @@ impl Client {
             body: Some(Value::Object(body).to_string()),
             prefer: self.respond_async.then(|| "respond-async".to_owned()),
             may_find: true,
-            ..Outgoing::unkeyed(Method::POST, "/reservations/ensure".to_owned(), 201, is_reservation)
+            ..Outgoing::unkeyed(
+                Method::POST,
+                "/reservations/ensure".to_owned(),
+                201,
+                is_reservation,
+            )
         };
-        let (done, attempts) =
-            self.settle_at(outgoing, &list_path(reference)).await.map_err(|error| explained(error).with_intent(reference))?;
+        let (done, attempts) = self
+            .settle_at(outgoing, &list_path(reference))
+            .await
+            .map_err(|error| explained(error).with_intent(reference))?;
         let replayed = done.replayed || done.answer.status == 200;
-        finish_with_extras(done.answer, replayed, attempts).map_err(|error| error.with_intent(reference))
+        finish_with_extras(done.answer, replayed, attempts)
+            .map_err(|error| error.with_intent(reference))
     }
 }
 

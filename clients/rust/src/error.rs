@@ -7,7 +7,8 @@ use crate::{Problem, Retry};
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
-    /// The booking system rejected the request. This is final. Later calls under the same intent return it again.
+    /// The booking system rejected the request. This is final. Later calls under the same intent
+    /// return it again.
     #[error("{}{}", prefix(intent), describe(problem))]
     Rejected {
         /// The name that you passed, or `None` for operations without an intent.
@@ -17,9 +18,11 @@ pub enum Error {
         /// Number of HTTP requests that the call sent.
         attempts: u32,
     },
-    /// The server refused the request or the token. Correct it and call again under the same intent; the key is kept.
+    /// The server refused the request or the token. Correct it and call again under the same
+    /// intent; the key is kept.
     ///
-    /// If an earlier attempt got no final response, it may have booked. The intent then accepts only the same request.
+    /// If an earlier attempt got no final response, it may have booked. The intent then accepts
+    /// only the same request.
     /// Correct the token, or call [`Client::look_up`](crate::Client::look_up).
     #[error("{}{}", prefix(intent), describe(problem))]
     NeedsCorrection {
@@ -30,7 +33,8 @@ pub enum Error {
         /// Number of HTTP requests that the call sent.
         attempts: u32,
     },
-    /// The key or the reference belongs to a different request. This is a bug in your program. Do not work around it with a new one.
+    /// The key or the reference belongs to a different request. This is a bug in your program. Do
+    /// not work around it with a new one.
     #[error("{}{}", prefix(intent), describe(problem))]
     KeyReused {
         /// The name that you passed, or `None` for operations without an intent.
@@ -40,7 +44,8 @@ pub enum Error {
         /// Number of HTTP requests that the call sent.
         attempts: u32,
     },
-    /// The request may or may not have been booked. Make the same call again later, never under a new intent.
+    /// The request may or may not have been booked. Make the same call again later, never under a
+    /// new intent.
     #[error("{}the outcome is unknown: {reason}", prefix(intent))]
     OutcomeUnknown {
         /// The name that you passed, or `None` for operations without an intent.
@@ -53,14 +58,19 @@ pub enum Error {
         attempts: u32,
     },
     /// This intent was started with another request, which may have been booked. Nothing was sent.
-    #[error("intent {intent:?}: this intent was started with another request, which may have been booked; repeat that request")]
+    #[error(
+        "intent {intent:?}: this intent was started with another request, which may have been \
+         booked; repeat that request"
+    )]
     IntentMismatch {
         /// The name that you passed.
         intent: String,
     },
-    /// The store failed, or it holds something else than a valid record of this intent ([`InvalidData`]).
+    /// The store failed, or it holds something else than a valid record of this intent
+    /// ([`InvalidData`]).
     ///
-    /// The request may have been sent. Repair the store, then make the same call again, never under a new intent.
+    /// The request may have been sent. Repair the store, then make the same call again, never under
+    /// a new intent.
     /// Do not delete a damaged record: it holds the key.
     ///
     /// [`InvalidData`]: std::io::ErrorKind::InvalidData
@@ -79,7 +89,8 @@ pub enum Error {
         /// The valid values, and the invalid one unless it is a token.
         wanted: String,
     },
-    /// The request could not be built, for instance because `if_match` is not a valid header value. Nothing was sent.
+    /// The request could not be built, for instance because `if_match` is not a valid header value.
+    /// Nothing was sent.
     #[error("the request is invalid and was not sent")]
     Request(#[from] reqwest::Error),
 }
@@ -89,9 +100,14 @@ impl Error {
     #[must_use]
     pub fn problem(&self) -> Option<&Problem> {
         match self {
-            Self::Rejected { problem, .. } | Self::NeedsCorrection { problem, .. } | Self::KeyReused { problem, .. } => Some(problem),
+            Self::Rejected { problem, .. }
+            | Self::NeedsCorrection { problem, .. }
+            | Self::KeyReused { problem, .. } => Some(problem),
             Self::OutcomeUnknown { problem, .. } => problem.as_deref(),
-            Self::IntentMismatch { .. } | Self::Store { .. } | Self::Setting { .. } | Self::Request(_) => None,
+            Self::IntentMismatch { .. }
+            | Self::Store { .. }
+            | Self::Setting { .. }
+            | Self::Request(_) => None,
         }
     }
 
@@ -147,7 +163,8 @@ impl Error {
     /// With [`Error::OutcomeUnknown`]: the address that shows what was booked, if it is known.
     #[must_use]
     pub fn location(&self) -> Option<&str> {
-        // The variant has no field for it, so that programs which name all its fields still compile.
+        // The variant has no field for it, so that programs which name all its fields still
+        // compile.
         let Self::OutcomeUnknown { reason, .. } = self else { return None };
         reason.rsplit_once(SEE).map(|(_, location)| location)
     }
@@ -167,7 +184,10 @@ impl Error {
             | Self::NeedsCorrection { attempts, .. }
             | Self::KeyReused { attempts, .. }
             | Self::OutcomeUnknown { attempts, .. } => *attempts,
-            Self::IntentMismatch { .. } | Self::Store { .. } | Self::Setting { .. } | Self::Request(_) => 0,
+            Self::IntentMismatch { .. }
+            | Self::Store { .. }
+            | Self::Setting { .. }
+            | Self::Request(_) => 0,
         }
     }
 }
@@ -188,15 +208,20 @@ fn describe(problem: &Problem) -> String {
 }
 
 fn fields(problem: &Problem) -> Vec<(String, String)> {
-    let name = |pointer: &str| pointer.strip_prefix('/').unwrap_or(pointer).replace("~1", "/").replace("~0", "~");
+    let name = |pointer: &str| {
+        pointer.strip_prefix('/').unwrap_or(pointer).replace("~1", "/").replace("~0", "~")
+    };
     problem.errors.iter().map(|error| (name(&error.pointer), error.detail.clone())).collect()
 }
 
 /// The error for a final response that is no success.
 pub(crate) fn refusal(problem: Box<Problem>, attempts: u32) -> Error {
     match problem.retry {
-        // As `Rejected`, a shop would call an order refused although its reference has a reservation.
-        Retry::Never if problem.code != "reference-reused" => Error::Rejected { intent: None, problem, attempts },
+        // As `Rejected`, a shop would call an order refused although its reference has a
+        // reservation.
+        Retry::Never if problem.code != "reference-reused" => {
+            Error::Rejected { intent: None, problem, attempts }
+        }
         Retry::Corrected => Error::NeedsCorrection { intent: None, problem, attempts },
         _ => Error::KeyReused { intent: None, problem, attempts },
     }

@@ -29,29 +29,50 @@ impl FileStore {
     /// # Errors
     /// If the folder cannot be created or read.
     pub fn new(folder: impl Into<PathBuf>) -> io::Result<Self> {
-        let folder = std::path::absolute(folder.into())?; // the program may change its working directory
+        // the program may change its working directory
+        let folder = std::path::absolute(folder.into())?;
         create(&folder)?;
         remove_leftovers(&folder)?;
         Ok(Self { folder })
     }
 
     fn path(&self, digest: &str, number: u32) -> PathBuf {
-        self.folder.join(if number == 0 { format!("{digest}.json") } else { format!("{digest}.{number}.json") })
+        self.folder.join(if number == 0 {
+            format!("{digest}.json")
+        } else {
+            format!("{digest}.{number}.json")
+        })
     }
 
-    /// A digest is short enough for any file system, and safe on those that ignore upper and lower case.
+    /// A digest is short enough for any file system, and safe on those that ignore upper and lower
+    /// case.
     ///
     /// The path of a damaged file leads to that file, because `unfinished` may list it.
     fn digest(&self, intent: &str) -> String {
-        let listed = Path::new(intent).strip_prefix(&self.folder).ok().and_then(|name| own_file(name.to_str()?, "json"));
-        listed.map_or_else(|| Sha256::digest(intent).iter().map(|byte| format!("{byte:02x}")).collect(), str::to_owned)
+        let listed = Path::new(intent)
+            .strip_prefix(&self.folder)
+            .ok()
+            .and_then(|name| own_file(name.to_str()?, "json"));
+        listed.map_or_else(
+            || Sha256::digest(intent).iter().map(|byte| format!("{byte:02x}")).collect(),
+            str::to_owned,
+        )
     }
 
     /// Returns the name of the intent, and its record unless it is damaged.
     fn look(&self, path: &Path) -> (String, Option<IntentRecord>) {
-        let value: Value = fs::read(path).ok().and_then(|content| serde_json::from_slice(&content).ok()).unwrap_or_default();
-        let is_own = |intent: &&str| path.file_name().is_some_and(|name| name.to_string_lossy().starts_with(&self.digest(intent)));
-        let name = value["intent"].as_str().filter(is_own).map_or_else(|| path.display().to_string(), str::to_owned);
+        let value: Value = fs::read(path)
+            .ok()
+            .and_then(|content| serde_json::from_slice(&content).ok())
+            .unwrap_or_default();
+        let is_own = |intent: &&str| {
+            path.file_name()
+                .is_some_and(|name| name.to_string_lossy().starts_with(&self.digest(intent)))
+        };
+        let name = value["intent"]
+            .as_str()
+            .filter(is_own)
+            .map_or_else(|| path.display().to_string(), str::to_owned);
         let record = read(path, &name).ok();
         (name, record)
     }
@@ -67,13 +88,18 @@ impl FileStore {
     /// Returns false if another process was faster.
     fn add(&self, digest: &str, number: u32, record: &IntentRecord) -> io::Result<bool> {
         let temporary = self.folder.join(format!("{digest}.{}.tmp", uuid::Uuid::new_v4()));
-        let linked = write(&temporary, record).and_then(|()| match fs::hard_link(&temporary, self.path(digest, number)) {
-            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
-            Err(error) if lacks_links(&error) => {
-                let message = format!("the file system of {} has no hard links; choose a folder on another disk", self.folder.display());
-                Err(io::Error::new(error.kind(), message))
+        let linked = write(&temporary, record).and_then(|()| {
+            match fs::hard_link(&temporary, self.path(digest, number)) {
+                Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Ok(false),
+                Err(error) if lacks_links(&error) => {
+                    let message = format!(
+                        "the file system of {} has no hard links; choose a folder on another disk",
+                        self.folder.display()
+                    );
+                    Err(io::Error::new(error.kind(), message))
+                }
+                linked => linked.map(|()| true),
             }
-            linked => linked.map(|()| true),
         });
         let removed = fs::remove_file(&temporary);
         let added = linked?; // report the first error, not that of the removal
@@ -112,36 +138,48 @@ impl IntentStore for FileStore {
         unless_missing(read(&self.path(&digest, self.last(&digest)?), intent))
     }
 
-    /// Lists damaged records too, after the others. A file that does not name its own intent is listed by its path.
+    /// Lists damaged records too, after the others. A file that does not name its own intent is
+    /// listed by its path.
     fn unfinished(&self) -> io::Result<Vec<String>> {
         let mut digests = BTreeSet::new();
         for entry in fs::read_dir(&self.folder)? {
             let name = entry?.file_name().into_string().unwrap_or_default();
             digests.extend(own_file(&name, "json").map(str::to_owned));
         }
-        let found = digests.iter().map(|digest| Ok(self.look(&self.path(digest, self.last(digest)?))));
+        let found =
+            digests.iter().map(|digest| Ok(self.look(&self.path(digest, self.last(digest)?))));
         let mut open = found.collect::<io::Result<Vec<(String, Option<IntentRecord>)>>>()?;
-        open.retain(|(_, record)| record.as_ref().is_none_or(|record| record.state != State::Final));
-        open.sort_by_key(|(_, record)| record.as_ref().map_or(u64::MAX, |record| record.created_at_ms));
+        open.retain(|(_, record)| {
+            record.as_ref().is_none_or(|record| record.state != State::Final)
+        });
+        open.sort_by_key(|(_, record)| {
+            record.as_ref().map_or(u64::MAX, |record| record.created_at_ms)
+        });
         Ok(open.into_iter().map(|(name, _)| name).collect())
     }
 }
 
-/// Returns the digest if the name is one of ours: `DIGEST.json`, `DIGEST.1.json` or `DIGEST.RANDOM.tmp`.
+/// Returns the digest if the name is one of ours: `DIGEST.json`, `DIGEST.1.json` or
+/// `DIGEST.RANDOM.tmp`.
 fn own_file<'a>(name: &'a str, extension: &str) -> Option<&'a str> {
     let (digest, rest) = name.split_once('.')?;
-    let is_digest = digest.len() == 64 && digest.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
+    let is_digest =
+        digest.len() == 64 && digest.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'a'..=b'f'));
     (is_digest && rest.rsplit('.').next() == Some(extension)).then_some(digest)
 }
 
 /// What file systems without hard links respond.
 fn lacks_links(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::PermissionDenied | io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput)
+    matches!(
+        error.kind(),
+        io::ErrorKind::PermissionDenied | io::ErrorKind::Unsupported | io::ErrorKind::InvalidInput
+    )
 }
 
 fn read(path: &Path, intent: &str) -> io::Result<IntentRecord> {
     let content = fs::read(path)?;
-    let record = serde_json::from_slice(&content).map_err(damaged).and_then(|record| check(intent, record));
+    let record =
+        serde_json::from_slice(&content).map_err(damaged).and_then(|record| check(intent, record));
     record.map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
 }
 
@@ -175,7 +213,8 @@ fn create(folder: &Path) -> io::Result<()> {
     sync(parent)
 }
 
-/// Removes temporary files of processes that were killed while writing. Young files may still be in use.
+/// Removes temporary files of processes that were killed while writing. Young files may still be in
+/// use.
 fn remove_leftovers(folder: &Path) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
@@ -183,7 +222,11 @@ fn remove_leftovers(folder: &Path) -> io::Result<()> {
             continue;
         }
         // Ignore errors: another process may have removed the file first.
-        let age = entry.metadata().and_then(|file| file.modified()).ok().and_then(|written| written.elapsed().ok());
+        let age = entry
+            .metadata()
+            .and_then(|file| file.modified())
+            .ok()
+            .and_then(|written| written.elapsed().ok());
         if age.is_some_and(|age| age > LEFTOVER_AFTER) {
             let _ = fs::remove_file(entry.path());
         }

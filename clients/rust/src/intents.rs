@@ -8,7 +8,9 @@ use sha2::{Digest as _, Sha256};
 
 use crate::call::{Call, Outgoing, request, unknown};
 use crate::client::finish;
-use crate::outcome::{ask_for_key, find_by_reference, find_outcome, knows, path_to_look_at, read_outcome};
+use crate::outcome::{
+    ask_for_key, find_by_reference, find_outcome, knows, path_to_look_at, read_outcome,
+};
 use crate::record::check;
 use crate::request::{is_same, reference, with_reference};
 use crate::response::{Failure, Inconclusive};
@@ -30,10 +32,19 @@ struct Task<'a> {
 
 impl Client {
     /// Sends the request under the intent's key until its outcome is final.
-    pub(crate) async fn begin(&self, intent: &str, method: &str, path: String, wanted: SavedRequest) -> Result<Answer, Error> {
+    pub(crate) async fn begin(
+        &self,
+        intent: &str,
+        method: &str,
+        path: String,
+        wanted: SavedRequest,
+    ) -> Result<Answer, Error> {
         if intent.is_empty() {
             // An order without a number would share its booking with the next one.
-            return Err(Error::Setting { name: "intent", wanted: "a text, such as \"order-17\", not \"\"".to_owned() });
+            return Err(Error::Setting {
+                name: "intent",
+                wanted: "a text, such as \"order-17\", not \"\"".to_owned(),
+            });
         }
         let unsent = IntentRecord::from(Record {
             intent: intent.to_owned(),
@@ -50,7 +61,10 @@ impl Client {
         request(&self.settings, &Outgoing::keyed(&unsent, None), self.settings.attempt_timeout)?;
         let mut call = None;
         let mut facts = self.server.remembered();
-        if facts.is_none() && self.store.is_earlier_store() && matches!(self.store.find_intent(intent), Ok(None)) {
+        if facts.is_none()
+            && self.store.is_earlier_store()
+            && matches!(self.store.find_intent(intent), Ok(None))
+        {
             // Such a store may never update the time of a record, so `begin` must get it.
             let mut asking = Call::new(&self.settings)?;
             while facts.is_none() {
@@ -61,8 +75,10 @@ impl Client {
             }
             call = Some(asking);
         }
-        let begun = facts.map_or_else(|| unsent.clone(), |facts| self.opened(&unsent, &wanted, facts));
-        // The key must be durable before the first attempt, so that a retry after a crash uses the same one.
+        let begun =
+            facts.map_or_else(|| unsent.clone(), |facts| self.opened(&unsent, &wanted, facts));
+        // The key must be durable before the first attempt, so that a retry after a crash uses the
+        // same one.
         let record = self.checked(intent, self.store.begin_intent(&begun))?;
         if (&record.method, &record.path) != (&begun.method, &begun.path) {
             return Err(Error::IntentMismatch { intent: intent.to_owned() });
@@ -87,7 +103,9 @@ impl Client {
         if let Some(answer) = record.record.answer {
             return finish(answer, false, 0);
         }
-        let call = call.map_or_else(|| Call::new(&self.settings), Ok).map_err(|error| self.located(error, &record))?;
+        let call = call
+            .map_or_else(|| Call::new(&self.settings), Ok)
+            .map_err(|error| self.located(error, &record))?;
         self.expect_policy(&record);
         let is_fresh = ready.is_some() || record.state == State::Correctable;
         let mut task = Task { call, record, wanted, ready, is_fresh, prefer };
@@ -99,7 +117,11 @@ impl Client {
                     Err(error) => self.located(error, &task.record),
                 },
             };
-            return if matches!(error, Error::OutcomeUnknown { .. }) { self.stored_or(&task, error) } else { Err(error) };
+            return if matches!(error, Error::OutcomeUnknown { .. }) {
+                self.stored_or(&task, error)
+            } else {
+                Err(error)
+            };
         }
     }
 
@@ -115,7 +137,9 @@ impl Client {
         let answer = loop {
             match self.ask_once(&mut call, &record).await {
                 Ok(answer) => break answer,
-                Err(failure) => call.pause(failure).await.map_err(|error| self.located(error, &record))?,
+                Err(failure) => {
+                    call.pause(failure).await.map_err(|error| self.located(error, &record))?
+                }
             }
         };
         record.state = if answer.is_some() { State::Final } else { State::Correctable };
@@ -132,7 +156,11 @@ impl Client {
         }
     }
 
-    async fn ask_once(&self, call: &mut Call<'_>, record: &IntentRecord) -> Result<Option<SavedAnswer>, Failure> {
+    async fn ask_once(
+        &self,
+        call: &mut Call<'_>,
+        record: &IntentRecord,
+    ) -> Result<Option<SavedAnswer>, Failure> {
         let facts = self.server.ask(call).await?;
         let found = find_outcome(call, record, facts).await?;
         if found.is_none() && is_old(record, facts, self.settings.keep_for) {
@@ -150,7 +178,11 @@ impl Client {
                 return Ok(self.conclude(task, answer, false)?);
             }
             if !facts.is_recent() {
-                return Err(Inconclusive::new("the machine slept, or waited long for the store", None).into());
+                return Err(Inconclusive::new(
+                    "the machine slept, or waited long for the store",
+                    None,
+                )
+                .into());
             }
         }
         let mut outgoing = Outgoing::keyed(&task.record, task.prefer.take());
@@ -167,7 +199,11 @@ impl Client {
     }
 
     /// Makes the record ready for an attempt. Returns the final response instead if there is one.
-    async fn prepare(&self, task: &mut Task<'_>, facts: Facts) -> Result<Option<SavedAnswer>, Failure> {
+    async fn prepare(
+        &self,
+        task: &mut Task<'_>,
+        facts: Facts,
+    ) -> Result<Option<SavedAnswer>, Failure> {
         let Task { call, record, wanted, .. } = task;
         let mut ready = record.clone();
         if !is_unsent(record) && is_old(record, facts, self.settings.keep_for) {
@@ -182,8 +218,13 @@ impl Client {
                     ready.created_at_ms = facts.now_ms;
                     (ready.token, ready.witness) = self.identity();
                 }
-                Some(key) if key.state == "completed" && key.reservation_id.is_some() && record.method == "POST" => {
-                    // A retry would get the same response, but the key may expire before it arrives.
+                Some(key)
+                    if key.state == "completed"
+                        && key.reservation_id.is_some()
+                        && record.method == "POST" =>
+                {
+                    // A retry would get the same response, but the key may expire before it
+                    // arrives.
                     let found = read_outcome(call, record, key).await?;
                     if found.status < 400 {
                         return Ok(Some(found));
@@ -206,7 +247,8 @@ impl Client {
             return opened;
         }
         // The server may have gone back to a release that does not know the reference.
-        let is_unknown = !facts.has_references && reference(&record.request) == Some(&record.intent);
+        let is_unknown =
+            !facts.has_references && reference(&record.request) == Some(&record.intent);
         opened.state = State::Open;
         (opened.token, opened.witness) = self.identity();
         if is_unsent(record) {
@@ -222,16 +264,25 @@ impl Client {
     /// Shows later whether the server and the account are still the same.
     fn identity(&self) -> (Option<Option<String>>, Option<String>) {
         let witness = self.witness.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let fingerprint = |token: &String| Sha256::digest(token).iter().take(4).map(|byte| format!("{byte:02x}")).collect();
+        let fingerprint = |token: &String| {
+            Sha256::digest(token).iter().take(4).map(|byte| format!("{byte:02x}")).collect()
+        };
         (Some(self.settings.token.as_ref().map(fingerprint)), witness)
     }
 
-    /// Fails if the request may have been carried out although the server knows neither its key nor a reservation.
-    async fn check_is_safe(&self, call: &mut Call<'_>, record: &IntentRecord, facts: Facts) -> Result<(), Failure> {
+    /// Fails if the request may have been carried out although the server knows neither its key nor
+    /// a reservation.
+    async fn check_is_safe(
+        &self,
+        call: &mut Call<'_>,
+        record: &IntentRecord,
+        facts: Facts,
+    ) -> Result<(), Failure> {
         if record.state == State::Correctable && !record.lost {
             return Ok(()); // every attempt was refused
         }
-        let is_findable = facts.has_references && reference(&record.request) == Some(&record.intent);
+        let is_findable =
+            facts.has_references && reference(&record.request) == Some(&record.intent);
         let is_same_account = match &record.witness {
             Some(witness) if is_findable => knows(call, witness).await?,
             _ => record.token == self.identity().0,
@@ -241,7 +292,9 @@ impl Client {
             (true, false) => "the server was restored, or the token belongs to another account",
             (false, _) => "the request carried no reference",
         };
-        let reason = format!("the server no longer knows the key, and {reason}; check whether this was booked");
+        let reason = format!(
+            "the server no longer knows the key, and {reason}; check whether this was booked"
+        );
         Err(unknown(reason, call.attempts).into())
     }
 
@@ -254,7 +307,8 @@ impl Client {
         let is_ours = reference(&task.record.request) == Some(&task.record.intent);
         if is_ours && matches!(&error.fields()[..], [(name, _)] if name == "client_reference") {
             if !task.is_fresh {
-                // An earlier attempt may have booked, but this server cannot take its request again.
+                // An earlier attempt may have booked, but this server cannot take its request
+                // again.
                 match ask_for_key(&mut task.call, &task.record).await? {
                     Some(key) if key.state == "completed" => {
                         let answer = read_outcome(&mut task.call, &task.record, key).await?;
@@ -270,12 +324,17 @@ impl Client {
                 task.record = self.save(&task.record)?;
             }
             let reason = "an older server does not know client_reference";
-            return Err(Inconclusive { problem: error.problem().cloned().map(Box::new), ..Inconclusive::new(reason, None) }.into());
+            return Err(Inconclusive {
+                problem: error.problem().cloned().map(Box::new),
+                ..Inconclusive::new(reason, None)
+            }
+            .into());
         }
         let mut record = task.record.clone();
         match &error {
             Error::Rejected { problem, .. } if problem.code == "answer-erased" => {
-                // The request was carried out. Later, a person's data was removed from the response.
+                // The request was carried out. Later, a person's data was removed from the
+                // response.
                 let facts = self.server.ask(&task.call).await?;
                 return match find_outcome(&mut task.call, &task.record, facts).await? {
                     Some(answer) => Ok(self.conclude(task, answer, true)?),
@@ -284,7 +343,11 @@ impl Client {
             }
             Error::Rejected { problem, .. } => {
                 let body = serde_json::to_value(problem).unwrap_or(Value::Null);
-                return Ok(self.conclude(task, SavedAnswer { status: problem.status, etag: None, body }, false)?);
+                return Ok(self.conclude(
+                    task,
+                    SavedAnswer { status: problem.status, etag: None, body },
+                    false,
+                )?);
             }
             // After a correction, the version before it may own the key, so restore that one.
             Error::KeyReused { .. } => {
@@ -301,7 +364,12 @@ impl Client {
     }
 
     /// Stores the final response, unless another call was faster.
-    fn conclude(&self, task: &Task<'_>, answer: SavedAnswer, replayed: bool) -> Result<Answer, Error> {
+    fn conclude(
+        &self,
+        task: &Task<'_>,
+        answer: SavedAnswer,
+        replayed: bool,
+    ) -> Result<Answer, Error> {
         self.remember(&answer);
         let mut done = task.record.clone();
         (done.state, done.answer) = (State::Final, Some(answer.clone()));
@@ -310,13 +378,19 @@ impl Client {
         finish(stored.answer.unwrap_or(answer), replayed, task.call.attempts)
     }
 
-    /// Returns the final response if another call has stored one meanwhile, and the error otherwise.
+    /// Returns the final response if another call has stored one meanwhile, and the error
+    /// otherwise.
     fn stored_or(&self, task: &Task<'_>, error: Error) -> Result<Answer, Error> {
         let stored = self.checked(&task.record.intent, self.store.begin_intent(&task.record))?;
         self.finish_stored(task, stored, error)
     }
 
-    fn finish_stored(&self, task: &Task<'_>, stored: IntentRecord, error: Error) -> Result<Answer, Error> {
+    fn finish_stored(
+        &self,
+        task: &Task<'_>,
+        stored: IntentRecord,
+        error: Error,
+    ) -> Result<Answer, Error> {
         if stored.answer.is_none() {
             return Err(error);
         }
@@ -328,17 +402,25 @@ impl Client {
     pub(crate) fn remember(&self, answer: &SavedAnswer) {
         let member = |name| answer.body.get(name).and_then(Value::as_str);
         if matches!(member("status"), Some("confirmed" | "cancelled")) {
-            *self.witness.lock().unwrap_or_else(PoisonError::into_inner) = member("id").map(str::to_owned);
+            *self.witness.lock().unwrap_or_else(PoisonError::into_inner) =
+                member("id").map(str::to_owned);
         }
     }
 
-    /// Returns the record that is now stored. It is another one if another call has stored the final response.
+    /// Returns the record that is now stored. It is another one if another call has stored the
+    /// final response.
     fn save(&self, record: &IntentRecord) -> Result<IntentRecord, Error> {
         self.checked(&record.intent, self.store.save_intent(record))
     }
 
-    pub(crate) fn checked(&self, intent: &str, found: io::Result<IntentRecord>) -> Result<IntentRecord, Error> {
-        found.and_then(|record| check(intent, record)).map_err(|source| Error::Store { intent: intent.to_owned(), source })
+    pub(crate) fn checked(
+        &self,
+        intent: &str,
+        found: io::Result<IntentRecord>,
+    ) -> Result<IntentRecord, Error> {
+        found
+            .and_then(|record| check(intent, record))
+            .map_err(|source| Error::Store { intent: intent.to_owned(), source })
     }
 
     fn located(&self, error: Error, record: &Record) -> Error {

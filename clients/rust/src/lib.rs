@@ -18,7 +18,10 @@ pub use self::{
     client::{Answer, Client},
     error::Error,
     file_store::FileStore,
-    models::{ChangeReservation, Contact, Extras, FieldError, NewReservation, Problem, Reservation, Retry, Status},
+    models::{
+        ChangeReservation, Contact, Extras, FieldError, NewReservation, Problem, Reservation,
+        Retry, Status,
+    },
     record::{IntentRecord, Record, SavedAnswer, SavedRequest, State},
     store::{IntentStore, MemoryStore, Store},
 };

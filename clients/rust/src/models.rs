@@ -1,4 +1,5 @@
-//! Requests and responses of the API. A test compares these types with those generated from openapi.yaml.
+//! Requests and responses of the API. A test compares these types with those generated from
+//! openapi.yaml.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +26,8 @@ pub struct NewReservation {
     pub note: Option<String>,
 }
 
-/// The contact and the metadata of a reservation. No change alters them. Begin with [`Extras::default`], which has neither.
+/// The contact and the metadata of a reservation. No change alters them. Begin with
+/// [`Extras::default`], which has neither.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(default)]
 #[non_exhaustive]
@@ -56,7 +58,8 @@ impl Contact {
     }
 }
 
-/// The body of a change request. `None` leaves a member as it is. `Some(None)` clears an optional member.
+/// The body of a change request. `None` leaves a member as it is. `Some(None)` clears an optional
+/// member.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct ChangeReservation {
     /// At least 1.
@@ -84,7 +87,8 @@ pub enum Status {
     Confirmed,
     /// The booking system rejected it. This is final.
     Rejected,
-    /// The booking system had no such booking when the server looked. Send the same request again under the same key.
+    /// The booking system had no such booking when the server looked. Send the same request again
+    /// under the same key.
     Released,
     /// It was booked and then cancelled.
     Cancelled,
@@ -107,7 +111,8 @@ pub struct Reservation {
     /// As requested.
     pub reserved_by: String,
     /// Start of the reserved period.
-    #[serde(deserialize_with = "Option::deserialize")] // without this, serde would accept an absent member
+    #[serde(deserialize_with = "Option::deserialize")]
+    // without this, serde would accept an absent member
     pub starts_at: Option<String>,
     /// End of the reserved period.
     #[serde(deserialize_with = "Option::deserialize")]
@@ -180,7 +185,8 @@ pub struct FieldError {
     pub detail: String,
 }
 
-/// The body of an error response (RFC 9457). Programs decide by `retry` and `code`, never by the texts.
+/// The body of an error response (RFC 9457). Programs decide by `retry` and `code`, never by the
+/// texts.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Problem {
     /// URI of a page that explains the problem.
@@ -190,8 +196,10 @@ pub struct Problem {
     /// HTTP status, 400 to 599.
     #[serde(deserialize_with = "error_status")]
     pub status: u16,
-    /// Explains this occurrence. If the booking system said why it refused, that follows in a second line: `sold_out: No room left`.
-    #[serde(flatten, with = "Explanation")] // without fields for it, so that programs which name all fields still compile
+    /// Explains this occurrence. If the booking system said why it refused, that follows in a
+    /// second line: `sold_out: No room left`.
+    #[serde(flatten, with = "Explanation")]
+    // without fields for it, so that programs which name all fields still compile
     pub detail: String,
     /// Identifies the problem, such as `booking-rejected`.
     pub code: String,
@@ -220,11 +228,14 @@ struct Explanation {
 
 impl Explanation {
     fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
-        let Self { detail, reason, reason_text } = <Self as Deserialize>::deserialize(deserializer)?;
+        let Self { detail, reason, reason_text } =
+            <Self as Deserialize>::deserialize(deserializer)?;
         Ok(match (reason, reason_text) {
             (None, None) => detail,
             (Some(reason), None) => format!("{detail}\n{reason}"),
-            (reason, Some(text)) => format!("{detail}\n{}: {text}", reason.as_deref().unwrap_or("other")),
+            (reason, Some(text)) => {
+                format!("{detail}\n{}: {text}", reason.as_deref().unwrap_or("other"))
+            }
         })
     }
 
@@ -235,7 +246,8 @@ impl Explanation {
     }
 }
 
-/// Splits [`Problem::detail`] into the server's explanation, the reason of the booking system and its own words for it.
+/// Splits [`Problem::detail`] into the server's explanation, the reason of the booking system and
+/// its own words for it.
 pub(crate) fn explain(detail: &str) -> (&str, Option<&str>, Option<&str>) {
     let Some((detail, refusal)) = detail.rsplit_once('\n') else { return (detail, None, None) };
     match refusal.split_once(": ") {
@@ -250,5 +262,9 @@ fn not_null<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>
 
 fn error_status<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u16, D::Error> {
     let status = u16::deserialize(deserializer)?;
-    if (400..=599).contains(&status) { Ok(status) } else { Err(serde::de::Error::custom("not the status of an error")) }
+    if (400..=599).contains(&status) {
+        Ok(status)
+    } else {
+        Err(serde::de::Error::custom("not the status of an error"))
+    }
 }

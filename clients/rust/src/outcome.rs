@@ -12,7 +12,8 @@ use crate::response::{Failure, Success};
 use crate::server::{CLOCKS_DIFFER_MS, Facts};
 use crate::{Error, Problem, Record, Retry, SavedAnswer};
 
-/// Escapes the same characters as the other helpers, because records hold the path and all helpers read them.
+/// Escapes the same characters as the other helpers, because records hold the path and all helpers
+/// read them.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 pub(crate) fn reservation_path(id: &str) -> String {
@@ -32,10 +33,17 @@ pub(crate) fn path_to_look_at(record: &Record) -> String {
 }
 
 /// What the server knows about the key of an intent, or `None` if it does not know the key.
-pub(crate) async fn ask_for_key(call: &mut Call<'_>, record: &Record) -> Result<Option<KeyStatus>, Failure> {
+pub(crate) async fn ask_for_key(
+    call: &mut Call<'_>,
+    record: &Record,
+) -> Result<Option<KeyStatus>, Failure> {
     let operation = if record.method == "POST" { "createReservation" } else { "changeReservation" };
-    let path = format!("/idempotency-keys/{}?operation={operation}", utf8_percent_encode(&record.key, RESERVED));
-    let found = unless_not_found(call.get(path, |body| KeyStatus::deserialize(body).is_ok()).await)?;
+    let path = format!(
+        "/idempotency-keys/{}?operation={operation}",
+        utf8_percent_encode(&record.key, RESERVED)
+    );
+    let found =
+        unless_not_found(call.get(path, |body| KeyStatus::deserialize(body).is_ok()).await)?;
     let key = found.and_then(|found| KeyStatus::deserialize(found.answer.body).ok());
     if key.as_ref().is_some_and(|key| key.operation != operation) {
         return Err(unknown("the server showed another key", call.attempts).into());
@@ -43,38 +51,66 @@ pub(crate) async fn ask_for_key(call: &mut Call<'_>, record: &Record) -> Result<
     Ok(key)
 }
 
-/// Reads the outcome of a key that the server knows. Fails with [`Error::OutcomeUnknown`] if it is still open.
-pub(crate) async fn read_outcome(call: &mut Call<'_>, record: &Record, key: KeyStatus) -> Result<SavedAnswer, Failure> {
+/// Reads the outcome of a key that the server knows. Fails with [`Error::OutcomeUnknown`] if it is
+/// still open.
+pub(crate) async fn read_outcome(
+    call: &mut Call<'_>,
+    record: &Record,
+    key: KeyStatus,
+) -> Result<SavedAnswer, Failure> {
     match key.reservation_id.filter(|_| key.state == "completed") {
         Some(id) => read_reservation(call, record, &id).await,
-        None => Err(unknown(format!("the key is {}; make the same call again later", key.state), call.attempts).into()),
+        None => Err(unknown(
+            format!("the key is {}; make the same call again later", key.state),
+            call.attempts,
+        )
+        .into()),
     }
 }
 
 /// Finds the reservation of an intent whose key the server does not know.
-pub(crate) async fn find_by_reference(call: &mut Call<'_>, record: &Record, facts: Facts) -> Result<Option<SavedAnswer>, Failure> {
+pub(crate) async fn find_by_reference(
+    call: &mut Call<'_>,
+    record: &Record,
+    facts: Facts,
+) -> Result<Option<SavedAnswer>, Failure> {
     // Another reference may belong to many reservations.
     if !facts.has_references || reference(&record.request) != Some(&record.intent) {
         return Ok(None);
     }
     let path = format!("{}&limit=2", path_to_look_at(record));
     let found = call.get(path, |body| ReservationList::deserialize(body).is_ok()).await?;
-    let mut items = ReservationList::deserialize(found.answer.body).map(|list| list.items).unwrap_or_default();
+    let mut items =
+        ReservationList::deserialize(found.answer.body).map(|list| list.items).unwrap_or_default();
     // The same order number may have been used before, perhaps last year.
     items.retain(|reservation| {
-        let created = DateTime::parse_from_rfc3339(&reservation.created_at).map_or(0, |created| created.timestamp_millis());
+        let created = DateTime::parse_from_rfc3339(&reservation.created_at)
+            .map_or(0, |created| created.timestamp_millis());
         u64::try_from(created).unwrap_or(0) >= record.created_at_ms.saturating_sub(CLOCKS_DIFFER_MS)
     });
     match &items[..] {
         [] => Ok(None),
         [reservation] => read_reservation(call, record, &reservation.id).await.map(Some),
-        _ => Err(unknown("several reservations have this intent as their reference", call.attempts).into()),
+        _ => {
+            Err(unknown("several reservations have this intent as their reference", call.attempts)
+                .into())
+        }
     }
 }
 
-async fn read_reservation(call: &mut Call<'_>, record: &Record, id: &str) -> Result<SavedAnswer, Failure> {
+async fn read_reservation(
+    call: &mut Call<'_>,
+    record: &Record,
+    id: &str,
+) -> Result<SavedAnswer, Failure> {
     let read = match call.get(reservation_path(id), is_reservation).await {
-        Err(Failure::Final(error)) => return Err(unknown(format!("reservation {id} cannot be read: {error}"), call.attempts).into()),
+        Err(Failure::Final(error)) => {
+            return Err(unknown(
+                format!("reservation {id} cannot be read: {error}"),
+                call.attempts,
+            )
+            .into());
+        }
         read => read?.answer,
     };
     let status = read.body.get("status").and_then(Value::as_str);
@@ -85,13 +121,25 @@ async fn read_reservation(call: &mut Call<'_>, record: &Record, id: &str) -> Res
     } else if matches!(status, Some("confirmed" | "cancelled")) {
         return Ok(SavedAnswer { status: 201, ..read });
     } else if status == Some("rejected") {
-        return Ok(SavedAnswer { status: 422, etag: None, body: serde_json::to_value(rejected(id)).unwrap_or_default() });
+        return Ok(SavedAnswer {
+            status: 422,
+            etag: None,
+            body: serde_json::to_value(rejected(id)).unwrap_or_default(),
+        });
     }
-    Err(unknown(format!("reservation {id} does not show whether the request took effect; check it"), call.attempts).into())
+    Err(unknown(
+        format!("reservation {id} does not show whether the request took effect; check it"),
+        call.attempts,
+    )
+    .into())
 }
 
 /// Returns the outcome, or `None` if the server knows neither the key nor a reservation.
-pub(crate) async fn find_outcome(call: &mut Call<'_>, record: &Record, facts: Facts) -> Result<Option<SavedAnswer>, Failure> {
+pub(crate) async fn find_outcome(
+    call: &mut Call<'_>,
+    record: &Record,
+    facts: Facts,
+) -> Result<Option<SavedAnswer>, Failure> {
     match ask_for_key(call, record).await? {
         Some(key) => read_outcome(call, record, key).await.map(Some),
         None => find_by_reference(call, record, facts).await,
@@ -105,7 +153,11 @@ pub(crate) async fn knows(call: &mut Call<'_>, id: &str) -> Result<bool, Failure
 
 fn unless_not_found(result: Result<Success, Failure>) -> Result<Option<Success>, Failure> {
     match result {
-        Err(Failure::Final(Error::NeedsCorrection { problem, .. })) if problem.code == "not-found" => Ok(None),
+        Err(Failure::Final(Error::NeedsCorrection { problem, .. }))
+            if problem.code == "not-found" =>
+        {
+            Ok(None)
+        }
         result => result.map(Some),
     }
 }
@@ -116,7 +168,8 @@ fn rejected(id: &str) -> Problem {
         r#type: "/problems/booking-rejected".to_owned(),
         title: "Booking rejected".to_owned(),
         status: 422,
-        detail: "The server shows the reservation as rejected; the original response was lost.".to_owned(),
+        detail: "The server shows the reservation as rejected; the original response was lost."
+            .to_owned(),
         code: "booking-rejected".to_owned(),
         retry: Retry::Never,
         instance: Some(reservation_path(id)),

@@ -25,7 +25,8 @@ pub enum State {
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct SavedRequest {
     /// Value of the `If-Match` header. Only changes have one.
-    #[serde(deserialize_with = "Option::deserialize")] // without this, serde would accept an absent member
+    #[serde(deserialize_with = "Option::deserialize")]
+    // without this, serde would accept an absent member
     pub if_match: Option<String>,
     /// The JSON body.
     pub body: serde_json::Map<String, Value>,
@@ -45,7 +46,8 @@ pub struct SavedAnswer {
 
 /// An intent with its request, its key and, at the end, its final response.
 ///
-/// It keeps the members of the first releases, so that programs which name all of them still compile.
+/// It keeps the members of the first releases, so that programs which name all of them still
+/// compile.
 /// [`IntentRecord`] adds the later ones.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct Record {
@@ -53,7 +55,8 @@ pub struct Record {
     pub intent: String,
     /// Idempotency key, without quotes.
     pub key: String,
-    /// The server's time before the first attempt, in milliseconds since 1970; 0 if nothing was sent yet.
+    /// The server's time before the first attempt, in milliseconds since 1970; 0 if nothing was
+    /// sent yet.
     pub created_at_ms: u64,
     /// `POST` or `PATCH`.
     pub method: String,
@@ -70,19 +73,23 @@ pub struct Record {
     pub answer: Option<SavedAnswer>,
 }
 
-/// A [`Record`] with the members that later releases added. Serialize it as a whole: its JSON is what all helpers write.
+/// A [`Record`] with the members that later releases added. Serialize it as a whole: its JSON is
+/// what all helpers write.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub struct IntentRecord {
     /// The members of the first releases.
     #[serde(flatten)]
     pub record: Record,
-    /// Fingerprint of the token, or `Some(None)` without a token. Records of earlier releases have none.
+    /// Fingerprint of the token, or `Some(None)` without a token. Records of earlier releases have
+    /// none.
     #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "present")]
     pub(crate) token: Option<Option<String>>,
-    /// A reservation that the client had seen before this intent. It tells whether the server and the account are the same.
+    /// A reservation that the client had seen before this intent. It tells whether the server and
+    /// the account are the same.
     #[serde(default)]
     pub(crate) witness: Option<String>,
-    /// An attempt got no response, and the server did not know its key. It may still arrive, and book.
+    /// An attempt got no response, and the server did not know its key. It may still arrive, and
+    /// book.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) lost: bool,
 }
@@ -115,14 +122,26 @@ fn present<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Option<S
 pub(crate) fn check(intent: &str, mut record: IntentRecord) -> io::Result<IntentRecord> {
     let checks = [
         ("intent", record.intent == intent),
-        ("key", (1..=255).contains(&record.key.len()) && record.key.bytes().all(|b| b.is_ascii_graphic() && b != b'"' && b != b'\\')),
-        ("answer", record.answer.is_some() == (record.state == State::Final) && record.answer.as_ref().is_none_or(is_answer)),
+        (
+            "key",
+            (1..=255).contains(&record.key.len())
+                && record.key.bytes().all(|b| b.is_ascii_graphic() && b != b'"' && b != b'\\'),
+        ),
+        (
+            "answer",
+            record.answer.is_some() == (record.state == State::Final)
+                && record.answer.as_ref().is_none_or(is_answer),
+        ),
     ];
     if let Some((member, _)) = checks.iter().find(|(_, valid)| !valid) {
         return Err(damaged(format!("its member {member} is missing or wrong")));
     }
     // Earlier releases took an erased response for a refusal, although the request was carried out.
-    if record.answer.as_ref().is_some_and(|answer| answer.body.get("code").is_some_and(|code| code == "answer-erased")) {
+    if record
+        .answer
+        .as_ref()
+        .is_some_and(|answer| answer.body.get("code").is_some_and(|code| code == "answer-erased"))
+    {
         (record.state, record.answer) = (State::Open, None);
     }
     Ok(record)

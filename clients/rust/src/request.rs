@@ -13,12 +13,22 @@ pub(crate) fn reference(request: &SavedRequest) -> Option<&str> {
     request.body.get(REFERENCE)?.as_str()
 }
 
-/// Makes the intent the `client_reference` of a create request, unless the caller has set another one, or the server refuses it.
-pub(crate) fn with_reference(intent: &str, mut request: SavedRequest, facts: Facts) -> SavedRequest {
-    if request.if_match.is_some() || reference(&request).is_some_and(|reference| reference != intent) {
+/// Makes the intent the `client_reference` of a create request, unless the caller has set another
+/// one, or the server refuses it.
+pub(crate) fn with_reference(
+    intent: &str,
+    mut request: SavedRequest,
+    facts: Facts,
+) -> SavedRequest {
+    if request.if_match.is_some()
+        || reference(&request).is_some_and(|reference| reference != intent)
+    {
         return request;
     }
-    if facts.has_references && (1..=255).contains(&intent.chars().count()) && !intent.chars().any(char::is_control) {
+    if facts.has_references
+        && (1..=255).contains(&intent.chars().count())
+        && !intent.chars().any(char::is_control)
+    {
         request.body.insert(REFERENCE.to_owned(), intent.into());
     } else {
         request.body.remove(REFERENCE);
@@ -40,16 +50,21 @@ pub(crate) fn is_same(intent: &str, one: &SavedRequest, other: &SavedRequest) ->
     one.if_match == other.if_match && ours.len() == theirs.len() && has(&ours, &theirs)
 }
 
-/// Whether the reservation has all these members. Times with different offsets can be the same instant.
+/// Whether the reservation has all these members. Times with different offsets can be the same
+/// instant.
 pub(crate) fn has(reservation: &Map<String, Value>, members: &Map<String, Value>) -> bool {
     members.iter().all(|(name, value)| {
         let is_time = name == "starts_at" || name == "ends_at";
-        reservation.get(name).is_some_and(|current| current == value || is_time && is_same_instant(current, value))
+        reservation
+            .get(name)
+            .is_some_and(|current| current == value || is_time && is_same_instant(current, value))
     })
 }
 
 /// Compares microseconds, as the server does.
 fn is_same_instant(one: &Value, other: &Value) -> bool {
-    let instant = |value: &Value| Some(DateTime::parse_from_rfc3339(value.as_str()?).ok()?.timestamp_micros());
+    let instant = |value: &Value| {
+        Some(DateTime::parse_from_rfc3339(value.as_str()?).ok()?.timestamp_micros())
+    };
     instant(one).is_some() && instant(one) == instant(other)
 }

@@ -55,12 +55,21 @@ impl From<Error> for Failure {
 }
 
 /// `success` is the only status that means success. `is_expected` checks the body of a success.
-pub(crate) fn read(success: u16, is_expected: fn(&Value) -> bool, received: &Received, attempts: u32) -> Result<Success, Failure> {
+pub(crate) fn read(
+    success: u16,
+    is_expected: fn(&Value) -> bool,
+    received: &Received,
+    attempts: u32,
+) -> Result<Success, Failure> {
     let Received { status, headers, content } = received;
     let status = status.as_u16();
     let after = retry_after(headers);
     if status == 202 {
-        return Err(Inconclusive { accepted: true, ..Inconclusive::new("accepted but not finished", after) }.into());
+        return Err(Inconclusive {
+            accepted: true,
+            ..Inconclusive::new("accepted but not finished", after)
+        }
+        .into());
     }
     let body: Value = serde_json::from_slice(content).unwrap_or_default();
     if status == success && is_expected(&body) {
@@ -73,7 +82,9 @@ pub(crate) fn read(success: u16, is_expected: fn(&Value) -> bool, received: &Rec
         && problem.status == status
     {
         match problem.retry {
-            Retry::Never | Retry::Corrected | Retry::NewKey => return Err(refusal(Box::new(problem), attempts).into()),
+            Retry::Never | Retry::Corrected | Retry::NewKey => {
+                return Err(refusal(Box::new(problem), attempts).into());
+            }
             Retry::SameKey | Retry::Ask => {
                 let reason = Inconclusive::new(&problem.code, after);
                 return Err(Inconclusive { problem: Some(Box::new(problem)), ..reason }.into());
@@ -81,13 +92,20 @@ pub(crate) fn read(success: u16, is_expected: fn(&Value) -> bool, received: &Rec
             Retry::Other => {}
         }
     }
-    // A gateway's error page, a truncated body, a redirect or an unknown `retry` says nothing about the booking.
-    Err(Inconclusive::new(format!("status {status}, but not a valid response of the reservation server"), after).into())
+    // A gateway's error page, a truncated body, a redirect or an unknown `retry` says nothing about
+    // the booking.
+    Err(Inconclusive::new(
+        format!("status {status}, but not a valid response of the reservation server"),
+        after,
+    )
+    .into())
 }
 
 /// The server's time, or our own if the response shows no valid `Date`.
 pub(crate) fn date(headers: &HeaderMap) -> SystemTime {
-    text(headers, &DATE).and_then(|date| httpdate::parse_http_date(date).ok()).unwrap_or_else(SystemTime::now)
+    text(headers, &DATE)
+        .and_then(|date| httpdate::parse_http_date(date).ok())
+        .unwrap_or_else(SystemTime::now)
 }
 
 /// The header holds seconds or, from some gateways, a date.

@@ -58,21 +58,31 @@ impl Server {
         let facts = (*self.facts.lock().unwrap_or_else(PoisonError::into_inner))?;
         let asked_at = (SystemTime::now(), Instant::now());
         let age = asked_at.1.duration_since(facts.asked_at.1);
-        (age < REMEMBERED_FOR).then(|| Facts { now_ms: facts.now_ms.saturating_add(to_ms(age)), asked_at, ..facts })
+        (age < REMEMBERED_FOR).then(|| Facts {
+            now_ms: facts.now_ms.saturating_add(to_ms(age)),
+            asked_at,
+            ..facts
+        })
     }
 
-    /// Asks the server. Our own clock may be wrong, and the machine may have slept since the last answer.
+    /// Asks the server. Our own clock may be wrong, and the machine may have slept since the last
+    /// answer.
     pub(crate) async fn ask(&self, call: &Call<'_>) -> Result<Facts, Failure> {
         let is_expected = |body: &serde_json::Value| Policy::deserialize(body).is_ok();
-        let question = Outgoing::unkeyed(Method::GET, "/idempotency-policy".to_owned(), 200, is_expected);
+        let question =
+            Outgoing::unkeyed(Method::GET, "/idempotency-policy".to_owned(), 200, is_expected);
         let asked_at = (SystemTime::now(), Instant::now());
         let received = call.exchange(&question).await?;
         let status = received.status.as_u16();
         // A gateway may never let the policy pass. Its clock is right all the same.
         let policy = if (400..500).contains(&status) && status != 408 && status != 429 {
             let is_gateway = serde_json::from_slice::<Problem>(&received.content).is_err();
-            if is_gateway && (self.has_policy.load(Relaxed) || self.refusals.fetch_add(1, Relaxed) < DOUBTS) {
-                return Err(Inconclusive::new("a gateway refused GET /idempotency-policy", None).into());
+            if is_gateway
+                && (self.has_policy.load(Relaxed) || self.refusals.fetch_add(1, Relaxed) < DOUBTS)
+            {
+                return Err(
+                    Inconclusive::new("a gateway refused GET /idempotency-policy", None).into()
+                );
             }
             None
         } else {
@@ -93,7 +103,8 @@ impl Server {
 
 /// Whether the server may have forgotten the key, and would book again.
 pub(crate) fn is_old(record: &Record, facts: Facts, keep_for: Duration) -> bool {
-    let longest = facts.retention_ms.map_or(u64::MAX, |retention| retention / 6 * 5).min(to_ms(keep_for));
+    let longest =
+        facts.retention_ms.map_or(u64::MAX, |retention| retention / 6 * 5).min(to_ms(keep_for));
     match facts.now_ms.checked_sub(record.created_at_ms) {
         Some(age) => age >= longest,
         None => record.created_at_ms - facts.now_ms > CLOCKS_DIFFER_MS,

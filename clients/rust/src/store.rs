@@ -14,13 +14,15 @@ use crate::{IntentRecord, Record, State};
 ///
 /// The client calls these methods from asynchronous code, so a slow store blocks the thread.
 pub trait IntentStore: Send + Sync {
-    /// Adds the record unless its intent has one, in one atomic step. Returns the record that is now stored.
+    /// Adds the record unless its intent has one, in one atomic step. Returns the record that is
+    /// now stored.
     ///
     /// # Errors
     /// If the record cannot be written or read. The client then sends nothing.
     fn begin_intent(&self, record: &IntentRecord) -> io::Result<IntentRecord>;
 
-    /// Replaces the intent's record unless the stored one is final, in one atomic step. Returns the record that is now stored.
+    /// Replaces the intent's record unless the stored one is final, in one atomic step. Returns the
+    /// record that is now stored.
     ///
     /// # Errors
     /// If the record cannot be written. The request may already have been sent.
@@ -44,11 +46,13 @@ pub trait IntentStore: Send + Sync {
     }
 }
 
-/// The interface of the first releases. Stores that implement it still work, but the client cannot list their intents.
+/// The interface of the first releases. Stores that implement it still work, but the client cannot
+/// list their intents.
 ///
 /// Implement [`IntentStore`] instead. Every [`IntentStore`] is a `Store` too.
 pub trait Store: Send + Sync {
-    /// Adds the record unless the intent has one, in one atomic step. Returns the record that is now stored.
+    /// Adds the record unless the intent has one, in one atomic step. Returns the record that is
+    /// now stored.
     ///
     /// # Errors
     /// If the record cannot be written or read. The client then sends nothing.
@@ -106,7 +110,8 @@ impl<S: Store> IntentStore for EarlierStore<S> {
         self.0.begin(&record.intent, record).map(IntentRecord::from)
     }
 
-    /// `save` may replace a final record, so a response that another process stores at this moment can be lost.
+    /// `save` may replace a final record, so a response that another process stores at this moment
+    /// can be lost.
     fn save_intent(&self, record: &IntentRecord) -> io::Result<IntentRecord> {
         let stored = self.begin_intent(record)?;
         if stored.state == State::Final {
@@ -156,7 +161,11 @@ impl IntentStore for MemoryStore {
 
     fn unfinished(&self) -> io::Result<Vec<String>> {
         let records = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        Ok(records.values().filter(|record| record.state != State::Final).map(|record| record.intent.clone()).collect())
+        Ok(records
+            .values()
+            .filter(|record| record.state != State::Final)
+            .map(|record| record.intent.clone())
+            .collect())
     }
 }
 
@@ -182,5 +191,8 @@ impl IntentStore for NoStore {
 }
 
 fn no_store<T>() -> io::Result<T> {
-    Err(io::Error::new(io::ErrorKind::Unsupported, "this client has no store; create it with Client::new, or use ensure"))
+    Err(io::Error::new(
+        io::ErrorKind::Unsupported,
+        "this client has no store; create it with Client::new, or use ensure",
+    ))
 }

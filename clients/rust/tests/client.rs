@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::{Duration, SystemTime};
 
 use reservation_client::{
-    ChangeReservation, Client, Error, FileStore, IntentRecord, IntentStore, MemoryStore, NewReservation, Record, SavedAnswer, SavedRequest,
-    State, Store as _,
+    ChangeReservation, Client, Error, FileStore, IntentRecord, IntentStore, MemoryStore,
+    NewReservation, Record, SavedAnswer, SavedRequest, State, Store as _,
 };
 
 /// Only for clients that send nothing.
@@ -29,7 +29,9 @@ impl Folder {
     }
 
     fn names(&self) -> Vec<String> {
-        let entries = fs::read_dir(&self.0).expect("the folder").map(|entry| entry.expect("an entry").file_name());
+        let entries = fs::read_dir(&self.0)
+            .expect("the folder")
+            .map(|entry| entry.expect("an entry").file_name());
         entries.map(|name| name.into_string().expect("ASCII")).collect()
     }
 }
@@ -41,13 +43,19 @@ impl Drop for Folder {
 }
 
 fn room() -> NewReservation {
-    NewReservation { item_code: "ROOM".into(), quantity: 1, reserved_by: "taro".into(), ..Default::default() }
+    NewReservation {
+        item_code: "ROOM".into(),
+        quantity: 1,
+        reserved_by: "taro".into(),
+        ..Default::default()
+    }
 }
 
 #[tokio::test]
 async fn an_invalid_header_value_is_not_stored() {
     let folder = Folder::new();
-    let client = || Client::new(NO_SERVER, FileStore::new(&folder.0).expect("a store")).expect("a client");
+    let client =
+        || Client::new(NO_SERVER, FileStore::new(&folder.0).expect("a store")).expect("a client");
     let change = ChangeReservation { quantity: Some(2), ..Default::default() };
     let outcome = client().change("change", "1", &change, "\"1\"\r\nX: y").await;
     assert!(matches!(outcome, Err(Error::Request(_))), "{outcome:?}");
@@ -63,7 +71,8 @@ async fn an_order_without_a_name_is_refused() {
 
 #[tokio::test]
 async fn no_key_is_sent_without_a_store() {
-    let refused = Client::without_store(NO_SERVER).expect("a client").create("order", &room()).await;
+    let refused =
+        Client::without_store(NO_SERVER).expect("a client").create("order", &room()).await;
     assert!(matches!(refused, Err(Error::Store { .. })), "{refused:?}");
 }
 
@@ -72,9 +81,17 @@ fn an_invalid_setting_is_named() {
     let client = |url| Client::new(url, MemoryStore::default());
     let zero = Duration::ZERO;
     let outcomes = [
-        ("attempt_timeout", "0ns", client(NO_SERVER).and_then(|client| client.attempt_timeout(zero))),
+        (
+            "attempt_timeout",
+            "0ns",
+            client(NO_SERVER).and_then(|client| client.attempt_timeout(zero)),
+        ),
         ("keep_for", "0ns", client(NO_SERVER).and_then(|client| client.keep_for(zero))),
-        ("pause", "3601s", client(NO_SERVER).and_then(|client| client.pause(Duration::from_secs(3601)))),
+        (
+            "pause",
+            "3601s",
+            client(NO_SERVER).and_then(|client| client.pause(Duration::from_secs(3601))),
+        ),
         ("token", "ASCII", client(NO_SERVER).and_then(|client| client.token("a\nb"))),
         ("token", "ASCII", client(NO_SERVER).and_then(|client| client.token(""))),
         ("base_url", "ftp://x", client("ftp://x")),
@@ -91,9 +108,13 @@ fn an_invalid_setting_is_named() {
 async fn times_may_be_as_long_as_duration_allows() {
     let (_server, url) = silent_server();
     let client = Client::new(&url, MemoryStore::default()).expect("a client");
-    let client = client.deadline(Duration::MAX).keep_for(Duration::MAX).and_then(|client| client.attempt_timeout(Duration::MAX));
+    let client = client
+        .deadline(Duration::MAX)
+        .keep_for(Duration::MAX)
+        .and_then(|client| client.attempt_timeout(Duration::MAX));
     let client = client.expect("settings");
-    let waiting = tokio::time::timeout(Duration::from_millis(200), client.create("order", &room())).await;
+    let waiting =
+        tokio::time::timeout(Duration::from_millis(200), client.create("order", &room())).await;
     assert!(waiting.is_err(), "it goes on: {waiting:?}");
 }
 
@@ -102,7 +123,8 @@ fn only_own_half_written_files_are_removed() {
     let folder = Folder::new();
     FileStore::new(&folder.0).expect("a store");
     let digest = "0".repeat(64);
-    let names = ["report.tmp".to_owned(), format!("{digest}.old.tmp"), format!("{digest}.young.tmp")];
+    let names =
+        ["report.tmp".to_owned(), format!("{digest}.old.tmp"), format!("{digest}.young.tmp")];
     for name in &names {
         fs::write(folder.0.join(name), "{\"key\": \"ha").expect("a file");
     }
@@ -119,20 +141,25 @@ fn only_own_half_written_files_are_removed() {
 #[test]
 fn a_final_record_is_never_replaced() {
     let folder = Folder::new();
-    let stores: [Box<dyn IntentStore>; 2] = [Box::new(MemoryStore::default()), Box::new(FileStore::new(&folder.0).expect("a store"))];
+    let stores: [Box<dyn IntentStore>; 2] =
+        [Box::new(MemoryStore::default()), Box::new(FileStore::new(&folder.0).expect("a store"))];
     for store in stores {
         let open = record("order");
         let body = serde_json::json!({
-            "id": "1", "status": "confirmed", "item_code": "ROOM", "quantity": 1, "reserved_by": "taro", "starts_at": null,
-            "ends_at": null, "note": null, "booking_id": "b", "created_at": "2026-12-01T10:00:00Z", "updated_at": "2026-12-01T10:00:00Z",
+            "id": "1", "status": "confirmed", "item_code": "ROOM", "quantity": 1,
+            "reserved_by": "taro", "starts_at": null,
+            "ends_at": null, "note": null, "booking_id": "b", "created_at": "2026-12-01T10:00:00Z",
+            "updated_at": "2026-12-01T10:00:00Z",
         });
         let mut done = open.clone();
-        (done.state, done.answer) = (State::Final, Some(SavedAnswer { status: 201, etag: None, body }));
+        (done.state, done.answer) =
+            (State::Final, Some(SavedAnswer { status: 201, etag: None, body }));
         assert_eq!(store.begin_intent(&open).expect("begun"), open);
         assert_eq!(store.unfinished().expect("a list"), ["order"]);
         std::thread::scope(|scope| {
             for number in 0..20 {
-                let (store, mut record) = (&store, if number == 7 { done.clone() } else { open.clone() });
+                let (store, mut record) =
+                    (&store, if number == 7 { done.clone() } else { open.clone() });
                 record.created_at_ms += if number == 7 { 0 } else { number };
                 scope.spawn(move || store.save_intent(&record).expect("saved"));
             }
@@ -150,10 +177,16 @@ async fn one_intent_can_be_resumed() {
     let client = Client::new(NO_SERVER, store).expect("a client").deadline(Duration::ZERO);
     assert_eq!(client.resume_one("another").await.expect("no error"), None);
     let outcome = client.resume_one("order").await;
-    assert!(matches!(&outcome, Err(Error::OutcomeUnknown { intent: Some(intent), .. }) if intent == "order"), "{outcome:?}");
+    assert!(
+        matches!(
+            &outcome, Err(Error::OutcomeUnknown { intent: Some(intent), .. }) if intent == "order"
+        ),
+        "{outcome:?}"
+    );
 }
 
-/// The folders hold records that earlier releases stored. They are named after the state that changed its name.
+/// The folders hold records that earlier releases stored. They are named after the state that
+/// changed its name.
 #[tokio::test]
 async fn records_of_earlier_releases_are_read() {
     for format in ["mendable", "correctable"] {
@@ -163,10 +196,21 @@ async fn records_of_earlier_releases_are_read() {
             let file = file.expect("a record");
             fs::copy(file.path(), folder.0.join(file.file_name())).expect("a copy");
         }
-        assert_eq!(store.find("order-refused").expect("a record").map(|record| record.state), Some(State::Correctable));
+        assert_eq!(
+            store.find("order-refused").expect("a record").map(|record| record.state),
+            Some(State::Correctable)
+        );
         assert_eq!(store.unfinished().expect("a list").len(), 2);
-        let room = NewReservation { item_code: "ROOM-101".into(), note: Some("by the window".into()), ..room() };
-        let made = Client::new(NO_SERVER, store).expect("a client").create("order-final", &room).await.expect("the stored response");
+        let room = NewReservation {
+            item_code: "ROOM-101".into(),
+            note: Some("by the window".into()),
+            ..room()
+        };
+        let made = Client::new(NO_SERVER, store)
+            .expect("a client")
+            .create("order-final", &room)
+            .await
+            .expect("the stored response");
         assert_eq!(made.attempts, 0);
     }
 }
@@ -181,7 +225,9 @@ fn plain_http_needs_no_ca_certificates() {
         return;
     }
     let mut test = std::process::Command::new(std::env::current_exe().expect("this program"));
-    test.args(["--exact", "plain_http_needs_no_ca_certificates"]).env("SSL_CERT_FILE", "/none").env("SSL_CERT_DIR", "/none");
+    test.args(["--exact", "plain_http_needs_no_ca_certificates"])
+        .env("SSL_CERT_FILE", "/none")
+        .env("SSL_CERT_DIR", "/none");
     assert!(test.status().expect("a test").success());
 }
 

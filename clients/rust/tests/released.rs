@@ -1,4 +1,5 @@
-//! A program as its author wrote it for release 0.2.0: it names every field and every method. It must still compile and work.
+//! A program as its author wrote it for release 0.2.0: it names every field and every method. It
+//! must still compile and work.
 
 use std::collections::HashMap;
 use std::io;
@@ -13,7 +14,13 @@ struct Table(Mutex<HashMap<String, Record>>);
 
 impl Store for Table {
     fn begin(&self, intent: &str, record: &Record) -> io::Result<Record> {
-        Ok(copy(self.0.lock().expect("the table").entry(intent.to_owned()).or_insert_with(|| copy(record))))
+        Ok(copy(
+            self.0
+                .lock()
+                .expect("the table")
+                .entry(intent.to_owned())
+                .or_insert_with(|| copy(record)),
+        ))
     }
 
     fn save(&self, intent: &str, record: &Record) -> io::Result<()> {
@@ -27,7 +34,8 @@ impl Store for Table {
 }
 
 fn copy(record: &Record) -> Record {
-    let Record { intent, key, created_at_ms, method, path, request, replaced, state, answer } = record.clone();
+    let Record { intent, key, created_at_ms, method, path, request, replaced, state, answer } =
+        record.clone();
     let SavedRequest { if_match, body } = request;
     let answer = answer.map(|SavedAnswer { status, etag, body }| (status, etag, body));
     let state = match state {
@@ -79,7 +87,14 @@ fn refused() -> Problem {
 }
 
 fn room() -> NewReservation {
-    NewReservation { item_code: "ROOM".into(), quantity: 1, reserved_by: "taro".into(), starts_at: None, ends_at: None, note: None }
+    NewReservation {
+        item_code: "ROOM".into(),
+        quantity: 1,
+        reserved_by: "taro".into(),
+        starts_at: None,
+        ends_at: None,
+        note: None,
+    }
 }
 
 /// What the shop shows to its customer.
@@ -102,16 +117,31 @@ fn describe(outcome: Result<Answer, Error>) -> String {
             format!("{id} {status:?} {etag:?} {replayed} {attempts}")
         }
         Err(Error::Rejected { intent, problem, attempts }) => {
-            let Problem { r#type: _, title: _, status, detail, code, retry, instance: _, errors: _, mismatch: _ } = *problem;
+            let Problem {
+                r#type: _,
+                title: _,
+                status,
+                detail,
+                code,
+                retry,
+                instance: _,
+                errors: _,
+                mismatch: _,
+            } = *problem;
             format!("{intent:?} {status} {code} {retry:?} {detail} {attempts}")
         }
-        Err(Error::OutcomeUnknown { intent, reason: _, problem: None, attempts }) => format!("{intent:?} unknown {attempts}"),
+        Err(Error::OutcomeUnknown { intent, reason: _, problem: None, attempts }) => {
+            format!("{intent:?} unknown {attempts}")
+        }
         Err(error) => error.to_string(),
     }
 }
 
 fn done(status: u16, body: serde_json::Value) -> Record {
-    let request = SavedRequest { if_match: None, body: serde_json::from_value(serde_json::json!(room())).expect("an object") };
+    let request = SavedRequest {
+        if_match: None,
+        body: serde_json::from_value(serde_json::json!(room())).expect("an object"),
+    };
     Record {
         intent: "done".into(),
         key: "k".into(),
@@ -135,7 +165,11 @@ fn the_final_record_of_another_program_stays() {
     assert_eq!(store.find_intent("done").expect("found").map(|found| found.record), Some(record));
 }
 
-async fn create_twice(store: impl Store + 'static, status: u16, body: serde_json::Value) -> [String; 2] {
+async fn create_twice(
+    store: impl Store + 'static,
+    status: u16,
+    body: serde_json::Value,
+) -> [String; 2] {
     let record = done(status, body);
     assert_eq!(store.begin("done", &record).expect("begun"), record);
     store.save("done", &record).expect("saved");
@@ -161,7 +195,11 @@ async fn a_program_of_the_release_works() {
     }
     assert_eq!(
         outcomes.map(|[done, _]| done),
-        ["r-1 Confirmed None false 0", "r-1 Confirmed None false 0", "Some(\"done\") 422 booking-rejected Never Nothing was changed. 0",]
+        [
+            "r-1 Confirmed None false 0",
+            "r-1 Confirmed None false 0",
+            "Some(\"done\") 422 booking-rejected Never Nothing was changed. 0",
+        ]
     );
 }
 
@@ -182,6 +220,7 @@ async fn a_store_of_the_release_gets_no_record_without_a_time() {
             self.0.find(intent)
         }
     }
-    let [done, new] = create_twice(Dated(Table::default()), 201, serde_json::json!(confirmed())).await;
+    let [done, new] =
+        create_twice(Dated(Table::default()), 201, serde_json::json!(confirmed())).await;
     assert!(done.starts_with("r-1") && new.contains("unknown"), "{done} {new}");
 }

@@ -11,10 +11,12 @@ use sea_orm::{DatabaseBackend, QueryResult, Statement, Value};
 use super::StoreError;
 use super::sql::Sql;
 
-/// A statement over a table named `batch`, which holds one row per entry. On SQLite it may be several, with a semicolon between them.
+/// A statement over a table named `batch`, which holds one row per entry. On SQLite it may be
+/// several, with a semicolon between them.
 ///
-/// PostgreSQL takes one array per column, so the text does not depend on the number of rows and is prepared once. SQLite has no arrays;
-/// it takes a list of `VALUES`. Empty rows fill it up to a power of two, so that few texts have to be prepared.
+/// PostgreSQL takes one array per column, so the text does not depend on the number of rows and is
+/// prepared once. SQLite has no arrays; it takes a list of `VALUES`. Empty rows fill it up to a
+/// power of two, so that few texts have to be prepared.
 ///
 /// Every column but the first may be NULL.
 pub(crate) struct BatchSql<const COLUMNS: usize> {
@@ -32,19 +34,23 @@ pub(crate) struct Batch {
     pub(super) statement: Statement,
 }
 
-/// Runs batches: the database commits them, a transaction does so together with its other statements.
+/// Runs batches: the database commits them, a transaction does so together with its other
+/// statements.
 pub(crate) trait WriteBatches: Sync {
     fn backend(&self) -> DatabaseBackend;
 
     /// Returns the rows of each statement. On PostgreSQL, a database commits each batch by itself.
-    fn write_batches(&self, batches: Vec<Batch>) -> impl Future<Output = Result<Vec<Vec<QueryResult>>, StoreError>> + Send;
+    fn write_batches(
+        &self,
+        batches: Vec<Batch>,
+    ) -> impl Future<Output = Result<Vec<Vec<QueryResult>>, StoreError>> + Send;
 }
 
 /// Between the statements for SQLite.
 pub(super) const SEPARATOR: char = ';';
 
-/// Limits how long a batch waits for locks on PostgreSQL: a row that somebody keeps locked must not hold up the others. It applies to this
-/// statement only.
+/// Limits how long a batch waits for locks on PostgreSQL: a row that somebody keeps locked must not
+/// hold up the others. It applies to this statement only.
 const LIMIT_LOCKS: &str = "set_config('lock_timeout', '1s', true)";
 
 /// Type of a column.
@@ -66,22 +72,40 @@ impl Kind {
 }
 
 impl<const COLUMNS: usize> BatchSql<COLUMNS> {
-    /// Each template follows the definition of `batch`: a statement, or a comma and further common table expressions.
-    pub(crate) fn new(name: &'static str, columns: [(&'static str, Kind); COLUMNS], postgres: &str, sqlite: &str) -> Self {
+    /// Each template follows the definition of `batch`: a statement, or a comma and further common
+    /// table expressions.
+    pub(crate) fn new(
+        name: &'static str,
+        columns: [(&'static str, Kind); COLUMNS],
+        postgres: &str,
+        sqlite: &str,
+    ) -> Self {
         let names = columns.map(|(name, _)| name).join(", ");
         let values = |array: &str| {
-            let values = columns.iter().enumerate().map(|(i, (_, kind))| format!("${}::{}{array}", i + 1, kind.on_postgres().1));
+            let values = columns
+                .iter()
+                .enumerate()
+                .map(|(i, (_, kind))| format!("${}::{}{array}", i + 1, kind.on_postgres().1));
             values.collect::<Vec<_>>().join(", ")
         };
-        let many = format!("WITH batch({names}) AS (SELECT item.* FROM {LIMIT_LOCKS}, unnest({}) AS item){postgres}", values("[]"));
-        // If `batch` calls no function, PostgreSQL puts its values where they are used, and has a plain statement. That takes a fifth less time.
+        let many = format!(
+            "WITH batch({names}) AS (SELECT item.* FROM {LIMIT_LOCKS}, unnest({}) AS \
+             item){postgres}",
+            values("[]")
+        );
+        // If `batch` calls no function, PostgreSQL puts its values where they are used, and has a
+        // plain statement. That takes a fifth less time.
         let limited = postgres.replacen("FROM batch", &format!("FROM {LIMIT_LOCKS}, batch"), 1);
-        let one = format!("WITH batch({names}) AS NOT MATERIALIZED (SELECT {}){limited}", values(""));
+        let one =
+            format!("WITH batch({names}) AS NOT MATERIALIZED (SELECT {}){limited}", values(""));
         let with_rows = |statement| {
             let (given, first) = (format!("given({names}) AS (VALUES {{rows}})"), columns[0].0);
-            format!("WITH {given}, batch AS (SELECT * FROM given WHERE {first} IS NOT NULL){statement}")
+            format!(
+                "WITH {given}, batch AS (SELECT * FROM given WHERE {first} IS NOT NULL){statement}"
+            )
         };
-        let sqlite = sqlite.split(SEPARATOR).map(with_rows).collect::<Vec<_>>().join(&SEPARATOR.to_string());
+        let sqlite =
+            sqlite.split(SEPARATOR).map(with_rows).collect::<Vec<_>>().join(&SEPARATOR.to_string());
         Self {
             columns,
             statement: Sql::for_each(name, &many, &sqlite),
@@ -98,7 +122,11 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
     #[cfg(test)]
     pub(crate) fn text(&self, backend: DatabaseBackend) -> String {
         let (many, one) = (self.statement.text(backend), self.for_one_row.text(backend));
-        if backend == DatabaseBackend::Postgres { format!("{many};\n-- for one row\n{one}") } else { many.into() }
+        if backend == DatabaseBackend::Postgres {
+            format!("{many};\n-- for one row\n{one}")
+        } else {
+            many.into()
+        }
     }
 
     pub(crate) fn batch(&self, backend: DatabaseBackend, rows: Vec<[Value; COLUMNS]>) -> Batch {
@@ -118,11 +146,18 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
                 }
             }
             let values = arrays.into_iter().zip(self.columns);
-            let values = values.map(|(array, (_, kind))| Value::Array(kind.on_postgres().0, Some(Box::new(array))));
+            let values = values.map(|(array, (_, kind))| {
+                Value::Array(kind.on_postgres().0, Some(Box::new(array)))
+            });
             return Statement::from_sql_and_values(backend, text, values);
         }
         let count = rows.len().next_power_of_two();
-        let fill = || text.replace("{rows}", &vec![format!("({})", ["?"; COLUMNS].join(", ")); count].join(", "));
+        let fill = || {
+            text.replace(
+                "{rows}",
+                &vec![format!("({})", ["?"; COLUMNS].join(", ")); count].join(", "),
+            )
+        };
         let text = self.filled[count.trailing_zeros() as usize].get_or_init(fill);
         let mut values: Vec<Value> = rows.into_iter().flatten().collect();
         values.resize(count * COLUMNS, Value::BigInt(None));
@@ -132,23 +167,30 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
     }
 }
 
-/// Encodes the arrays of a batch for PostgreSQL. sea-query's own encoder panics if an array contains NULL.
+/// Encodes the arrays of a batch for PostgreSQL. sea-query's own encoder panics if an array
+/// contains NULL.
 pub(super) fn encode_arrays(columns: &[Value]) -> Result<PgArguments, BoxDynError> {
     let mut arguments = PgArguments::default();
     for column in columns {
         match column {
-            Value::Array(ArrayType::BigInt, Some(values)) => arguments.add(elements(values, |value| match value {
-                Value::BigInt(number) => Some(*number),
-                _ => None,
-            })?),
-            Value::Array(ArrayType::String, Some(values)) => arguments.add(elements(values, |value| match value {
-                Value::String(text) => Some(text.as_deref()),
-                _ => None,
-            })?),
-            Value::Array(ArrayType::Bytes, Some(values)) => arguments.add(elements(values, |value| match value {
-                Value::Bytes(bytes) => Some(bytes.as_deref()),
-                _ => None,
-            })?),
+            Value::Array(ArrayType::BigInt, Some(values)) => {
+                arguments.add(elements(values, |value| match value {
+                    Value::BigInt(number) => Some(*number),
+                    _ => None,
+                })?)
+            }
+            Value::Array(ArrayType::String, Some(values)) => {
+                arguments.add(elements(values, |value| match value {
+                    Value::String(text) => Some(text.as_deref()),
+                    _ => None,
+                })?)
+            }
+            Value::Array(ArrayType::Bytes, Some(values)) => {
+                arguments.add(elements(values, |value| match value {
+                    Value::Bytes(bytes) => Some(bytes.as_deref()),
+                    _ => None,
+                })?)
+            }
             _ => Err(WRONG_TYPE.into()),
         }?;
     }
@@ -158,6 +200,9 @@ pub(super) fn encode_arrays(columns: &[Value]) -> Result<PgArguments, BoxDynErro
 const WRONG_TYPE: &str = "a value of a batch does not have the type of its column";
 
 /// `read` returns `None` for a value of another type.
-fn elements<'a, T>(values: &'a [Value], read: impl Fn(&'a Value) -> Option<Option<T>>) -> Result<Vec<Option<T>>, &'static str> {
+fn elements<'a, T>(
+    values: &'a [Value],
+    read: impl Fn(&'a Value) -> Option<Option<T>>,
+) -> Result<Vec<Option<T>>, &'static str> {
     values.iter().map(|value| read(value).ok_or(WRONG_TYPE)).collect()
 }

@@ -1,13 +1,18 @@
 //! Rows that arrive while a statement is under way share the next one, and so its commit.
 //!
-//! There is no timer: a row that finds nothing under way is sent at once. Under load the batches grow by themselves, up to a limit in rows
-//! and bytes. Every row gets a result of its own:
+//! There is no timer: a row that finds nothing under way is sent at once. Under load the batches
+//! grow by themselves, up to a limit in rows and bytes. Every row gets a result of its own:
 //!
-//! - A statement that the database refuses has changed nothing. Its rows are sent again, each alone, so one bad row fails alone.
-//! - A row that somebody else keeps locked delays its batch once, by a second. After that it is sent alone until it succeeds.
-//! - If the acknowledgement is lost, every row gets the error. Its caller asks again with the row's token and learns what happened.
-//! - If the task that sends a batch dies, its callers get an error, and the rows that still wait go on with a new task.
-//! - While the database does not respond, a row waits for `DATABASE_ACQUIRE_TIMEOUT` at most. Then it is taken back and never sent.
+//! - A statement that the database refuses has changed nothing. Its rows are sent again, each
+//!   alone, so one bad row fails alone.
+//! - A row that somebody else keeps locked delays its batch once, by a second. After that it is
+//!   sent alone until it succeeds.
+//! - If the acknowledgement is lost, every row gets the error. Its caller asks again with the row's
+//!   token and learns what happened.
+//! - If the task that sends a batch dies, its callers get an error, and the rows that still wait go
+//!   on with a new task.
+//! - While the database does not respond, a row waits for `DATABASE_ACQUIRE_TIMEOUT` at most. Then
+//!   it is taken back and never sent.
 
 use std::collections::{HashSet, VecDeque};
 use std::panic::AssertUnwindSafe;
@@ -20,7 +25,8 @@ use tokio::sync::oneshot;
 use super::{Database, StoreError};
 use crate::key::KeyDigest;
 
-/// A batch has at most this many rows. More would make each row wait longer than its share of the commit saves.
+/// A batch has at most this many rows. More would make each row wait longer than its share of the
+/// commit saves.
 const MAX_ROWS: usize = 64;
 /// A batch has at most this many bytes, unless a single row is larger.
 const MAX_BYTES: usize = 1 << 20;
@@ -34,14 +40,18 @@ pub(crate) trait Batched: Sized + Send + Sync + 'static {
     /// Result of one row.
     type Output: Send + 'static;
 
-    /// The key whose row is written. Batches are sorted by it: two processes that lock the same rows lock them in the same order.
+    /// The key whose row is written. Batches are sorted by it: two processes that lock the same
+    /// rows lock them in the same order.
     fn digest(&self) -> &KeyDigest;
 
     /// Approximate size in the statement.
     fn bytes(&self) -> usize;
 
     /// Sends the rows in one statement or transaction. The results have the order of the rows.
-    fn commit(db: &Database, rows: &[Self]) -> impl Future<Output = Result<Vec<Self::Output>, StoreError>> + Send;
+    fn commit(
+        db: &Database,
+        rows: &[Self],
+    ) -> impl Future<Output = Result<Vec<Self::Output>, StoreError>> + Send;
 }
 
 /// The rows that wait for their batch. Clones share them.
@@ -105,7 +115,11 @@ impl<R: Batched> GroupCommit<R> {
         ended.unwrap_or_else(|_| Err(StoreError::no_result()))
     }
 
-    fn hand_over(&self, db: &Database, row: R) -> (u64, oneshot::Receiver<Result<R::Output, StoreError>>) {
+    fn hand_over(
+        &self,
+        db: &Database,
+        row: R,
+    ) -> (u64, oneshot::Receiver<Result<R::Output, StoreError>>) {
         let (result, outcome) = oneshot::channel();
         let mut queue = self.queue();
         queue.rows += 1;
@@ -128,7 +142,10 @@ impl<R: Batched> GroupCommit<R> {
     fn take_back(&self, number: u64) -> bool {
         let mut queue = self.queue();
         // The numbers in the queue rise.
-        queue.waiting.binary_search_by_key(&number, |entry| entry.number).is_ok_and(|at| queue.waiting.remove(at).is_some())
+        queue
+            .waiting
+            .binary_search_by_key(&number, |entry| entry.number)
+            .is_ok_and(|at| queue.waiting.remove(at).is_some())
     }
 
     fn queue(&self) -> MutexGuard<'_, Queue<R>> {
@@ -153,7 +170,8 @@ impl<R: Batched> GroupCommit<R> {
         });
     }
 
-    /// The next batch; `None` ends its sender. Both are decided under one lock, so no row is left without a sender.
+    /// The next batch; `None` ends its sender. Both are decided under one lock, so no row is left
+    /// without a sender.
     fn next_batch(&self) -> Option<Vec<Entry<R>>> {
         let mut queue = self.queue();
         if queue.waiting.is_empty() {
@@ -172,8 +190,11 @@ impl<R: Batched> GroupCommit<R> {
     }
 
     async fn send(&self, db: &Database, batch: Vec<Entry<R>>) {
-        let (rows, results): (Vec<R>, Vec<_>) = batch.into_iter().map(|Entry { row, result, .. }| (row, result)).unzip();
-        db.statistics().batch_rows.observe(f64::from(u32::try_from(rows.len()).unwrap_or(u32::MAX)));
+        let (rows, results): (Vec<R>, Vec<_>) =
+            batch.into_iter().map(|Entry { row, result, .. }| (row, result)).unzip();
+        db.statistics()
+            .batch_rows
+            .observe(f64::from(u32::try_from(rows.len()).unwrap_or(u32::MAX)));
         match R::commit(db, &rows).await {
             Ok(outputs) => {
                 for (output, result) in outputs.into_iter().zip(results) {
@@ -182,7 +203,11 @@ impl<R: Batched> GroupCommit<R> {
                 }
             }
             Err(error) if rows.len() > 1 && error.is_refusal() => {
-                tracing::warn!(%error, rows = rows.len(), "the database refused a batch; each of its rows is sent alone");
+                tracing::warn!(
+                    %error,
+                    rows = rows.len(),
+                    "the database refused a batch; each of its rows is sent alone"
+                );
                 for (row, result) in rows.into_iter().zip(results) {
                     self.send_alone(db, Entry { number: 0, row, result });
                 }
@@ -218,7 +243,11 @@ impl<R: Batched> GroupCommit<R> {
         tokio::spawn(async move {
             let output = R::commit(&db, std::slice::from_ref(&row)).await;
             group.note_single(&row, output.as_ref().is_err_and(StoreError::is_refusal));
-            let _ = result.send(output.and_then(|rows| rows.into_iter().next().ok_or_else(StoreError::no_result)));
+            let _ =
+                result
+                    .send(output.and_then(|rows| {
+                        rows.into_iter().next().ok_or_else(StoreError::no_result)
+                    }));
         });
     }
 }
@@ -261,7 +290,8 @@ mod tests {
         async fn commit(db: &Database, rows: &[Self]) -> Result<Vec<KeyDigest>, StoreError> {
             assert!(rows.iter().all(|row| row.then != Then::Panic), "told to panic");
             if rows.iter().any(|row| row.then == Then::BeRefused) {
-                db.execute(&Sql::new("refused", "INSERT INTO job_run (job) VALUES (NULL)"), vec![]).await?;
+                db.execute(&Sql::new("refused", "INSERT INTO job_run (job) VALUES (NULL)"), vec![])
+                    .await?;
             }
             Ok(rows.iter().map(|row| row.digest).collect())
         }
@@ -269,7 +299,13 @@ mod tests {
 
     async fn database(folder: &tempfile::TempDir) -> Database {
         let url = format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display());
-        let db = Database::connect(&DatabaseSettings { url, pool: 1, acquire_timeout: Duration::from_secs(60) }).await.unwrap();
+        let db = Database::connect(&DatabaseSettings {
+            url,
+            pool: 1,
+            acquire_timeout: Duration::from_secs(60),
+        })
+        .await
+        .unwrap();
         db.migrate().await.unwrap();
         db
     }
@@ -279,7 +315,11 @@ mod tests {
         let batches = |rows: Vec<Row>| {
             let group = GroupCommit::new(1);
             group.queue().senders = 1;
-            group.queue().waiting.extend(rows.into_iter().map(|row| Entry { number: 0, row, result: oneshot::channel().0 }));
+            group.queue().waiting.extend(rows.into_iter().map(|row| Entry {
+                number: 0,
+                row,
+                result: oneshot::channel().0,
+            }));
             std::iter::from_fn(|| group.next_batch()).collect::<Vec<_>>()
         };
         let sent = batches((0..=MAX_ROWS).map(|i| row(&i.to_string(), Then::Succeed)).collect());
@@ -287,7 +327,9 @@ mod tests {
         assert!(sent[0].is_sorted_by_key(|entry| entry.row.digest));
 
         let sizes = [MAX_BYTES / 2, MAX_BYTES / 2, 1, 2 * MAX_BYTES, 1];
-        let sent = batches(sizes.into_iter().map(|bytes| Row { bytes, ..row("k", Then::Succeed) }).collect());
+        let sent = batches(
+            sizes.into_iter().map(|bytes| Row { bytes, ..row("k", Then::Succeed) }).collect(),
+        );
         assert_eq!(sent.iter().map(Vec::len).collect::<Vec<_>>(), [2, 1, 1, 1]);
     }
 
@@ -298,7 +340,15 @@ mod tests {
         let (db, group) = (database(&folder).await, GroupCommit::new(1));
         let (results, outcomes): (Vec<_>, Vec<_>) = (0..2).map(|_| oneshot::channel()).unzip();
         let rows = [row("bad", Then::BeRefused), row("good", Then::Succeed)];
-        group.send(&db, rows.into_iter().zip(results).map(|(row, result)| Entry { number: 0, row, result }).collect()).await;
+        group
+            .send(
+                &db,
+                rows.into_iter()
+                    .zip(results)
+                    .map(|(row, result)| Entry { number: 0, row, result })
+                    .collect(),
+            )
+            .await;
         let [bad, good] = outcomes.try_into().unwrap();
         assert!(bad.await.unwrap().is_err());
         assert_eq!(good.await.unwrap().unwrap(), row("good", Then::Succeed).digest);
@@ -329,7 +379,11 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (db, group) = (database(&folder).await, GroupCommit::new(1));
         assert!(group.commit(&db, row("k", Then::Panic)).await.is_err());
-        let next = tokio::time::timeout(Duration::from_secs(30), group.commit(&db, row("l", Then::Succeed))).await;
+        let next = tokio::time::timeout(
+            Duration::from_secs(30),
+            group.commit(&db, row("l", Then::Succeed)),
+        )
+        .await;
         assert!(next.expect("somebody sends it").is_ok());
     }
 }

@@ -1,8 +1,9 @@
 //! Connections to PostgreSQL between two statements.
 //!
-//! Whenever a connection comes back to the pool of sqlx, the pool pings it. That is one more round trip per statement, and meanwhile
-//! the next statement needs another connection, whose session on the server has read less. So a connection stays here for a moment, and the next
-//! statement takes the one that was used last.
+//! Whenever a connection comes back to the pool of sqlx, the pool pings it. That is one more round
+//! trip per statement, and meanwhile the next statement needs another connection, whose session on
+//! the server has read less. So a connection stays here for a moment, and the next statement takes
+//! the one that was used last.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -27,7 +28,8 @@ pub(super) struct PooledConnection {
 }
 
 impl PooledConnection {
-    /// `since`: when the pool was asked. Whatever was lost after that, the pool may have overlooked.
+    /// `since`: when the pool was asked. Whatever was lost after that, the pool may have
+    /// overlooked.
     pub(super) fn new(inner: PoolConnection<Postgres>, since: Instant) -> Self {
         Self { inner, since, used_at: since }
     }
@@ -64,7 +66,8 @@ impl IdleConnections {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns a connection, or the right to wait for the pool. Both are decided under one lock, so no connection stays here while somebody waits.
+    /// Returns a connection, or the right to wait for the pool. Both are decided under one lock, so
+    /// no connection stays here while somebody waits.
     pub(super) fn take(&self, outdated: &Outdated) -> Result<PooledConnection, Waiting<'_>> {
         let mut state = self.state();
         while let Some(connection) = state.connections.pop() {
@@ -107,7 +110,11 @@ impl IdleConnections {
 
 impl State {
     fn quiet(&mut self) -> Vec<PooledConnection> {
-        let quiet = self.connections.iter().take_while(|connection| connection.used_at.elapsed() >= PING_IF_IDLE_FOR).count();
+        let quiet = self
+            .connections
+            .iter()
+            .take_while(|connection| connection.used_at.elapsed() >= PING_IF_IDLE_FOR)
+            .count();
         self.connections.drain(..quiet).collect()
     }
 }

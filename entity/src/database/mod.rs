@@ -6,7 +6,8 @@ use std::time::{Duration, Instant};
 use migration::session::Sessions;
 use sea_orm::sea_query::{Expr, ExprTrait as _, IntoColumnRef, SelectStatement};
 use sea_orm::{
-    ConnectionTrait as _, DatabaseBackend, DatabaseConnection, DbErr, FromQueryResult, QueryResult, Statement, StatementBuilder, Value,
+    ConnectionTrait as _, DatabaseBackend, DatabaseConnection, DbErr, FromQueryResult, QueryResult,
+    Statement, StatementBuilder, Value,
 };
 
 use crate::crash_point::{self, Moment};
@@ -54,8 +55,8 @@ pub struct DatabaseSettings {
 
 /// The database. Clones share its connections.
 ///
-/// On SQLite a single connection writes, so our own writers queue up instead of failing with "database is locked". `busy_timeout` waits for
-/// other processes.
+/// On SQLite a single connection writes, so our own writers queue up instead of failing with
+/// "database is locked". `busy_timeout` waits for other processes.
 #[derive(Debug, Clone)]
 pub struct Database(Arc<Inner>);
 
@@ -92,9 +93,17 @@ impl Database {
         let outdated = Outdated::default();
         let pool = open::pool(settings, &outdated).await?;
         let backend = if pool.get_database_backend() == DatabaseBackend::Postgres {
-            Backend::Postgres(Server::new(&settings.url, pool.get_postgres_connection_pool().clone(), outdated))
+            Backend::Postgres(Server::new(
+                &settings.url,
+                pool.get_postgres_connection_pool().clone(),
+                outdated,
+            ))
         } else {
-            Backend::Sqlite(Writer::new(&settings.url, pool.get_sqlite_connection_pool(), settings.acquire_timeout))
+            Backend::Sqlite(Writer::new(
+                &settings.url,
+                pool.get_sqlite_connection_pool(),
+                settings.acquire_timeout,
+            ))
         };
         Ok(Self(Arc::new(Inner {
             url: settings.url.clone(),
@@ -119,12 +128,14 @@ impl Database {
         migration::is_empty(&self.0.pool, self.0.sessions).await
     }
 
-    /// Says why the database does not answer, if that can be found out. The pool itself only says that it waited in vain.
+    /// Says why the database does not answer, if that can be found out. The pool itself only says
+    /// that it waited in vain.
     pub async fn find_fault(&self) -> Option<String> {
         migration::start::find_blocker(&self.0.url).await
     }
 
-    /// Number of SQL statements sent so far. The begin and end of a transaction do not count, nor do statements that no request waits for.
+    /// Number of SQL statements sent so far. The begin and end of a transaction do not count, nor
+    /// do statements that no request waits for.
     /// Tests compare it: the number of statements per request is a promise.
     #[must_use]
     pub fn statements(&self) -> u64 {
@@ -146,7 +157,8 @@ impl Database {
                 (pool.size(), pool.num_idle() + server.idle_connections())
             }
             Backend::Sqlite(writer) => {
-                let (pool, (open, idle)) = (self.0.pool.get_sqlite_connection_pool(), writer.connections());
+                let (pool, (open, idle)) =
+                    (self.0.pool.get_sqlite_connection_pool(), writer.connections());
                 (pool.size() + open, pool.num_idle() + idle)
             }
         }
@@ -193,13 +205,18 @@ impl Database {
         self.now().sub(ms)
     }
 
-    /// A text column that compares and sorts by its bytes, as SQLite does anyway. PostgreSQL's own rules change with the operating system.
+    /// A text column that compares and sorts by its bytes, as SQLite does anyway. PostgreSQL's own
+    /// rules change with the operating system.
     pub(crate) fn bytewise(&self, column: impl IntoColumnRef) -> Expr {
         let column = Expr::col(column);
         if self.is_postgres() { Expr::cust_with_expr("$1 COLLATE \"C\"", column) } else { column }
     }
 
-    pub(crate) async fn read(&self, sql: &Sql, values: Vec<Value>) -> Result<Vec<QueryResult>, StoreError> {
+    pub(crate) async fn read(
+        &self,
+        sql: &Sql,
+        values: Vec<Value>,
+    ) -> Result<Vec<QueryResult>, StoreError> {
         self.query(sql.name, Access::Read, &self.count(sql.with(self.backend(), values))).await
     }
 
@@ -212,17 +229,35 @@ impl Database {
     }
 
     /// Runs a query that sea-orm built for this call.
-    pub(crate) async fn select(&self, name: &str, query: &SelectStatement) -> Result<Vec<QueryResult>, StoreError> {
+    pub(crate) async fn select(
+        &self,
+        name: &str,
+        query: &SelectStatement,
+    ) -> Result<Vec<QueryResult>, StoreError> {
         self.query(name, Access::Read, &self.count(self.backend().build(query))).await
     }
 
     /// As [`Database::select`], with each row read into a `T`.
-    pub(crate) async fn all<T: FromQueryResult>(&self, name: &str, query: &SelectStatement) -> Result<Vec<T>, StoreError> {
-        Ok(self.select(name, query).await?.iter().map(|row| T::from_query_result(row, "")).collect::<Result<_, _>>()?)
+    pub(crate) async fn all<T: FromQueryResult>(
+        &self,
+        name: &str,
+        query: &SelectStatement,
+    ) -> Result<Vec<T>, StoreError> {
+        Ok(self
+            .select(name, query)
+            .await?
+            .iter()
+            .map(|row| T::from_query_result(row, ""))
+            .collect::<Result<_, _>>()?)
     }
 
-    /// Reads all rows, not just the first: SQLite returns the row of a `RETURNING` before it commits, and only the end tells whether it did.
-    pub(crate) async fn write(&self, sql: &Sql, values: Vec<Value>) -> Result<Vec<QueryResult>, StoreError> {
+    /// Reads all rows, not just the first: SQLite returns the row of a `RETURNING` before it
+    /// commits, and only the end tells whether it did.
+    pub(crate) async fn write(
+        &self,
+        sql: &Sql,
+        values: Vec<Value>,
+    ) -> Result<Vec<QueryResult>, StoreError> {
         self.query(sql.name, Access::Write, &self.count(sql.with(self.backend(), values))).await
     }
 
@@ -232,23 +267,35 @@ impl Database {
     }
 
     /// Runs a statement that sea-orm built and that no request waits for. It is not counted.
-    pub(crate) async fn execute_aside(&self, name: &str, statement: &impl StatementBuilder) -> Result<u64, StoreError> {
+    pub(crate) async fn execute_aside(
+        &self,
+        name: &str,
+        statement: &impl StatementBuilder,
+    ) -> Result<u64, StoreError> {
         self.change(name, &self.backend().build(statement)).await
     }
 
     /// As [`Database::execute_aside`], with each row of its `RETURNING` read into a `T`.
-    pub(crate) async fn returning<T: FromQueryResult>(&self, name: &str, statement: &impl StatementBuilder) -> Result<Vec<T>, StoreError> {
+    pub(crate) async fn returning<T: FromQueryResult>(
+        &self,
+        name: &str,
+        statement: &impl StatementBuilder,
+    ) -> Result<Vec<T>, StoreError> {
         let rows = self.query(name, Access::Write, &self.backend().build(statement)).await?;
         Ok(rows.iter().map(|row| T::from_query_result(row, "")).collect::<Result<_, _>>()?)
     }
 
     /// Writes a batch that no request waits for. It is not counted.
-    pub(crate) async fn write_batch_aside<const N: usize>(&self, sql: &BatchSql<N>, rows: Vec<[Value; N]>) -> Result<(), StoreError> {
+    pub(crate) async fn write_batch_aside<const N: usize>(
+        &self,
+        sql: &BatchSql<N>,
+        rows: Vec<[Value; N]>,
+    ) -> Result<(), StoreError> {
         self.send_together(vec![sql.batch(self.backend(), rows)]).await.map(|_| ())
     }
 
-    /// Begins a transaction. On SQLite it takes the write lock at once: a transaction that reads first and writes later fails if another
-    /// writer came in between.
+    /// Begins a transaction. On SQLite it takes the write lock at once: a transaction that reads
+    /// first and writes later fails if another writer came in between.
     pub(crate) async fn begin(&self) -> Result<Transaction<'_>, StoreError> {
         let inner = match &self.0.backend {
             Backend::Postgres(server) => {
@@ -270,12 +317,23 @@ impl Database {
         statement
     }
 
-    async fn query(&self, name: &str, access: Access, statement: &Statement) -> Result<Vec<QueryResult>, StoreError> {
+    async fn query(
+        &self,
+        name: &str,
+        access: Access,
+        statement: &Statement,
+    ) -> Result<Vec<QueryResult>, StoreError> {
         self.send(name, access, || async {
             match (&self.0.backend, access) {
-                (Backend::Postgres(server), _) => Ok(self.run_on_postgres(server, statement).await?.rows),
-                (Backend::Sqlite(_), Access::Read) => self.0.pool.query_all_raw(statement.clone()).await,
-                (Backend::Sqlite(writer), Access::Write) => Ok(writer.lock().await?.run(statement).await?.rows),
+                (Backend::Postgres(server), _) => {
+                    Ok(self.run_on_postgres(server, statement).await?.rows)
+                }
+                (Backend::Sqlite(_), Access::Read) => {
+                    self.0.pool.query_all_raw(statement.clone()).await
+                }
+                (Backend::Sqlite(writer), Access::Write) => {
+                    Ok(writer.lock().await?.run(statement).await?.rows)
+                }
             }
         })
         .await
@@ -284,14 +342,19 @@ impl Database {
     async fn change(&self, name: &str, statement: &Statement) -> Result<u64, StoreError> {
         self.send(name, Access::Write, || async {
             match &self.0.backend {
-                Backend::Postgres(server) => Ok(self.run_on_postgres(server, statement).await?.changed),
+                Backend::Postgres(server) => {
+                    Ok(self.run_on_postgres(server, statement).await?.changed)
+                }
                 Backend::Sqlite(writer) => Ok(writer.lock().await?.run(statement).await?.changed),
             }
         })
         .await
     }
 
-    async fn send_together(&self, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, StoreError> {
+    async fn send_together(
+        &self,
+        batches: Vec<Batch>,
+    ) -> Result<Vec<Vec<QueryResult>>, StoreError> {
         let Backend::Sqlite(writer) = &self.0.backend else {
             let mut rows = Vec::new();
             for batch in batches {
@@ -305,7 +368,11 @@ impl Database {
         Ok(done?)
     }
 
-    async fn run_on_postgres(&self, server: &Arc<Server>, statement: &Statement) -> Result<Output, DbErr> {
+    async fn run_on_postgres(
+        &self,
+        server: &Arc<Server>,
+        statement: &Statement,
+    ) -> Result<Output, DbErr> {
         let mut session = server.session().await?;
         if self.0.sessions == Sessions::Own {
             return session.run(statement).await;
@@ -316,14 +383,21 @@ impl Database {
         Ok(answer)
     }
 
-    /// Sends a statement again if it certainly had no effect: a read whose connection was lost, or a write that a read-only session refused. After a
-    /// failover the address may lead to the new primary, while old sessions still lead to the old one. Callers need not notice.
-    async fn send<T, F>(&self, name: &str, access: Access, statement: impl Fn() -> F) -> Result<T, StoreError>
+    /// Sends a statement again if it certainly had no effect: a read whose connection was lost, or
+    /// a write that a read-only session refused. After a failover the address may lead to the new
+    /// primary, while old sessions still lead to the old one. Callers need not notice.
+    async fn send<T, F>(
+        &self,
+        name: &str,
+        access: Access,
+        statement: impl Fn() -> F,
+    ) -> Result<T, StoreError>
     where
         F: Future<Output = Result<T, DbErr>>,
     {
         let names = [name];
-        // On the heap, because a request copies its future several times, with those of all statements that it might send.
+        // On the heap, because a request copies its future several times, with those of all
+        // statements that it might send.
         let send = || Box::pin(with_crash_points(&names, statement()));
         let began = Instant::now();
         let done = send().await;
@@ -341,14 +415,21 @@ impl WriteBatches for Database {
         Self::backend(self)
     }
 
-    async fn write_batches(&self, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, StoreError> {
+    async fn write_batches(
+        &self,
+        batches: Vec<Batch>,
+    ) -> Result<Vec<Vec<QueryResult>>, StoreError> {
         self.0.statistics.statements.inc_by(batches.len() as u64);
         self.send_together(batches).await
     }
 }
 
-/// Every statement passes here, so every statement has a crash point before it is sent and one after it is acknowledged.
-async fn with_crash_points<T>(names: &[&str], statement: impl Future<Output = Result<T, DbErr>>) -> Result<T, DbErr> {
+/// Every statement passes here, so every statement has a crash point before it is sent and one
+/// after it is acknowledged.
+async fn with_crash_points<T>(
+    names: &[&str],
+    statement: impl Future<Output = Result<T, DbErr>>,
+) -> Result<T, DbErr> {
     names.iter().for_each(|name| crash_point::reach(name, Moment::Before));
     let done = statement.await?;
     names.iter().for_each(|name| crash_point::reach(name, Moment::After));
@@ -356,8 +437,12 @@ async fn with_crash_points<T>(names: &[&str], statement: impl Future<Output = Re
 }
 
 /// Runs batches on SQLite in one command.
-async fn write_together(guard: &mut WriterGuard, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, DbErr> {
-    let (names, statements): (Vec<_>, Vec<_>) = batches.into_iter().map(|Batch { name, statement }| (name, statement)).unzip();
+async fn write_together(
+    guard: &mut WriterGuard,
+    batches: Vec<Batch>,
+) -> Result<Vec<Vec<QueryResult>>, DbErr> {
+    let (names, statements): (Vec<_>, Vec<_>) =
+        batches.into_iter().map(|Batch { name, statement }| (name, statement)).unzip();
     let answers = with_crash_points(&names, guard.run_together(statements)).await?;
     Ok(answers.into_iter().map(|answer| answer.rows).collect())
 }

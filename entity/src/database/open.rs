@@ -12,13 +12,16 @@ use super::{ConnectError, DatabaseSettings};
 
 /// Settings of every session of PostgreSQL.
 ///
-/// The first two are for machines that vanish while they hold a row: their transaction ends after ten seconds, and whoever needs the row gives up
-/// earlier and tries again, instead of keeping a connection.
+/// The first two are for machines that vanish while they hold a row: their transaction ends after
+/// ten seconds, and whoever needs the row gives up earlier and tries again, instead of keeping a
+/// connection.
 ///
-/// The others tell the planner that every statement finds its rows by an index. On a new, small table it would prefer to read all of it,
-/// and a prepared statement keeps that plan while the table grows. It would also plan each batch anew, which takes as long as running it.
-/// Where no index fits, as for a list of all tokens, these settings make a plan look so expensive that PostgreSQL would compile it to machine
-/// code first, which takes up to a second. So the compiler (`jit`) is off.
+/// The others tell the planner that every statement finds its rows by an index. On a new, small
+/// table it would prefer to read all of it, and a prepared statement keeps that plan while the
+/// table grows. It would also plan each batch anew, which takes as long as running it.
+/// Where no index fits, as for a list of all tokens, these settings make a plan look so expensive
+/// that PostgreSQL would compile it to machine code first, which takes up to a second. So the
+/// compiler (`jit`) is off.
 const SETTINGS: [(&str, &str); 7] = [
     ("idle_in_transaction_session_timeout", "'10s'"),
     ("lock_timeout", "'5s'"),
@@ -29,16 +32,21 @@ const SETTINGS: [(&str, &str); 7] = [
     ("jit", "off"),
 ];
 
-/// The server looks after connections that carry nothing. So it ends the sessions of a machine that vanished, and nothing in between forgets a
-/// connection because it is quiet.
-const KEEPALIVE: [(&str, &str); 4] =
-    [("tcp_keepalives_idle", "10"), ("tcp_keepalives_interval", "5"), ("tcp_keepalives_count", "3"), ("tcp_user_timeout", "'25s'")];
+/// The server looks after connections that carry nothing. So it ends the sessions of a machine that
+/// vanished, and nothing in between forgets a connection because it is quiet.
+const KEEPALIVE: [(&str, &str); 4] = [
+    ("tcp_keepalives_idle", "10"),
+    ("tcp_keepalives_interval", "5"),
+    ("tcp_keepalives_count", "3"),
+    ("tcp_user_timeout", "'25s'"),
+];
 
 fn set(how: &str, settings: &[(&str, &str)]) -> String {
     settings.iter().map(|(name, value)| format!("{how} {name} = {value};")).collect()
 }
 
-/// What a transaction begins with. In a shared session it must not touch the settings of other clients, and it first drops all prepared statements:
+/// What a transaction begins with. In a shared session it must not touch the settings of other
+/// clients, and it first drops all prepared statements:
 /// sqlx uses the same names in every connection, so they would clash.
 pub(super) fn settings_of_transaction(sessions: Sessions) -> String {
     match sessions {
@@ -47,7 +55,10 @@ pub(super) fn settings_of_transaction(sessions: Sessions) -> String {
     }
 }
 
-pub(super) async fn pool(settings: &DatabaseSettings, outdated: &Outdated) -> Result<DatabaseConnection, ConnectError> {
+pub(super) async fn pool(
+    settings: &DatabaseSettings,
+    outdated: &Outdated,
+) -> Result<DatabaseConnection, ConnectError> {
     let mut options = migration::connect::options(&settings.url)?;
     options.max_connections(settings.pool);
     if settings.url.starts_with("sqlite:") {

@@ -5,9 +5,9 @@ use std::time::{Duration, Instant};
 
 use sea_orm::{DbErr, RuntimeErr, sqlx};
 
-/// Remembers when a session was last lost, and treats all older sessions as lost too. A server that was demoted to a
-/// standby still answers the reads of its old sessions but refuses every write, even after its address leads to the new
-/// primary. Clones share this memory.
+/// Remembers when a session was last lost, and treats all older sessions as lost too. A server that
+/// was demoted to a standby still answers the reads of its old sessions but refuses every write,
+/// even after its address leads to the new primary. Clones share this memory.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Outdated(Arc<Mutex<Option<Instant>>>);
 
@@ -36,7 +36,9 @@ impl Outdated {
 impl SessionState {
     /// Only statements say something about their session. Errors of opening a connection do not.
     pub(super) fn after(error: &DbErr) -> Self {
-        let (DbErr::Exec(RuntimeErr::SqlxError(error)) | DbErr::Query(RuntimeErr::SqlxError(error))) = error else {
+        let (DbErr::Exec(RuntimeErr::SqlxError(error))
+        | DbErr::Query(RuntimeErr::SqlxError(error))) = error
+        else {
             return Self::Usable;
         };
         // A proxy that restarts closes all its connections at once.
@@ -46,8 +48,11 @@ impl SessionState {
         // SQLite's codes are short numbers and match none of these.
         match error.as_database_error().and_then(sqlx::error::DatabaseError::code).as_deref() {
             Some("25006") => Self::ReadOnly,
-            // The transaction failed or timed out, the server is stopping, or the prepared statements are not ours.
-            Some("25P02" | "25P03" | "57P01" | "57P02" | "57P03" | "57P05" | "26000" | "42P05") => Self::Lost,
+            // The transaction failed or timed out, the server is stopping, or the prepared
+            // statements are not ours.
+            Some("25P02" | "25P03" | "57P01" | "57P02" | "57P03" | "57P05" | "26000" | "42P05") => {
+                Self::Lost
+            }
             Some(code) if code.starts_with("08") => Self::Lost,
             _ => Self::Usable,
         }

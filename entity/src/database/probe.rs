@@ -1,10 +1,12 @@
 //! Tells a slow statement from one whose connection is gone.
 //!
-//! A firewall, an address translator or a failover can forget an open connection without a word. Then nothing arrives any more, not even an
-//! error, and the operating system may need a quarter of an hour to notice. sqlx cannot set a keepalive, and a proxy in between would answer it.
+//! A firewall, an address translator or a failover can forget an open connection without a word.
+//! Then nothing arrives any more, not even an error, and the operating system may need a quarter of
+//! an hour to notice. sqlx cannot set a keepalive, and a proxy in between would answer it.
 //!
-//! A plain timeout is no way out. A commit that waits for a standby goes on after we hang up, and one more session for each try would use up
-//! `max_connections`. So a probe asks the server over a new connection whether it still works on the statement.
+//! A plain timeout is no way out. A commit that waits for a standby goes on after we hang up, and
+//! one more session for each try would use up `max_connections`. So a probe asks the server over a
+//! new connection whether it still works on the statement.
 
 use std::time::Duration;
 
@@ -14,18 +16,21 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::session::connect_options;
 
-/// After this time without a response, the server is probed. It is longer than a batch waits for locks.
+/// After this time without a response, the server is probed. It is longer than a batch waits for
+/// locks.
 const PROBE_DELAY: Duration = Duration::from_secs(2);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Many statements may wait at once, so the result of a probe serves all of them for this long.
 const RESULT_LIFETIME: Duration = Duration::from_secs(1);
-/// If a probe takes longer, the server or this machine may have too much to do. Then a silent connection proves nothing.
+/// If a probe takes longer, the server or this machine may have too much to do. Then a silent
+/// connection proves nothing.
 const PROMPT: Duration = Duration::from_millis(500);
 /// After so many unclear probes in a row, the connection is given up.
 const MAX_UNCLEAR_PROBES: u32 = 3;
 
 /// The first characters of the statements that have been running for a second.
-const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity WHERE datname = current_database() AND state = 'active' \
+const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity WHERE datname = \
+     current_database() AND state = 'active' \
      AND pid <> pg_backend_pid() AND clock_timestamp() - query_start > interval '1 second'";
 
 #[derive(Debug)]
@@ -54,7 +59,8 @@ impl Probe {
             sleep(PROBE_DELAY).await;
             let mut is_running = self.is_running(statement).await;
             if is_running == Some(false) {
-                // The result may be from a moment at which the statement had only just begun, or its response may be on its way.
+                // The result may be from a moment at which the statement had only just begun, or
+                // its response may be on its way.
                 sleep(RESULT_LIFETIME).await;
                 is_running = self.is_running(statement).await;
             }
@@ -74,22 +80,29 @@ impl Probe {
             None => {
                 let began = Instant::now();
                 // On the heap, because this future is large.
-                let texts = timeout(PROBE_TIMEOUT, Box::pin(self.long_statements())).await.ok().and_then(Result::ok);
+                let texts = timeout(PROBE_TIMEOUT, Box::pin(self.long_statements()))
+                    .await
+                    .ok()
+                    .and_then(Result::ok);
                 let is_prompt = texts.is_some() && began.elapsed() < PROMPT;
                 LongStatements { at: Instant::now(), texts: texts.unwrap_or_default(), is_prompt }
             }
         };
         let LongStatements { texts, is_prompt, .. } = last.insert(result);
-        let is_running = texts.iter().any(|text| !text.is_empty() && statement.starts_with(text.as_str()));
+        let is_running =
+            texts.iter().any(|text| !text.is_empty() && statement.starts_with(text.as_str()));
         (is_running || *is_prompt).then_some(is_running)
     }
 
     /// Opens a connection of its own, because all those of the pool may be waiting.
     async fn long_statements(&self) -> Result<Vec<String>, sqlx::Error> {
         let mut connection = connect_options(&self.url)?.connect().await?;
-        // This is not a prepared statement, because a pooler may run each statement in another session.
+        // This is not a prepared statement, because a pooler may run each statement in another
+        // session.
         let rows = sqlx::raw_sql(LONG_STATEMENTS).fetch_all(&mut connection).await?;
         connection.close().await?;
-        rows.iter().map(|row| Ok(row.try_get::<Option<String>, _>(0)?.unwrap_or_default())).collect()
+        rows.iter()
+            .map(|row| Ok(row.try_get::<Option<String>, _>(0)?.unwrap_or_default()))
+            .collect()
     }
 }

@@ -1,7 +1,8 @@
-//! A connection to PostgreSQL for one statement or one transaction. No statement waits forever: see [`Probe`].
+//! A connection to PostgreSQL for one statement or one transaction. No statement waits forever: see
+//! [`Probe`].
 //!
-//! A connection whose response nobody awaits is closed at once: it never returns to the pool, and nothing waits for its end. So unlike those of
-//! sqlx, these futures may be dropped at any time.
+//! A connection whose response nobody awaits is closed at once: it never returns to the pool, and
+//! nothing waits for its end. So unlike those of sqlx, these futures may be dropped at any time.
 
 use std::io;
 use std::sync::Arc;
@@ -11,7 +12,10 @@ use futures_util::TryStreamExt as _;
 use sea_orm::sea_query::Values;
 use sea_orm::sqlx::pool::PoolConnection;
 use sea_orm::sqlx::postgres::PgConnectOptions;
-use sea_orm::sqlx::{self, AssertSqlSafe, Either, Execute, Executor as _, IntoArguments, PgConnection, PgPool, Postgres};
+use sea_orm::sqlx::{
+    self, AssertSqlSafe, Either, Execute, Executor as _, IntoArguments, PgConnection, PgPool,
+    Postgres,
+};
 use sea_orm::{DbErr, QueryResult, RuntimeErr, Statement, Value};
 use sea_query_sqlx::SqlxValues;
 use tokio::time::{Instant, timeout};
@@ -65,7 +69,13 @@ impl Drop for Busy {
 
 impl Server {
     pub(super) fn new(url: &str, pool: PgPool, outdated: Outdated) -> Arc<Self> {
-        Arc::new(Self { url: url.into(), pool, idle: IdleConnections::default(), outdated, probe: Probe::new(url) })
+        Arc::new(Self {
+            url: url.into(),
+            pool,
+            idle: IdleConnections::default(),
+            outdated,
+            probe: Probe::new(url),
+        })
     }
 
     pub(super) async fn session(self: &Arc<Self>) -> Result<Session, DbErr> {
@@ -76,10 +86,17 @@ impl Server {
                 let since = Instant::now();
                 // On the heap, because this future is large.
                 let lent = Box::pin(self.acquire()).await;
-                PooledConnection::new(lent.map_err(|error| DbErr::Conn(RuntimeErr::SqlxError(error.into())))?, since)
+                PooledConnection::new(
+                    lent.map_err(|error| DbErr::Conn(RuntimeErr::SqlxError(error.into())))?,
+                    since,
+                )
             }
         };
-        Ok(Session { server: Arc::clone(self), connection: Some(connection), in_transaction: false })
+        Ok(Session {
+            server: Arc::clone(self),
+            connection: Some(connection),
+            in_transaction: false,
+        })
     }
 
     /// Connections that wait for their next statement, beside those in the pool.
@@ -109,7 +126,8 @@ impl Server {
                     return;
                 }
                 if let Some(mut connection) = busy.0.take() {
-                    // sqlx hides this method from its documentation. Dropping the connection calls it too, but without a timeout.
+                    // sqlx hides this method from its documentation. Dropping the connection calls
+                    // it too, but without a timeout.
                     connection.inner.return_to_pool().await;
                 }
             });
@@ -119,10 +137,13 @@ impl Server {
         });
     }
 
-    /// Takes a connection from the pool. If the server refuses the password, it may have been rotated in the password file.
+    /// Takes a connection from the pool. If the server refuses the password, it may have been
+    /// rotated in the password file.
     async fn acquire(&self) -> Result<PoolConnection<Postgres>, sqlx::Error> {
         match self.pool.acquire().await {
-            Err(sqlx::Error::Database(error)) if error.code().as_deref() == Some(WRONG_PASSWORD) => {
+            Err(sqlx::Error::Database(error))
+                if error.code().as_deref() == Some(WRONG_PASSWORD) =>
+            {
                 self.pool.set_connect_options(connect_options(&self.url)?);
                 self.pool.acquire().await
             }
@@ -133,17 +154,26 @@ impl Server {
 
 /// Reads the password file anew.
 pub(super) fn connect_options(url: &str) -> Result<PgConnectOptions, sqlx::Error> {
-    migration::connect::postgres_options(url).map_err(|error| sqlx::Error::Configuration(error.into()))
+    migration::connect::postgres_options(url)
+        .map_err(|error| sqlx::Error::Configuration(error.into()))
 }
 
 impl Session {
     /// Runs a statement.
     pub(super) async fn run(&mut self, statement: &Statement) -> Result<Output, DbErr> {
         let arguments = match statement.values.as_ref().map_or(&[][..], |values| &values.0) {
-            arrays @ [Value::Array(..), ..] => batch::encode_arrays(arrays).map_err(|error| DbErr::Custom(error.to_string()))?,
-            values => IntoArguments::<Postgres>::into_arguments(SqlxValues(Values(values.to_vec()))),
+            arrays @ [Value::Array(..), ..] => {
+                batch::encode_arrays(arrays).map_err(|error| DbErr::Custom(error.to_string()))?
+            }
+            values => {
+                IntoArguments::<Postgres>::into_arguments(SqlxValues(Values(values.to_vec())))
+            }
         };
-        self.send(&statement.sql, sqlx::query_with(AssertSqlSafe(statement.sql.as_str()), arguments)).await
+        self.send(
+            &statement.sql,
+            sqlx::query_with(AssertSqlSafe(statement.sql.as_str()), arguments),
+        )
+        .await
     }
 
     /// Begins a transaction with these settings.
@@ -160,9 +190,15 @@ impl Session {
         Ok(())
     }
 
-    async fn send<'q>(&mut self, text: &str, query: impl Execute<'q, Postgres> + 'q) -> Result<Output, DbErr> {
+    async fn send<'q>(
+        &mut self,
+        text: &str,
+        query: impl Execute<'q, Postgres> + 'q,
+    ) -> Result<Output, DbErr> {
         let mut busy = Busy(self.connection.take());
-        let Some(PooledConnection { inner: connection, .. }) = &mut busy.0 else { return Err(failed(silent())) };
+        let Some(PooledConnection { inner: connection, .. }) = &mut busy.0 else {
+            return Err(failed(silent()));
+        };
         let output = tokio::select! {
             biased;
             output = fetch(connection, query) => output,
@@ -181,7 +217,10 @@ impl Session {
     }
 }
 
-async fn fetch<'q>(connection: &mut PgConnection, query: impl Execute<'q, Postgres> + 'q) -> Result<Output, sqlx::Error> {
+async fn fetch<'q>(
+    connection: &mut PgConnection,
+    query: impl Execute<'q, Postgres> + 'q,
+) -> Result<Output, sqlx::Error> {
     let mut answer = Output::default();
     let mut parts = connection.fetch_many(query);
     while let Some(part) = parts.try_next().await? {
@@ -195,7 +234,11 @@ async fn fetch<'q>(connection: &mut PgConnection, query: impl Execute<'q, Postgr
 
 /// The statement may have taken effect.
 fn silent() -> sqlx::Error {
-    io::Error::new(io::ErrorKind::TimedOut, "the connection to the database no longer carries anything").into()
+    io::Error::new(
+        io::ErrorKind::TimedOut,
+        "the connection to the database no longer carries anything",
+    )
+    .into()
 }
 
 fn failed(error: sqlx::Error) -> DbErr {
@@ -228,9 +271,14 @@ mod tests {
     use super::*;
     use crate::database::idle::PING_IF_IDLE_FOR;
 
-    /// The server of the tests behind a proxy that delays each piece of data by the current value of `delay`.
+    /// The server of the tests behind a proxy that delays each piece of data by the current value
+    /// of `delay`.
     async fn distant_server(delay: watch::Receiver<Duration>) -> Arc<Server> {
-        async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, delay: watch::Receiver<Duration>) -> io::Result<()> {
+        async fn forward(
+            mut from: OwnedReadHalf,
+            mut to: OwnedWriteHalf,
+            delay: watch::Receiver<Duration>,
+        ) -> io::Result<()> {
             let mut piece = vec![0; 65536];
             while let length @ 1.. = from.read(&mut piece).await? {
                 let delay = *delay.borrow();
@@ -240,28 +288,44 @@ mod tests {
             Ok(())
         }
         let url = std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server");
-        let (options, proxy) = (connect_options(&url).unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
+        let (options, proxy) =
+            (connect_options(&url).unwrap(), TcpListener::bind("127.0.0.1:0").await.unwrap());
         let separator = if url.contains('?') { '&' } else { '?' };
-        let url = format!("{url}{separator}sslmode=disable&host=127.0.0.1&port={}", proxy.local_addr().unwrap().port());
+        let url = format!(
+            "{url}{separator}sslmode=disable&host=127.0.0.1&port={}",
+            proxy.local_addr().unwrap().port()
+        );
         tokio::spawn(async move {
             while let Ok((client, _)) = proxy.accept().await {
-                let server = TcpStream::connect((options.get_host(), options.get_port())).await.unwrap();
-                let ((from_client, to_client), (from_server, to_server)) = (client.into_split(), server.into_split());
+                let server =
+                    TcpStream::connect((options.get_host(), options.get_port())).await.unwrap();
+                let ((from_client, to_client), (from_server, to_server)) =
+                    (client.into_split(), server.into_split());
                 tokio::spawn(forward(from_client, to_server, delay.clone()));
                 tokio::spawn(forward(from_server, to_client, delay.clone()));
             }
         });
-        Server::new(&url, PgPoolOptions::new().max_connections(30).connect(&url).await.unwrap(), Outdated::default())
+        Server::new(
+            &url,
+            PgPoolOptions::new().max_connections(30).connect(&url).await.unwrap(),
+            Outdated::default(),
+        )
     }
 
-    /// Statements share probes, so the last probe may be from a moment at which a statement had only just begun.
+    /// Statements share probes, so the last probe may be from a moment at which a statement had
+    /// only just begun.
     #[tokio::test]
     async fn slow_statements_on_a_distant_server_are_awaited() {
         let server = &distant_server(watch::channel(Duration::from_millis(40)).1).await;
         let slow = async |number: u32| {
             let mut session = server.session().await?;
             sleep(Duration::from_millis(80) * number).await;
-            session.run(&Statement::from_string(DatabaseBackend::Postgres, format!("SELECT pg_sleep(2.5) AS distant_{number}_"))).await
+            session
+                .run(&Statement::from_string(
+                    DatabaseBackend::Postgres,
+                    format!("SELECT pg_sleep(2.5) AS distant_{number}_"),
+                ))
+                .await
         };
         for output in join_all((0..25).map(slow)).await {
             output.unwrap();
@@ -287,7 +351,10 @@ mod tests {
     /// The network may have forgotten it.
     #[tokio::test]
     async fn the_pool_checks_a_connection_that_was_quiet() {
-        let (url, checks) = (std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"), Arc::new(AtomicUsize::new(0)));
+        let (url, checks) = (
+            std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"),
+            Arc::new(AtomicUsize::new(0)),
+        );
         let counted = Arc::clone(&checks);
         let options = PgPoolOptions::new().max_connections(1).before_acquire(move |_, _| {
             counted.fetch_add(1, Ordering::SeqCst);
@@ -303,10 +370,12 @@ mod tests {
         assert_eq!(seen, [1, 1, 2]);
     }
 
-    /// The pool pings a quiet connection. Meanwhile a failover may become known, and the server of before still answers.
+    /// The pool pings a quiet connection. Meanwhile a failover may become known, and the server of
+    /// before still answers.
     #[tokio::test]
     async fn a_connection_that_was_checked_before_a_loss_is_not_kept() {
-        let (url, outdated) = (std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"), Outdated::default());
+        let (url, outdated) =
+            (std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"), Outdated::default());
         let meanwhile = outdated.clone();
         let options = PgPoolOptions::new().before_acquire(move |_, _| {
             let meanwhile = meanwhile.clone();
@@ -319,7 +388,8 @@ mod tests {
         let pool = options.connect(&url).await.unwrap();
         let server = Server::new(&url, pool, outdated);
         let process = async || {
-            let own = Statement::from_string(DatabaseBackend::Postgres, "SELECT pg_backend_pid() AS pid");
+            let own =
+                Statement::from_string(DatabaseBackend::Postgres, "SELECT pg_backend_pid() AS pid");
             let answer = server.session().await.unwrap().run(&own).await.unwrap();
             answer.rows[0].try_get::<i32>("", "pid").unwrap()
         };

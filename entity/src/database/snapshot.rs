@@ -1,4 +1,5 @@
-//! Keeps the final text of each `statement!` in `entity/tests/sql`, so that a diff shows every statement that a changed fragment reaches.
+//! Keeps the final text of each `statement!` in `entity/tests/sql`, so that a diff shows every
+//! statement that a changed fragment reaches.
 
 use sea_orm::DatabaseBackend;
 
@@ -14,8 +15,14 @@ const CLAUSES: [&str; 6] = ["SELECT", "SET", "WHERE", "AND", "ON CONFLICT", "RET
 
 fn snapshot(backend: DatabaseBackend) -> String {
     let show = |entry: &Entry| {
-        let text = CLAUSES.iter().fold((entry.text)(backend), |text, word| text.replace(&format!(" {word} "), &format!("\n  {word} ")));
-        format!("-- {}\n{};\n", entry.name, text.lines().map(str::trim_end).collect::<Vec<_>>().join("\n"))
+        let text = CLAUSES.iter().fold((entry.text)(backend), |text, word| {
+            text.replace(&format!(" {word} "), &format!("\n  {word} "))
+        });
+        format!(
+            "-- {}\n{};\n",
+            entry.name,
+            text.lines().map(str::trim_end).collect::<Vec<_>>().join("\n")
+        )
     };
     let mut statements: Vec<_> = inventory::iter::<Entry>().map(show).collect();
     statements.sort();
@@ -24,6 +31,8 @@ fn snapshot(backend: DatabaseBackend) -> String {
 
 #[test]
 fn the_sql_snapshots_are_up_to_date() {
-    expect_test::expect_file!["../../tests/sql/postgres.sql"].assert_eq(&snapshot(DatabaseBackend::Postgres));
-    expect_test::expect_file!["../../tests/sql/sqlite.sql"].assert_eq(&snapshot(DatabaseBackend::Sqlite));
+    expect_test::expect_file!["../../tests/sql/postgres.sql"]
+        .assert_eq(&snapshot(DatabaseBackend::Postgres));
+    expect_test::expect_file!["../../tests/sql/sqlite.sql"]
+        .assert_eq(&snapshot(DatabaseBackend::Sqlite));
 }

@@ -5,13 +5,17 @@ use uuid::Uuid;
 
 /// One statement. Its name appears in logs and names its crash points.
 ///
-/// A template may contain these placeholders, which stand for what the two databases do differently:
+/// A template may contain these placeholders, which stand for what the two databases do
+/// differently:
 ///
 /// - `{now}`: the database's clock in milliseconds since the Unix epoch.
-/// - `{skip_locked}`: several processes share the rows of a table; each skips what another one holds.
-/// - `{for_update}`: locks the rows that are read until the transaction ends. SQLite has one writer at a time and needs neither.
-/// - `{by_bytes}` after a text: compares and sorts it by its bytes. SQLite always does. An order that followed the rules of the operating
-///   system would change with its C library, and could not use our indexes.
+/// - `{skip_locked}`: several processes share the rows of a table; each skips what another one
+///   holds.
+/// - `{for_update}`: locks the rows that are read until the transaction ends. SQLite has one writer
+///   at a time and needs neither.
+/// - `{by_bytes}` after a text: compares and sorts it by its bytes. SQLite always does. An order
+///   that followed the rules of the operating system would change with its C library, and could not
+///   use our indexes.
 /// - `{with_id}` after the columns of an `INSERT`: the statement gives the row its id ([`ROW_ID`]).
 pub(crate) struct Sql {
     pub(super) name: &'static str,
@@ -27,8 +31,9 @@ pub(crate) fn now(backend: DatabaseBackend) -> &'static str {
     if backend == DatabaseBackend::Postgres { POSTGRES_NOW } else { SQLITE_NOW }
 }
 
-/// The id of a new row is this and one of [`ties`]: rows of different moments never get the same one. We do not let the database count, because
-/// PostgreSQL begins at 1 again in a copy that logical replication has made.
+/// The id of a new row is this and one of [`ties`]: rows of different moments never get the same
+/// one. We do not let the database count, because PostgreSQL begins at 1 again in a copy that
+/// logical replication has made.
 pub(crate) const ROW_ID: &str = "{now} * 1000000";
 
 /// Tells apart the rows that are written in the same millisecond.
@@ -44,13 +49,25 @@ impl Sql {
 
     /// A statement whose templates differ.
     pub(crate) fn for_each(name: &'static str, postgres: &str, sqlite: &str) -> Self {
-        let fill = |template: &str, [now, skip_locked, for_update, by_bytes, with_id]: [&str; 5]| {
-            let text = template.replace("{now}", now).replace("{skip_locked}", skip_locked);
-            text.replace("{for_update}", for_update).replace("{by_bytes}", by_bytes).replace("{with_id}", with_id)
-        };
+        let fill =
+            |template: &str, [now, skip_locked, for_update, by_bytes, with_id]: [&str; 5]| {
+                let text = template.replace("{now}", now).replace("{skip_locked}", skip_locked);
+                text.replace("{for_update}", for_update)
+                    .replace("{by_bytes}", by_bytes)
+                    .replace("{with_id}", with_id)
+            };
         Self {
             name,
-            postgres: fill(postgres, [POSTGRES_NOW, "FOR UPDATE SKIP LOCKED", "FOR UPDATE", " COLLATE \"C\"", "OVERRIDING SYSTEM VALUE"]),
+            postgres: fill(
+                postgres,
+                [
+                    POSTGRES_NOW,
+                    "FOR UPDATE SKIP LOCKED",
+                    "FOR UPDATE",
+                    " COLLATE \"C\"",
+                    "OVERRIDING SYSTEM VALUE",
+                ],
+            ),
             sqlite: fill(sqlite, [SQLITE_NOW, "", "", "", ""]),
         }
     }
@@ -64,7 +81,8 @@ impl Sql {
     }
 }
 
-/// Declares a statement whose text is built on first use, and adds it to the snapshots in `entity/tests/sql`.
+/// Declares a statement whose text is built on first use, and adds it to the snapshots in
+/// `entity/tests/sql`.
 macro_rules! statement {
     ($visibility:vis $name:ident = $label:expr, $($template:tt)*) => {
         statement!($visibility $name as Sql, Sql::new($label, &format!($($template)*)));

@@ -7,7 +7,8 @@ use prometheus_client::metrics::histogram::Histogram;
 #[derive(Debug, Clone)]
 pub struct Statistics {
     pub statements: Counter,
-    /// From sending a statement to its result, including the wait for a connection. Transactions of several statements are not included.
+    /// From sending a statement to its result, including the wait for a connection. Transactions of
+    /// several statements are not included.
     pub statement_seconds: Histogram,
     /// Rows that shared a commit.
     pub batch_rows: Histogram,

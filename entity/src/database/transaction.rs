@@ -9,7 +9,8 @@ use super::sql::Sql;
 use super::writer::WriterGuard;
 use super::{Database, StoreError, with_crash_points, write_together};
 
-/// A short transaction. If it is dropped without [`Transaction::commit`], the database rolls it back.
+/// A short transaction. If it is dropped without [`Transaction::commit`], the database rolls it
+/// back.
 pub(crate) struct Transaction<'a> {
     pub(super) database: &'a Database,
     pub(super) inner: Inner,
@@ -27,12 +28,20 @@ impl Transaction<'_> {
     }
 
     /// Returns the rows that the statement reads or writes.
-    pub(crate) async fn query(&self, sql: &Sql, values: Vec<Value>) -> Result<Vec<QueryResult>, StoreError> {
+    pub(crate) async fn query(
+        &self,
+        sql: &Sql,
+        values: Vec<Value>,
+    ) -> Result<Vec<QueryResult>, StoreError> {
         Ok(self.run(sql.name, &sql.with(self.database.backend(), values)).await?.rows)
     }
 
     /// Runs a statement that sea-orm built, and returns the number of rows that changed.
-    pub(crate) async fn execute_built(&self, name: &str, statement: &impl StatementBuilder) -> Result<u64, StoreError> {
+    pub(crate) async fn execute_built(
+        &self,
+        name: &str,
+        statement: &impl StatementBuilder,
+    ) -> Result<u64, StoreError> {
         Ok(self.run(name, &self.database.backend().build(statement)).await?.changed)
     }
 
@@ -73,7 +82,10 @@ impl WriteBatches for Transaction<'_> {
         self.database.backend()
     }
 
-    async fn write_batches(&self, batches: Vec<Batch>) -> Result<Vec<Vec<QueryResult>>, StoreError> {
+    async fn write_batches(
+        &self,
+        batches: Vec<Batch>,
+    ) -> Result<Vec<Vec<QueryResult>>, StoreError> {
         let mut rows = Vec::new();
         match &self.inner {
             Inner::Postgres(_) => {

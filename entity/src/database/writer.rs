@@ -1,7 +1,8 @@
 //! The one connection that writes to a SQLite file.
 //!
-//! Each command to SQLite goes to a thread of its own, and the pool of sqlx pings a connection after each use. That takes longer than
-//! many statements. So this connection stays open, and the statements of a batch go to it in one command.
+//! Each command to SQLite goes to a thread of its own, and the pool of sqlx pings a connection
+//! after each use. That takes longer than many statements. So this connection stays open, and the
+//! statements of a batch go to it in one command.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -10,7 +11,10 @@ use std::time::Duration;
 use futures_util::TryStreamExt as _;
 use migration::connect::{FileIdentity, identity, sqlite_file};
 use sea_orm::sea_query::Values;
-use sea_orm::sqlx::{self, AssertSqlSafe, ConnectOptions as _, Connection as _, Either, Executor as _, SqliteConnection, SqlitePool};
+use sea_orm::sqlx::{
+    self, AssertSqlSafe, ConnectOptions as _, Connection as _, Either, Executor as _,
+    SqliteConnection, SqlitePool,
+};
 use sea_orm::{DbErr, RuntimeErr, Statement};
 use sea_query_sqlx::SqlxValues;
 use tokio::sync::{Mutex, OwnedMutexGuard};
@@ -25,14 +29,16 @@ pub(super) struct Writer {
     /// Knows how to open a connection.
     pool: SqlitePool,
     acquire_timeout: Duration,
-    /// `None` after an error, which may have left a transaction open. A connection that is closed rolls back.
+    /// `None` after an error, which may have left a transaction open. A connection that is closed
+    /// rolls back.
     connection: Arc<Mutex<Option<Open>>>,
 }
 
 #[derive(Debug)]
 struct Open {
     connection: SqliteConnection,
-    /// The file of this name before the connection was opened. Somebody may put another one in its place.
+    /// The file of this name before the connection was opened. Somebody may put another one in its
+    /// place.
     file: Option<FileIdentity>,
 }
 
@@ -46,11 +52,18 @@ pub(super) struct WriterGuard {
 impl Writer {
     /// Works until the pool is closed.
     pub(super) fn new(url: &str, pool: &SqlitePool, acquire_timeout: Duration) -> Self {
-        Self { file: sqlite_file(url).unwrap_or_default(), pool: pool.clone(), acquire_timeout, connection: Arc::default() }
+        Self {
+            file: sqlite_file(url).unwrap_or_default(),
+            pool: pool.clone(),
+            acquire_timeout,
+            connection: Arc::default(),
+        }
     }
 
     pub(super) async fn lock(&self) -> Result<WriterGuard, DbErr> {
-        let guard = timeout(self.acquire_timeout, self.wait_for_lock()).await.unwrap_or(Err(sqlx::Error::PoolTimedOut));
+        let guard = timeout(self.acquire_timeout, self.wait_for_lock())
+            .await
+            .unwrap_or(Err(sqlx::Error::PoolTimedOut));
         guard.map_err(|error| failed(DbErr::Conn, error))
     }
 
@@ -61,18 +74,24 @@ impl Writer {
         }
         let file = identity(&self.file);
         if connection.as_ref().is_some_and(|open| open.file != file) {
-            tracing::warn!("the file of the database was moved or replaced; this process goes on with the one that is there now");
+            tracing::warn!(
+                "the file of the database was moved or replaced; this process goes on with the one \
+                 that is there now"
+            );
         }
         if connection.as_ref().is_none_or(|open| file.is_none() || open.file != file) {
             *connection = None;
-            *connection = Some(Open { connection: self.pool.connect_options().connect().await?, file });
+            *connection =
+                Some(Open { connection: self.pool.connect_options().connect().await?, file });
         }
         Ok(WriterGuard { connection, in_transaction: false })
     }
 
     /// As [`super::Database::connections`].
     pub(super) fn connections(&self) -> (u32, usize) {
-        self.connection.try_lock().map_or((1, 0), |idle| (idle.is_some().into(), idle.is_some().into()))
+        self.connection
+            .try_lock()
+            .map_or((1, 0), |idle| (idle.is_some().into(), idle.is_some().into()))
     }
 
     /// Closes the connection once its statement has ended. Close the pool before.
@@ -103,11 +122,18 @@ impl WriterGuard {
         Ok(self.send(statement.sql.clone(), values).await?.into_iter().next().unwrap_or_default())
     }
 
-    /// Runs statements in one command and, unless a transaction is open, commits them together. Their values have no numbers.
-    pub(super) async fn run_together(&mut self, statements: Vec<Statement>) -> Result<Vec<Output>, DbErr> {
-        let (texts, values): (Vec<_>, Vec<_>) = statements.into_iter().map(|Statement { sql, values, .. }| (sql, values)).unzip();
-        let (text, values) =
-            (texts.join(&SEPARATOR.to_string()), Values(values.into_iter().flatten().flat_map(|values| values.0).collect()));
+    /// Runs statements in one command and, unless a transaction is open, commits them together.
+    /// Their values have no numbers.
+    pub(super) async fn run_together(
+        &mut self,
+        statements: Vec<Statement>,
+    ) -> Result<Vec<Output>, DbErr> {
+        let (texts, values): (Vec<_>, Vec<_>) =
+            statements.into_iter().map(|Statement { sql, values, .. }| (sql, values)).unzip();
+        let (text, values) = (
+            texts.join(&SEPARATOR.to_string()),
+            Values(values.into_iter().flatten().flat_map(|values| values.0).collect()),
+        );
         if self.in_transaction || !text.contains(SEPARATOR) {
             return self.send(text, values).await;
         }
@@ -119,13 +145,17 @@ impl WriterGuard {
     async fn send(&mut self, text: String, values: Values) -> Result<Vec<Output>, DbErr> {
         let count = text.matches(SEPARATOR).count() + 1;
         // If this future is dropped, so is the connection.
-        let Some(mut open) = self.connection.take() else { return Err(DbErr::Custom("the transaction has failed".into())) };
+        let Some(mut open) = self.connection.take() else {
+            return Err(DbErr::Custom("the transaction has failed".into()));
+        };
         let (mut answers, mut answer) = (Vec::new(), Output::default());
-        let mut parts = open.connection.fetch_many(sqlx::query_with(AssertSqlSafe(text), SqlxValues(values)));
+        let mut parts =
+            open.connection.fetch_many(sqlx::query_with(AssertSqlSafe(text), SqlxValues(values)));
         loop {
             match parts.try_next().await {
                 Ok(Some(Either::Right(row))) => answer.rows.push(row.into()),
-                Ok(Some(Either::Left(done))) => answers.push(Output { changed: done.rows_affected(), ..std::mem::take(&mut answer) }),
+                Ok(Some(Either::Left(done))) => answers
+                    .push(Output { changed: done.rows_affected(), ..std::mem::take(&mut answer) }),
                 Ok(None) => break,
                 Err(error) => {
                     drop(parts);
@@ -169,13 +199,17 @@ mod tests {
 
     async fn database(folder: &tempfile::TempDir, acquire_timeout: Duration) -> Database {
         let url = format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display());
-        let db = Database::connect(&DatabaseSettings { url, pool: 1, acquire_timeout }).await.unwrap();
+        let db =
+            Database::connect(&DatabaseSettings { url, pool: 1, acquire_timeout }).await.unwrap();
         db.migrate().await.unwrap();
         db
     }
 
     fn insert() -> Sql {
-        Sql::new("insert", "INSERT INTO job_run (job, last_success_ms, worker) VALUES ('a', 1, 'w')")
+        Sql::new(
+            "insert",
+            "INSERT INTO job_run (job, last_success_ms, worker) VALUES ('a', 1, 'w')",
+        )
     }
 
     #[tokio::test]
@@ -203,7 +237,8 @@ mod tests {
     async fn a_failed_batch_leaves_no_transaction_open() {
         let folder = tempfile::tempdir().unwrap();
         let db = database(&folder, Duration::from_secs(10)).await;
-        let writer = Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
+        let writer =
+            Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
         let twice = vec![insert().with(db.backend(), vec![]); 2];
         assert!(writer.lock().await.unwrap().run_together(twice.clone()).await.is_err());
         assert_eq!(writer.lock().await.unwrap().run(&twice[0]).await.unwrap().changed, 1);
@@ -214,9 +249,16 @@ mod tests {
     async fn a_missing_answer_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         let db = database(&folder, Duration::from_secs(10)).await;
-        let writer = Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
-        for (text, is_whole) in [("SELECT 1; SELECT 2", true), ("SELECT 1; -- nothing follows", false)] {
-            assert_eq!(writer.lock().await.unwrap().send(text.into(), Values(Vec::new())).await.is_ok(), is_whole, "{text}");
+        let writer =
+            Writer::new(&db.0.url, db.0.pool.get_sqlite_connection_pool(), Duration::from_secs(10));
+        for (text, is_whole) in
+            [("SELECT 1; SELECT 2", true), ("SELECT 1; -- nothing follows", false)]
+        {
+            assert_eq!(
+                writer.lock().await.unwrap().send(text.into(), Values(Vec::new())).await.is_ok(),
+                is_whole,
+                "{text}"
+            );
         }
     }
 }

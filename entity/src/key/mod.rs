@@ -1,4 +1,5 @@
-//! An idempotency key: the scope in which it is valid, the states that it can have, and its stored record.
+//! An idempotency key: the scope in which it is valid, the states that it can have, and its stored
+//! record.
 
 mod record;
 mod scope;

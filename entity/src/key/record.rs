@@ -8,7 +8,8 @@ use super::{KeyDigest, KeyState, Operation};
 use crate::database::StoreError;
 use crate::tables::idempotency_key::{Column, Model};
 
-/// A key as it was stored when the database's clock showed `now_ms`. Times are milliseconds since the Unix epoch.
+/// A key as it was stored when the database's clock showed `now_ms`. Times are milliseconds since
+/// the Unix epoch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Record {
     pub digest: KeyDigest,
@@ -53,7 +54,8 @@ pub struct Fingerprint {
 pub enum State {
     InProgress {
         lease_until_ms: i64,
-        /// The worker ended its lease itself and stored when it last sent something. A worker that vanished could not.
+        /// The worker ended its lease itself and stored when it last sent something. A worker that
+        /// vanished could not.
         ended_by_worker: bool,
     },
     Completed {
@@ -117,19 +119,31 @@ impl Record {
                     key.answer_etag,
                     key.answer_body,
                 )
-                .ok_or_else(|| StoreError::Unreadable("idempotency_key.answer: a completed key without a response".into()))?,
-                completed_at_ms: key.completed_at_ms.ok_or_else(|| unreadable("completed_at_ms"))?,
+                .ok_or_else(|| {
+                    StoreError::Unreadable(
+                        "idempotency_key.answer: a completed key without a response".into(),
+                    )
+                })?,
+                completed_at_ms: key
+                    .completed_at_ms
+                    .ok_or_else(|| unreadable("completed_at_ms"))?,
                 expires_at_ms: key.expires_at_ms.ok_or_else(|| unreadable("expires_at_ms"))?,
             },
-            KeyState::Released => State::Released { next_check_at_ms: key.next_look_at_ms, expires_at_ms: key.expires_at_ms },
-            KeyState::OutcomeUnknown => State::OutcomeUnknown { next_check_at_ms: key.next_look_at_ms },
+            KeyState::Released => State::Released {
+                next_check_at_ms: key.next_look_at_ms,
+                expires_at_ms: key.expires_at_ms,
+            },
+            KeyState::OutcomeUnknown => {
+                State::OutcomeUnknown { next_check_at_ms: key.next_look_at_ms }
+            }
         };
         Ok(Self {
             digest: KeyDigest::from_bytes(&key.digest).ok_or_else(|| unreadable("digest"))?,
             account: key.account,
             operation: key.operation,
             fingerprint: Fingerprint {
-                version: u16::try_from(key.fingerprint_version).map_err(|_| unreadable("fingerprint_version"))?,
+                version: u16::try_from(key.fingerprint_version)
+                    .map_err(|_| unreadable("fingerprint_version"))?,
                 sha256: key.fingerprint.try_into().map_err(|_| unreadable("fingerprint"))?,
             },
             request: key.request,
@@ -148,12 +162,17 @@ impl Record {
         })
     }
 
-    /// Reads the rows that can be read. An unreadable one is logged and skipped, so that it does not hold up the others.
+    /// Reads the rows that can be read. An unreadable one is logged and skipped, so that it does
+    /// not hold up the others.
     pub(crate) fn read_all(rows: &[QueryResult]) -> Vec<Self> {
         let readable = |row: &QueryResult| {
             let reference: Result<String, DbErr> = row.try_get("", "reference");
             let reference = reference.unwrap_or_default();
-            Self::read(row).inspect_err(|error| tracing::error!(%error, reference, "skipped a key that cannot be read")).ok()
+            Self::read(row)
+                .inspect_err(
+                    |error| tracing::error!(%error, reference, "skipped a key that cannot be read"),
+                )
+                .ok()
         };
         rows.iter().filter_map(readable).collect()
     }
@@ -174,18 +193,23 @@ impl Record {
     pub fn is_expired(&self) -> bool {
         match self.state {
             State::Completed { expires_at_ms, .. } => expires_at_ms <= self.now_ms,
-            State::Released { expires_at_ms, .. } => expires_at_ms.is_some_and(|at| at <= self.now_ms),
+            State::Released { expires_at_ms, .. } => {
+                expires_at_ms.is_some_and(|at| at <= self.now_ms)
+            }
             State::InProgress { .. } | State::OutcomeUnknown { .. } => false,
         }
     }
 
-    /// The last moment at which a request that may have had an effect could have been sent. A worker that vanished could send until its lease was
-    /// over, as the next attempt counts it too.
+    /// The last moment at which a request that may have had an effect could have been sent. A
+    /// worker that vanished could send until its lease was over, as the next attempt counts it too.
     #[must_use]
     pub fn last_possible_send_ms(&self) -> Option<i64> {
         let lease_until_ms = match self.state {
             State::InProgress { lease_until_ms, ended_by_worker: false } => Some(lease_until_ms),
-            State::InProgress { .. } | State::Completed { .. } | State::Released { .. } | State::OutcomeUnknown { .. } => None,
+            State::InProgress { .. }
+            | State::Completed { .. }
+            | State::Released { .. }
+            | State::OutcomeUnknown { .. } => None,
         };
         self.maybe_sent_until_ms.max(lease_until_ms).max(self.recheck_until_ms)
     }
@@ -201,7 +225,8 @@ impl Record {
 }
 
 impl StoredResponse {
-    /// The schema refuses an empty response. If one is there all the same, somebody else wrote it, and no caller may get it.
+    /// The schema refuses an empty response. If one is there all the same, somebody else wrote it,
+    /// and no caller may get it.
     fn read(
         status: Option<i64>,
         content_type: Option<String>,
@@ -209,8 +234,15 @@ impl StoredResponse {
         etag: Option<String>,
         body: Option<Vec<u8>>,
     ) -> Option<Self> {
-        let response = Self { status: u16::try_from(status?).ok()?, content_type, location, etag, body: body? };
-        let has_content = response.status == 204 || (response.content_type.is_some() && !response.body.is_empty());
+        let response = Self {
+            status: u16::try_from(status?).ok()?,
+            content_type,
+            location,
+            etag,
+            body: body?,
+        };
+        let has_content = response.status == 204
+            || (response.content_type.is_some() && !response.body.is_empty());
         has_content.then_some(response)
     }
 }

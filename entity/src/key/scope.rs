@@ -1,13 +1,29 @@
-//! The scope in which a key is valid, and the digest that identifies a key in its scope. The key itself is never stored.
+//! The scope in which a key is valid, and the digest that identifies a key in its scope. The key
+//! itself is never stored.
 
-#![expect(clippy::enum_variant_names, reason = "DeriveActiveEnum names variants after the stored text")]
+#![expect(
+    clippy::enum_variant_names,
+    reason = "DeriveActiveEnum names variants after the stored text"
+)]
 
 use sea_orm::{DeriveActiveEnum, EnumIter};
 use sha2::{Digest, Sha256};
 use strum::{EnumString, IntoStaticStr, VariantArray};
 
 /// An operation that uses an idempotency key. It is stored and shown as its operationId.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, EnumIter, DeriveActiveEnum, IntoStaticStr, EnumString, VariantArray)]
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    EnumIter,
+    DeriveActiveEnum,
+    IntoStaticStr,
+    EnumString,
+    VariantArray,
+)]
 #[sea_orm(rs_type = "String", db_type = "Text")]
 pub enum Operation {
     /// `POST /reservations`.
@@ -49,7 +65,8 @@ impl Operation {
     }
 }
 
-/// SHA-256 over account, method, route and key, each preceded by its length. It is the primary key of `idempotency_key`.
+/// SHA-256 over account, method, route and key, each preceded by its length. It is the primary key
+/// of `idempotency_key`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct KeyDigest([u8; 32]);
 
@@ -59,21 +76,25 @@ impl KeyDigest {
         Self::of_parts([account, operation.method(), operation.route(), key])
     }
 
-    /// The key of `POST /reservations/ensure`. It has a route of its own, so no `Idempotency-Key` has the same digest.
+    /// The key of `POST /reservations/ensure`. It has a route of its own, so no `Idempotency-Key`
+    /// has the same digest.
     #[must_use]
     pub fn of_order(account: &str, client_reference: &str) -> Self {
         Self::of_parts([account, "POST", "/reservations/ensure", client_reference])
     }
 
-    /// The `client_reference` of this request, if this is the key of that order. The digest itself tells, so no column marks such a key, and earlier
-    /// releases recover it like any creation.
+    /// The `client_reference` of this request, if this is the key of that order. The digest itself
+    /// tells, so no column marks such a key, and earlier releases recover it like any creation.
     #[must_use]
     pub fn order(&self, account: &str, request: &[u8]) -> Option<String> {
         #[derive(serde::Deserialize)]
         struct Order {
             client_reference: Option<String>,
         }
-        serde_json::from_slice::<Order>(request).ok()?.client_reference.filter(|order| Self::of_order(account, order) == *self)
+        serde_json::from_slice::<Order>(request)
+            .ok()?
+            .client_reference
+            .filter(|order| Self::of_order(account, order) == *self)
     }
 
     fn of_parts(parts: [&str; 4]) -> Self {

@@ -1,19 +1,36 @@
 //! The states of a key and the events that move it. [`next`] alone decides which move is legal.
 //!
-//! This file touches no database. The SQL of each transition takes its filter from [`Event::state_filter`], a test compares the diagrams in
-//! the documentation with [`next`], and the model check runs it.
+//! This file touches no database. The SQL of each transition takes its filter from
+//! [`Event::state_filter`], a test compares the diagrams in the documentation with [`next`], and
+//! the model check runs it.
 
 use std::fmt;
 
 use sea_orm::{DeriveActiveEnum, EnumIter};
 use strum::{EnumString, IntoStaticStr, VariantArray};
 
-/// State of a stored key. A key that is not stored (never seen, unclaimed or expired) is `None` in [`next`].
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, EnumIter, DeriveActiveEnum, EnumString, IntoStaticStr, VariantArray)]
+/// State of a stored key. A key that is not stored (never seen, unclaimed or expired) is `None` in
+/// [`next`].
+#[derive(
+    Debug,
+    Clone,
+    Copy,
+    PartialEq,
+    Eq,
+    Hash,
+    PartialOrd,
+    Ord,
+    EnumIter,
+    DeriveActiveEnum,
+    EnumString,
+    IntoStaticStr,
+    VariantArray,
+)]
 #[sea_orm(rs_type = "String", db_type = "Text", rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum KeyState {
-    /// A worker holds a lease, or held one. The claim was committed before the booking system was called.
+    /// A worker holds a lease, or held one. The claim was committed before the booking system was
+    /// called.
     InProgress,
     /// The final response is stored.
     Completed,
@@ -44,7 +61,8 @@ pub enum Event {
     MarkUnknown,
     /// The release job asks again about an unknown key, under a lease of its own.
     Recheck,
-    /// The final check of a released key finds a late booking, or its caller cancels it after that check.
+    /// The final check of a released key finds a late booking, or its caller cancels it after that
+    /// check.
     FindLate,
     /// The final check of a released key finds nothing, so the release is final.
     ConfirmAbsence,
@@ -95,7 +113,8 @@ impl Event {
     /// The SQL condition `state IN (...)` that guards this event's statement.
     #[must_use]
     pub fn state_filter(self) -> String {
-        let names: Vec<_> = self.from_states().map(|state| format!("'{}'", state.as_str())).collect();
+        let names: Vec<_> =
+            self.from_states().map(|state| format!("'{}'", state.as_str())).collect();
         format!("state IN ({})", names.join(", "))
     }
 }

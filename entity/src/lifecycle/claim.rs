@@ -17,7 +17,8 @@ use crate::key::{COLUMNS, Event, Record, State, StoredResponse};
 pub enum ClaimMode {
     /// The key is probably new.
     Insert,
-    /// The key probably exists. If it does not, insert nothing and return [`ClaimResult::NotFound`].
+    /// The key probably exists. If it does not, insert nothing and return
+    /// [`ClaimResult::NotFound`].
     Existing,
 }
 
@@ -36,9 +37,11 @@ pub enum ClaimResult {
     OutcomeUnknown(Record),
     /// The key belongs to another request.
     Mismatch(Record),
-    /// A newer version of the service stored this key. This version cannot tell whether the request is the same.
+    /// A newer version of the service stored this key. This version cannot tell whether the request
+    /// is the same.
     UnknownFingerprint(u16),
-    /// There is no such key, and the precondition does not hold. For an order: it has a reservation, or its key changed during the claim.
+    /// There is no such key, and the precondition does not hold. For an order: it has a
+    /// reservation, or its key changed during the claim.
     PreconditionFailed,
     /// The key is gone, or would give way to this request ([`ClaimMode::Existing`]).
     NotFound,
@@ -48,15 +51,22 @@ pub enum ClaimResult {
 const TRIES: usize = 32;
 
 impl Keys {
-    /// Takes the key if it is new, released or lapsed. Otherwise returns what it is, and writes nothing.
+    /// Takes the key if it is new, released or lapsed. Otherwise returns what it is, and writes
+    /// nothing.
     ///
     /// # Errors
-    /// [`StoreError`]: the claim may or may not be stored. Claim again with the same token to find out.
-    pub async fn claim(&self, new: &Arc<NewKey>, mode: ClaimMode) -> Result<ClaimResult, StoreError> {
+    /// [`StoreError`]: the claim may or may not be stored. Claim again with the same token to find
+    /// out.
+    pub async fn claim(
+        &self,
+        new: &Arc<NewKey>,
+        mode: ClaimMode,
+    ) -> Result<ClaimResult, StoreError> {
         self.claim_unless_refused(new, mode, &CommitDecision::default()).await
     }
 
-    /// As [`Keys::claim`], but a claim whose caller was refused does not commit. [`CommitDecision::new`] names an exception.
+    /// As [`Keys::claim`], but a claim whose caller was refused does not commit.
+    /// [`CommitDecision::new`] names an exception.
     ///
     /// # Errors
     /// As [`Keys::claim`].
@@ -72,7 +82,8 @@ impl Keys {
             if verdict.is_refused() {
                 return Err(StoreError::timed_out());
             }
-            let inserted = if insert { self.insert(new, order.clone(), verdict).await? } else { None };
+            let inserted =
+                if insert { self.insert(new, order.clone(), verdict).await? } else { None };
             let found = if inserted.is_some() { inserted } else { self.find(&new.digest).await? };
             let Some(record) = found else {
                 if !insert {
@@ -87,15 +98,24 @@ impl Keys {
                 self.expire_one(&record.digest).await?;
                 continue;
             }
-            if record.lease_token.as_ref() == Some(&new.lease_token) && matches!(record.state, State::InProgress { .. }) {
-                // Inserted just now, or by an earlier try of this claim whose acknowledgement was lost.
+            if record.lease_token.as_ref() == Some(&new.lease_token)
+                && matches!(record.state, State::InProgress { .. })
+            {
+                // Inserted just now, or by an earlier try of this claim whose acknowledgement was
+                // lost.
                 let origin = if record.attempt == 1 { Origin::First } else { Origin::TakeOver };
                 return Ok(ClaimResult::Leased(new.leased(origin, record)));
             }
-            match new.fingerprints.iter().find(|fingerprint| fingerprint.version == record.fingerprint.version) {
+            match new
+                .fingerprints
+                .iter()
+                .find(|fingerprint| fingerprint.version == record.fingerprint.version)
+            {
                 None => return Ok(ClaimResult::UnknownFingerprint(record.fingerprint.version)),
                 Some(fingerprint) if *fingerprint == record.fingerprint => {}
-                Some(_) if order.is_none() || !gives_way(&record) => return Ok(ClaimResult::Mismatch(record)),
+                Some(_) if order.is_none() || !gives_way(&record) => {
+                    return Ok(ClaimResult::Mismatch(record));
+                }
                 Some(_) if !insert => return Ok(ClaimResult::NotFound),
                 Some(_) => {
                     self.give_way(&record).await?;
@@ -104,26 +124,40 @@ impl Keys {
             }
             let (event, origin) = match record.state {
                 State::Completed { response, expires_at_ms, .. } => {
-                    return Ok(ClaimResult::Completed { response, expires_in_ms: expires_at_ms - record.now_ms });
+                    return Ok(ClaimResult::Completed {
+                        response,
+                        expires_in_ms: expires_at_ms - record.now_ms,
+                    });
                 }
                 State::OutcomeUnknown { .. } => return Ok(ClaimResult::OutcomeUnknown(record)),
-                State::InProgress { lease_until_ms, .. } if lease_until_ms > record.now_ms => return Ok(ClaimResult::InProgress(record)),
+                State::InProgress { lease_until_ms, .. } if lease_until_ms > record.now_ms => {
+                    return Ok(ClaimResult::InProgress(record));
+                }
                 State::InProgress { .. } => (Event::TakeOver, Origin::TakeOver),
                 State::Released { .. } => (Event::Claim, Origin::AfterRelease),
             };
-            if let Some(record) = self.take_seen(new, order.as_deref(), event, &record, verdict).await? {
+            if let Some(record) =
+                self.take_seen(new, order.as_deref(), event, &record, verdict).await?
+            {
                 return Ok(ClaimResult::Leased(new.leased(origin, record)));
             }
             if order.is_some() {
                 return Ok(ClaimResult::PreconditionFailed);
             }
         }
-        Err(StoreError::Unavailable(DbErr::Custom("the key changed each time it was claimed".into())))
+        Err(StoreError::Unavailable(DbErr::Custom(
+            "the key changed each time it was claimed".into(),
+        )))
     }
 
-    /// Inserts the key and returns its record, or a record that was there before. `None` proves nothing: there may be such a record, or the
-    /// precondition does not hold.
-    async fn insert(&self, new: &Arc<NewKey>, order: Option<String>, verdict: &CommitDecision) -> Result<Option<Record>, StoreError> {
+    /// Inserts the key and returns its record, or a record that was there before. `None` proves
+    /// nothing: there may be such a record, or the precondition does not hold.
+    async fn insert(
+        &self,
+        new: &Arc<NewKey>,
+        order: Option<String>,
+        verdict: &CommitDecision,
+    ) -> Result<Option<Record>, StoreError> {
         let Some(precondition) = &new.precondition else {
             let insert = Insert { new: Arc::clone(new), order, verdict: verdict.clone() };
             return Ok(self.write_shared(SharedWrite::Claim(insert)).await?.record());
@@ -142,18 +176,27 @@ impl Keys {
         ];
         let sql = match precondition {
             Precondition::Change { version, change_to } => {
-                values.extend([change_to.clone().into(), (*version).into(), new.trace.clone().into()]);
+                values.extend([
+                    change_to.clone().into(),
+                    (*version).into(),
+                    new.trace.clone().into(),
+                ]);
                 &INSERT_CHANGE
             }
             Precondition::Cancel { version } => {
-                values.extend([None::<Vec<u8>>.into(), (*version).into(), new.trace.clone().into()]);
+                values.extend([
+                    None::<Vec<u8>>.into(),
+                    (*version).into(),
+                    new.trace.clone().into(),
+                ]);
                 &INSERT_CANCELLATION
             }
         };
         self.take_key(sql, values, verdict).await
     }
 
-    /// Takes a released key, or one whose lease has lapsed. `None`: somebody else was faster, or the order has a reservation.
+    /// Takes a released key, or one whose lease has lapsed. `None`: somebody else was faster, or
+    /// the order has a reservation.
     async fn take_seen(
         &self,
         new: &NewKey,
@@ -164,13 +207,25 @@ impl Keys {
     ) -> Result<Option<Record>, StoreError> {
         let sql = if event == Event::TakeOver { &TAKE_LAPSED } else { &TAKE_RELEASED };
         let (token, order) = (new.lease_token.clone(), order.map(str::to_owned));
-        let values = vec![seen.reference.clone().into(), seen.attempt.into(), token.into(), new.lease_ms.into(), order.into()];
+        let values = vec![
+            seen.reference.clone().into(),
+            seen.attempt.into(),
+            token.into(),
+            new.lease_ms.into(),
+            order.into(),
+        ];
         self.take_key(sql, values, verdict).await
     }
 
-    /// Takes a key in a transaction. The statement may wait for a lock until long after the caller was refused. Then it must not commit, even if
-    /// this process is gone by then: the release job would carry it out.
-    async fn take_key(&self, sql: &Sql, values: Vec<Value>, verdict: &CommitDecision) -> Result<Option<Record>, StoreError> {
+    /// Takes a key in a transaction. The statement may wait for a lock until long after the caller
+    /// was refused. Then it must not commit, even if this process is gone by then: the release job
+    /// would carry it out.
+    async fn take_key(
+        &self,
+        sql: &Sql,
+        values: Vec<Value>,
+        verdict: &CommitDecision,
+    ) -> Result<Option<Record>, StoreError> {
         let tx = self.db.begin().await?;
         let taken = tx.query(sql, values).await?.first().map(Record::read).transpose()?;
         if taken.is_some() && verdict.may_commit() {
@@ -184,31 +239,46 @@ impl Keys {
 
 impl NewKey {
     fn leased(&self, origin: Origin, record: Record) -> LeasedKey {
-        LeasedKey { lease: Lease { digest: self.digest, token: self.lease_token.clone() }, origin, record: Arc::new(record), before: None }
+        LeasedKey {
+            lease: Lease { digest: self.digest, token: self.lease_token.clone() },
+            origin,
+            record: Arc::new(record),
+            before: None,
+        }
     }
 }
 
-/// Inserts the key only if the reservation allows it. The reservation's row is locked meanwhile, so this statement sees a change that
-/// another one has just finalized.
+/// Inserts the key only if the reservation allows it. The reservation's row is locked meanwhile, so
+/// this statement sees a change that another one has just finalized.
 fn insert_if(version: &str) -> String {
     format!(
-        "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, \
+        "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
+         fingerprint, request, reservation_id, reference, \
          lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace) \
-         SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, {{now}} + $10, $11, 'in_progress', 1, {{now}}, $13 \
-         FROM (SELECT id FROM reservation WHERE id{{by_bytes}} = $7 AND account = $2 AND status = 'confirmed' \
-         AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}}) AND {version} {{for_update}}) AS reservation WHERE true \
+         SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, {{now}} + $10, $11, 'in_progress', 1, {{now}}, \
+         $13 \
+         FROM (SELECT id FROM reservation WHERE id{{by_bytes}} = $7 AND account = $2 AND status = \
+         'confirmed' \
+         AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}}) AND {version} {{for_update}}) AS \
+         reservation WHERE true \
          ON CONFLICT DO NOTHING RETURNING {}",
         *COLUMNS
     )
 }
 
 statement!(INSERT_CHANGE = Event::Claim.as_str(), "{}", insert_if("version = $12"));
-statement!(INSERT_CANCELLATION = Event::Claim.as_str(), "{}", insert_if("($12 IS NULL OR version = $12)"));
+statement!(
+    INSERT_CANCELLATION = Event::Claim.as_str(),
+    "{}",
+    insert_if("($12 IS NULL OR version = $12)")
+);
 
-/// Takes the key as it was seen, if its state and deadline still allow it. `$5` is its order, or null, which no reservation has.
+/// Takes the key as it was seen, if its state and deadline still allow it. `$5` is its order, or
+/// null, which no reservation has.
 fn take_if(event: Event, deadline: &str) -> String {
     format!(
-        "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, lease_until_ms = {{now}} + $4, expires_at_ms = NULL, \
+        "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, lease_until_ms = \
+         {{now}} + $4, expires_at_ms = NULL, \
          next_look_at_ms = NULL WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
         NEW_ATTEMPT,
         event.state_filter(),
@@ -217,5 +287,13 @@ fn take_if(event: Event, deadline: &str) -> String {
     )
 }
 
-statement!(TAKE_LAPSED = Event::TakeOver.as_str(), "{}", take_if(Event::TakeOver, "lease_until_ms <= {now}"));
-statement!(TAKE_RELEASED = Event::Claim.as_str(), "{}", take_if(Event::Claim, "(expires_at_ms IS NULL OR expires_at_ms > {now})"));
+statement!(
+    TAKE_LAPSED = Event::TakeOver.as_str(),
+    "{}",
+    take_if(Event::TakeOver, "lease_until_ms <= {now}")
+);
+statement!(
+    TAKE_RELEASED = Event::Claim.as_str(),
+    "{}",
+    take_if(Event::Claim, "(expires_at_ms IS NULL OR expires_at_ms > {now})")
+);

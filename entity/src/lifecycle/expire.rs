@@ -1,23 +1,33 @@
-//! Expired keys are deleted. A key that is `in_progress` or `outcome_unknown` has no expiry, so these statements never touch it.
+//! Expired keys are deleted. A key that is `in_progress` or `outcome_unknown` has no expiry, so
+//! these statements never touch it.
 
 use super::Keys;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{Event, KeyDigest};
 
-// The rows are deleted by their physical address: looking each one up by its digest takes three times as long. On PostgreSQL the lock keeps a row
-// at its address.
+// The rows are deleted by their physical address: looking each one up by its digest takes three
+// times as long. On PostgreSQL the lock keeps a row at its address.
 //
-// On PostgreSQL the commit of a batch does not wait for the disk, which leaves the disk to live requests. If the server crashes, some rows come
-// back, and the next run deletes them again. The setting is part of the statement, which saves a transaction with more round trips.
+// On PostgreSQL the commit of a batch does not wait for the disk, which leaves the disk to live
+// requests. If the server crashes, some rows come back, and the next run deletes them again. The
+// setting is part of the statement, which saves a transaction with more round trips.
 statement!(EXPIRE as Sql, {
     let expired = format!("{} AND expires_at_ms <= {{now}}", Event::Expire.state_filter());
-    let oldest =
-        |address: &str| format!("SELECT {address} FROM idempotency_key WHERE {expired} ORDER BY expires_at_ms LIMIT $1 {{skip_locked}}");
+    let oldest = |address: &str| {
+        format!(
+            "SELECT {address} FROM idempotency_key WHERE {expired} ORDER BY expires_at_ms LIMIT $1 \
+             {{skip_locked}}"
+        )
+    };
     let without_disk_wait = "(SELECT set_config('synchronous_commit', 'off', true)) = 'off'";
     Sql::for_each(
         Event::Expire.as_str(),
-        &format!("DELETE FROM idempotency_key WHERE ctid = ANY (ARRAY({})) AND {expired} AND {without_disk_wait}", oldest("ctid")),
+        &format!(
+            "DELETE FROM idempotency_key WHERE ctid = ANY (ARRAY({})) AND {expired} AND \
+             {without_disk_wait}",
+            oldest("ctid")
+        ),
         &format!("DELETE FROM idempotency_key WHERE rowid IN ({}) AND {expired}", oldest("rowid")),
     )
 });
@@ -29,12 +39,14 @@ statement!(
 );
 
 impl Keys {
-    /// Deletes at most `limit` expired keys, oldest first, and returns their number. The delete compares the expiry again.
+    /// Deletes at most `limit` expired keys, oldest first, and returns their number. The delete
+    /// compares the expiry again.
     ///
     /// # Errors
     /// [`StoreError`]: some expired keys may be deleted. The next run deletes the rest.
     pub async fn expire(&self, limit: u64) -> Result<u64, StoreError> {
-        let deleted = self.db.execute(&EXPIRE, vec![i64::try_from(limit).unwrap_or(i64::MAX).into()]).await?;
+        let deleted =
+            self.db.execute(&EXPIRE, vec![i64::try_from(limit).unwrap_or(i64::MAX).into()]).await?;
         self.db.statistics().deleted_keys.inc_by(deleted);
         Ok(deleted)
     }

@@ -1,6 +1,7 @@
 //! The final check of a released key: did a booking arrive late after all?
 //!
-//! It takes no lease, because the same request may claim the key meanwhile. Its statements compare state, reference and attempt instead.
+//! It takes no lease, because the same request may claim the key meanwhile. Its statements compare
+//! state, reference and attempt instead.
 
 use super::fragments::SAME_ATTEMPT;
 use super::{Keys, Transition};
@@ -12,42 +13,54 @@ use crate::key::{COLUMNS, Event, Record};
 statement!(
     TAKE = "take final checks",
     "WITH due AS MATERIALIZED \
-     (SELECT digest FROM idempotency_key WHERE {state} AND next_look_at_ms <= {{now}} ORDER BY next_look_at_ms LIMIT $2 {{skip_locked}}) \
+     (SELECT digest FROM idempotency_key WHERE {state} AND next_look_at_ms <= {{now}} ORDER BY \
+     next_look_at_ms LIMIT $2 {{skip_locked}}) \
      UPDATE idempotency_key SET next_look_at_ms = {{now}} + $1 \
-     WHERE digest IN (SELECT digest FROM due) AND {state} AND next_look_at_ms <= {{now}} RETURNING {columns}",
+     WHERE digest IN (SELECT digest FROM due) AND {state} AND next_look_at_ms <= {{now}} RETURNING \
+     {columns}",
     state = Event::FindLate.state_filter(),
     columns = *COLUMNS
 );
 
 statement!(
     CONFIRM_ABSENCE = Event::ConfirmAbsence.as_str(),
-    "UPDATE idempotency_key SET next_look_at_ms = NULL, expires_at_ms = {{now}} + $3 WHERE {SAME_ATTEMPT} AND {} AND expires_at_ms IS NULL",
+    "UPDATE idempotency_key SET next_look_at_ms = NULL, expires_at_ms = {{now}} + $3 WHERE \
+     {SAME_ATTEMPT} AND {} AND expires_at_ms IS NULL",
     Event::ConfirmAbsence.state_filter()
 );
 
 statement!(
     POSTPONE = "postpone final check",
-    "UPDATE idempotency_key SET next_look_at_ms = {{now}} + $3, looks = looks + 1 WHERE {SAME_ATTEMPT} AND {} AND expires_at_ms IS NULL",
+    "UPDATE idempotency_key SET next_look_at_ms = {{now}} + $3, looks = looks + 1 WHERE \
+     {SAME_ATTEMPT} AND {} AND expires_at_ms IS NULL",
     Event::ConfirmAbsence.state_filter()
 );
 
 impl Keys {
-    /// Returns at most `limit` released keys whose final check is due. Each is postponed by `hold_ms`, so that no other process checks it
-    /// meanwhile.
+    /// Returns at most `limit` released keys whose final check is due. Each is postponed by
+    /// `hold_ms`, so that no other process checks it meanwhile.
     ///
     /// # Errors
     /// [`StoreError`]: keys that were postponed all the same come up again.
-    pub async fn take_final_checks(&self, hold_ms: i64, limit: u64) -> Result<Vec<Record>, StoreError> {
+    pub async fn take_final_checks(
+        &self,
+        hold_ms: i64,
+        limit: u64,
+    ) -> Result<Vec<Record>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         Ok(Record::read_all(&self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?))
     }
 
-    /// The final check found no booking: the release is final, and the retention begins. A key that has moved since it was `seen` stays as
-    /// it is.
+    /// The final check found no booking: the release is final, and the retention begins. A key that
+    /// has moved since it was `seen` stays as it is.
     ///
     /// # Errors
     /// [`StoreError`]: the final check comes up again.
-    pub async fn confirm_absence(&self, seen: &Record, retention_ms: i64) -> Result<Transition, StoreError> {
+    pub async fn confirm_absence(
+        &self,
+        seen: &Record,
+        retention_ms: i64,
+    ) -> Result<Transition, StoreError> {
         let values = vec![seen.reference.clone().into(), seen.attempt.into(), retention_ms.into()];
         Ok(Transition::from_rows(self.db.execute(&CONFIRM_ABSENCE, values).await?))
     }
@@ -56,8 +69,17 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: the final check comes up again.
-    pub async fn postpone_final_check(&self, seen: &Record, pause_ms: i64) -> Result<(), StoreError> {
-        self.db.execute(&POSTPONE, vec![seen.reference.clone().into(), seen.attempt.into(), pause_ms.into()]).await?;
+    pub async fn postpone_final_check(
+        &self,
+        seen: &Record,
+        pause_ms: i64,
+    ) -> Result<(), StoreError> {
+        self.db
+            .execute(
+                &POSTPONE,
+                vec![seen.reference.clone().into(), seen.attempt.into(), pause_ms.into()],
+            )
+            .await?;
         Ok(())
     }
 }

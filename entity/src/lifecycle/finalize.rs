@@ -1,4 +1,5 @@
-//! Finalize: store the response and what it says about the reservation in one commit. After a crash both are stored or neither.
+//! Finalize: store the response and what it says about the reservation in one commit. After a crash
+//! both are stored or neither.
 
 use std::sync::Arc;
 
@@ -25,7 +26,8 @@ pub enum Effect {
     Change {
         /// Its new values, version and booking id.
         after: Reservation,
-        /// How long another change has to wait, because an earlier request to the booking system could still undo it.
+        /// How long another change has to wait, because an earlier request to the booking system
+        /// could still undo it.
         busy_for_ms: Option<i64>,
     },
     Cancel {
@@ -34,7 +36,8 @@ pub enum Effect {
         /// When the caller asked for it.
         at_ms: i64,
     },
-    /// The reservation stays as it is, but a copy of the refused change may still arrive. So another change has to wait.
+    /// The reservation stays as it is, but a copy of the refused change may still arrive. So
+    /// another change has to wait.
     Delay {
         /// The reservation's id.
         id: String,
@@ -50,11 +53,14 @@ pub(super) enum Target<'a> {
 }
 
 impl Target<'_> {
-    /// The statement that completes the key, and its first two values: the lease, or the key as it was seen.
+    /// The statement that completes the key, and its first two values: the lease, or the key as it
+    /// was seen.
     fn statement(&self) -> (&'static Sql, [Value; 2]) {
         let seen = |record: &Record| [record.reference.clone().into(), record.attempt.into()];
         match self {
-            Self::Lease(lease) => (&COMPLETE_LEASED, [lease.digest.into(), lease.token.clone().into()]),
+            Self::Lease(lease) => {
+                (&COMPLETE_LEASED, [lease.digest.into(), lease.token.clone().into()])
+            }
             Self::FinalCheck(record) => (&COMPLETE_LATE, seen(record)),
             Self::Operator(record, _) => (&COMPLETE_RESOLVED, seen(record)),
         }
@@ -63,19 +69,30 @@ impl Target<'_> {
 
 fn complete(event: Event, owner: &str) -> String {
     format!(
-        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, \
-         answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, \
+        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms \
+         = NULL, next_look_at_ms = NULL, \
+         answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, \
+         answer_body = $7, \
          completed_at_ms = {{now}}, expires_at_ms = {{now}} + $8 WHERE {owner} AND {}",
         event.state_filter()
     )
 }
 
-statement!(COMPLETE_LEASED = Event::Finalize.as_str(), "{}", complete(Event::Finalize, "digest = $1 AND lease_token = $2"));
+statement!(
+    COMPLETE_LEASED = Event::Finalize.as_str(),
+    "{}",
+    complete(Event::Finalize, "digest = $1 AND lease_token = $2")
+);
 statement!(COMPLETE_LATE = Event::FindLate.as_str(), "{}", complete(Event::FindLate, SAME_ATTEMPT));
-statement!(COMPLETE_RESOLVED = Event::Finalize.as_str(), "{}", complete(Event::Finalize, UNKNOWN_AND_IDLE));
+statement!(
+    COMPLETE_RESOLVED = Event::Finalize.as_str(),
+    "{}",
+    complete(Event::Finalize, UNKNOWN_AND_IDLE)
+);
 
 impl Keys {
-    /// Stores the final response under the lease. Repeating it after a lost acknowledgement is safe and returns the same result.
+    /// Stores the final response under the lease. Repeating it after a lost acknowledgement is safe
+    /// and returns the same result.
     ///
     /// # Errors
     /// [`StoreError`]: the commit may or may not have happened. Finalize again to find out.
@@ -87,13 +104,21 @@ impl Keys {
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
         let shared = async |booked| {
-            let completion = Completion { lease: lease.clone(), response: Arc::clone(response), retention_ms, booked };
-            Ok::<_, StoreError>(self.write_shared(SharedWrite::Complete(completion.into())).await?.transition())
+            let completion = Completion {
+                lease: lease.clone(),
+                response: Arc::clone(response),
+                retention_ms,
+                booked,
+            };
+            Ok::<_, StoreError>(
+                self.write_shared(SharedWrite::Complete(completion.into())).await?.transition(),
+            )
         };
         let done = match effect {
             Effect::Refused => shared(None).await?,
             Effect::Create(new) => shared(Some(new.clone())).await?,
-            // These change a reservation that others may see, so each runs in a transaction of its own.
+            // These change a reservation that others may see, so each runs in a transaction of its
+            // own.
             Effect::Change { .. } | Effect::Cancel { .. } | Effect::Delay { .. } => {
                 self.complete(&Target::Lease(lease), response, effect, retention_ms).await?
             }
@@ -103,11 +128,16 @@ impl Keys {
         }
         // Perhaps an earlier try succeeded, and only its acknowledgement was lost.
         let record = self.find(&lease.digest).await?;
-        let ours = record.is_some_and(|r| matches!(r.state, State::Completed { .. }) && r.lease_token.as_ref() == Some(&lease.token));
+        let ours = record.is_some_and(|r| {
+            matches!(r.state, State::Completed { .. })
+                && r.lease_token.as_ref() == Some(&lease.token)
+        });
         Ok(if ours { Transition::Applied } else { Transition::NotApplied })
     }
 
-    /// Stores the response for a late booking that the final check found, or the refusal of a released reservation that is cancelled. A key that has moved since it was `seen` stays as it is.
+    /// Stores the response for a late booking that the final check found, or the refusal of a
+    /// released reservation that is cancelled. A key that has moved since it was `seen` stays as it
+    /// is.
     ///
     /// # Errors
     /// [`StoreError`]: the final check comes up again.
@@ -141,7 +171,8 @@ impl Keys {
             retention_ms.into(),
         ];
         let tx = self.db.begin().await?;
-        // The reservation first, then the key: the claim of the next change locks them in this order.
+        // The reservation first, then the key: the claim of the next change locks them in this
+        // order.
         let done = apply(&tx, effect).await? && tx.execute(complete, values).await? > 0;
         if !done {
             tx.rollback().await?;
@@ -155,17 +186,24 @@ impl Keys {
     }
 }
 
-// The version and the status are compared again, so a change is never stored over one that the claim did not see.
+// The version and the status are compared again, so a change is never stored over one that the
+// claim did not see.
 statement!(
     CHANGE = WRITE_RESERVATION,
-    "UPDATE reservation SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, \
-     busy_until_ms = {{now}} + $8 WHERE id{{by_bytes}} = $1 AND version = $6 - 1 AND status = 'confirmed'"
+    "UPDATE reservation SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version \
+     = $6, updated_at_ms = $7, \
+     busy_until_ms = {{now}} + $8 WHERE id{{by_bytes}} = $1 AND version = $6 - 1 AND status = \
+     'confirmed'"
 );
 statement!(
     CANCEL = WRITE_RESERVATION,
-    "UPDATE reservation SET status = 'cancelled', version = version + 1, updated_at_ms = $2 WHERE id{{by_bytes}} = $1 AND status = 'confirmed'"
+    "UPDATE reservation SET status = 'cancelled', version = version + 1, updated_at_ms = $2 WHERE \
+     id{{by_bytes}} = $1 AND status = 'confirmed'"
 );
-statement!(DELAY = WRITE_RESERVATION, "UPDATE reservation SET busy_until_ms = {{now}} + $2 WHERE id{{by_bytes}} = $1");
+statement!(
+    DELAY = WRITE_RESERVATION,
+    "UPDATE reservation SET busy_until_ms = {{now}} + $2 WHERE id{{by_bytes}} = $1"
+);
 const WRITE_RESERVATION: &str = "write reservation";
 
 /// Returns false if the reservation is not as the claim saw it.
@@ -178,7 +216,15 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
         }
         Effect::Change { after, busy_for_ms } => {
             // Without `..`, so that the compiler asks whether a change stores a new field.
-            let Details { quantity, starts_at, ends_at, note, item_code: _, reserved_by: _, client_reference: _ } = &after.details;
+            let Details {
+                quantity,
+                starts_at,
+                ends_at,
+                note,
+                item_code: _,
+                reserved_by: _,
+                client_reference: _,
+            } = &after.details;
             let values = vec![
                 after.id.clone().into(),
                 i64::from(*quantity).into(),
@@ -191,12 +237,17 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
             ];
             Ok(tx.execute(&CHANGE, values).await? > 0)
         }
-        Effect::Cancel { id, at_ms } => Ok(tx.execute(&CANCEL, vec![id.clone().into(), (*at_ms).into()]).await? > 0),
-        Effect::Delay { id, busy_for_ms } => Ok(tx.execute(&DELAY, vec![id.clone().into(), (*busy_for_ms).into()]).await? > 0),
+        Effect::Cancel { id, at_ms } => {
+            Ok(tx.execute(&CANCEL, vec![id.clone().into(), (*at_ms).into()]).await? > 0)
+        }
+        Effect::Delay { id, busy_for_ms } => {
+            Ok(tx.execute(&DELAY, vec![id.clone().into(), (*busy_for_ms).into()]).await? > 0)
+        }
     }
 }
 
-/// Inserts a reservation. Returns false if it exists: another worker was faster, and completing the key fails as well.
+/// Inserts a reservation. Returns false if it exists: another worker was faster, and completing the
+/// key fails as well.
 pub(super) async fn create(tx: &Transaction<'_>, new: &Reservation) -> Result<bool, StoreError> {
     let of_key: [(&str, Value); 5] = [
         ("id", new.id.clone().into()),
@@ -205,9 +256,15 @@ pub(super) async fn create(tx: &Transaction<'_>, new: &Reservation) -> Result<bo
         ("created_at_ms", new.created_at_ms.into()),
         ("updated_at_ms", new.created_at_ms.into()),
     ];
-    let (columns, values): (Vec<_>, Vec<_>) = of_key.into_iter().chain(FIELDS.map(|(name, _)| name).into_iter().zip(new.fields())).unzip();
+    let (columns, values): (Vec<_>, Vec<_>) = of_key
+        .into_iter()
+        .chain(FIELDS.map(|(name, _)| name).into_iter().zip(new.fields()))
+        .unzip();
     let mut insert = Query::insert();
-    insert.into_table(reservation::Entity).columns(columns).values_panic(values.into_iter().map(Expr::val));
+    insert
+        .into_table(reservation::Entity)
+        .columns(columns)
+        .values_panic(values.into_iter().map(Expr::val));
     insert.on_conflict(OnConflict::new().do_nothing().to_owned());
     Ok(tx.execute_built(WRITE_RESERVATION, &insert).await? > 0)
 }

@@ -11,27 +11,38 @@ use crate::key::{COLUMNS, Event, Record};
 
 statement!(
     END_LEASE = Event::EndLease.as_str(),
-    "UPDATE idempotency_key SET lease_until_ms = {{now}}, lease_ended_at_ms = {{now}}, maybe_sent_until_ms = {} \
+    "UPDATE idempotency_key SET lease_until_ms = {{now}}, lease_ended_at_ms = {{now}}, \
+     maybe_sent_until_ms = {} \
      WHERE digest = $1 AND lease_token = $2 AND {}",
     later_of("maybe_sent_until_ms", "$3"),
     Event::EndLease.state_filter()
 );
 
-statement!(TAKE_OVER = Event::TakeOver.as_str(), "{}", sweep(Event::TakeOver, "lease_until_ms <= {now}", "lease_until_ms"));
+statement!(
+    TAKE_OVER = Event::TakeOver.as_str(),
+    "{}",
+    sweep(Event::TakeOver, "lease_until_ms <= {now}", "lease_until_ms")
+);
 
 statement!(
     RECHECK = Event::Recheck.as_str(),
     "{}",
-    sweep(Event::Recheck, "next_look_at_ms <= {now} AND (lease_until_ms IS NULL OR lease_until_ms <= {now})", "next_look_at_ms")
+    sweep(
+        Event::Recheck,
+        "next_look_at_ms <= {now} AND (lease_until_ms IS NULL OR lease_until_ms <= {now})",
+        "next_look_at_ms"
+    )
 );
 
 /// Leases the keys that are due, longest due first.
 fn sweep(event: Event, due: &str, order: &str) -> String {
     let state = event.state_filter();
-    // MATERIALIZED: PostgreSQL may run a plain subquery once per row and so exceed the LIMIT. State and deadline are compared again.
+    // MATERIALIZED: PostgreSQL may run a plain subquery once per row and so exceed the LIMIT. State
+    // and deadline are compared again.
     format!(
         "WITH due AS MATERIALIZED \
-         (SELECT digest FROM idempotency_key WHERE {state} AND {due} ORDER BY {order} LIMIT $3 {{skip_locked}}) \
+         (SELECT digest FROM idempotency_key WHERE {state} AND {due} ORDER BY {order} LIMIT $3 \
+         {{skip_locked}}) \
          UPDATE idempotency_key SET {NEW_ATTEMPT}, lease_token = $1, lease_until_ms = {{now}} + $2 \
          WHERE digest IN (SELECT digest FROM due) AND {state} AND {due} RETURNING {}",
         *COLUMNS
@@ -42,39 +53,67 @@ impl Keys {
     /// Extends the lease to `lease_ms` from now. Renewals that arrive together share a statement.
     ///
     /// # Errors
-    /// [`StoreError`]: the lease may or may not have been extended, so the worker must count on the old deadline.
+    /// [`StoreError`]: the lease may or may not have been extended, so the worker must count on the
+    /// old deadline.
     pub async fn renew(&self, lease: &Lease, lease_ms: i64) -> Result<Transition, StoreError> {
-        let written = self.write_shared(SharedWrite::Renew(Renewal { lease: lease.clone(), lease_ms })).await?;
+        let written = self
+            .write_shared(SharedWrite::Renew(Renewal { lease: lease.clone(), lease_ms }))
+            .await?;
         Ok(written.transition())
     }
 
-    /// Ends the lease now, so the next worker can start at once. `last_sent_ms_ago` is how long ago this attempt began its last request to
-    /// the booking system that may have had an effect.
+    /// Ends the lease now, so the next worker can start at once. `last_sent_ms_ago` is how long ago
+    /// this attempt began its last request to the booking system that may have had an effect.
     ///
     /// # Errors
     /// [`StoreError`]: the lease lapses by itself, and this worker counts as vanished.
-    pub async fn end_lease(&self, lease: &Lease, last_sent_ms_ago: Option<i64>) -> Result<Transition, StoreError> {
+    pub async fn end_lease(
+        &self,
+        lease: &Lease,
+        last_sent_ms_ago: Option<i64>,
+    ) -> Result<Transition, StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), last_sent_ms_ago.into()];
         Ok(Transition::from_rows(self.db.execute(&END_LEASE, values).await?))
     }
 
-    /// Takes over at most `limit` keys whose lease has lapsed, longest lapsed first. An unreadable row is skipped and logged.
+    /// Takes over at most `limit` keys whose lease has lapsed, longest lapsed first. An unreadable
+    /// row is skipped and logged.
     ///
     /// # Errors
-    /// [`StoreError`]: the keys may have been taken. Then their leases lapse, and they come up again.
-    pub async fn take_over_stale(&self, token: &str, lease_ms: i64, limit: u64) -> Result<Vec<LeasedKey>, StoreError> {
+    /// [`StoreError`]: the keys may have been taken. Then their leases lapse, and they come up
+    /// again.
+    pub async fn take_over_stale(
+        &self,
+        token: &str,
+        lease_ms: i64,
+        limit: u64,
+    ) -> Result<Vec<LeasedKey>, StoreError> {
         self.take(&TAKE_OVER, Origin::TakeOver, token, lease_ms, limit).await
     }
 
-    /// Leases at most `limit` unknown keys whose next recheck is due. Their state and their responses stay as they are meanwhile.
+    /// Leases at most `limit` unknown keys whose next recheck is due. Their state and their
+    /// responses stay as they are meanwhile.
     ///
     /// # Errors
-    /// [`StoreError`]: the keys may have been leased. Then they come up again once the leases have lapsed.
-    pub async fn take_for_recheck(&self, token: &str, lease_ms: i64, limit: u64) -> Result<Vec<LeasedKey>, StoreError> {
+    /// [`StoreError`]: the keys may have been leased. Then they come up again once the leases have
+    /// lapsed.
+    pub async fn take_for_recheck(
+        &self,
+        token: &str,
+        lease_ms: i64,
+        limit: u64,
+    ) -> Result<Vec<LeasedKey>, StoreError> {
         self.take(&RECHECK, Origin::Recheck, token, lease_ms, limit).await
     }
 
-    async fn take(&self, sql: &Sql, origin: Origin, token: &str, lease_ms: i64, limit: u64) -> Result<Vec<LeasedKey>, StoreError> {
+    async fn take(
+        &self,
+        sql: &Sql,
+        origin: Origin,
+        token: &str,
+        lease_ms: i64,
+        limit: u64,
+    ) -> Result<Vec<LeasedKey>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
         let rows = self.db.write(sql, vec![token.into(), lease_ms.into(), limit.into()]).await?;
         let leased = |record: Record| LeasedKey {

@@ -1,9 +1,10 @@
 //! The life of a key: every statement that moves a key from one state to the next.
 //!
-//! These statements are written by hand, because their guards are the point. Each compares the expected state
-//! ([`Event::state_filter`](crate::key::Event::state_filter)), and the lease token or the attempt that was read before. If no row changes, somebody else
-//! has moved the key: the worker stops, reads the record again and acts on that. A crash before a statement leaves the key as it was, a crash after
-//! it leaves the key moved. Nothing lies in between.
+//! These statements are written by hand, because their guards are the point. Each compares the
+//! expected state ([`Event::state_filter`](crate::key::Event::state_filter)), and the lease token
+//! or the attempt that was read before. If no row changes, somebody else has moved the key: the
+//! worker stops, reads the record again and acts on that. A crash before a statement leaves the key
+//! as it was, a crash after it leaves the key moved. Nothing lies in between.
 
 mod adopt;
 mod claim;
@@ -38,7 +39,8 @@ use crate::database::{Database, StoreError};
 use crate::key::{KeyDigest, Record};
 use crate::tables::reservation::Reservation;
 
-/// The idempotency keys of a database. Clones share their batches, so a process should make it only once.
+/// The idempotency keys of a database. Clones share their batches, so a process should make it only
+/// once.
 #[derive(Clone)]
 pub struct Keys {
     db: Database,
@@ -69,8 +71,8 @@ impl std::fmt::Debug for Keys {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Lease {
     pub digest: KeyDigest,
-    /// New for each claim, and for each batch that the release job takes. The keys of a batch share a token, so only digest and token together
-    /// identify a lease.
+    /// New for each claim, and for each batch that the release job takes. The keys of a batch share
+    /// a token, so only digest and token together identify a lease.
     pub token: String,
 }
 
@@ -79,7 +81,8 @@ impl Lease {
     fn read_all(rows: &[QueryResult]) -> Result<Vec<Self>, StoreError> {
         let lease = |row: &QueryResult| {
             let digest: Vec<u8> = row.try_get_by_index(0)?;
-            let digest = KeyDigest::from_bytes(&digest).ok_or_else(|| DbErr::Type("a digest has 32 bytes".into()))?;
+            let digest = KeyDigest::from_bytes(&digest)
+                .ok_or_else(|| DbErr::Type("a digest has 32 bytes".into()))?;
             Ok(Self { digest, token: row.try_get_by_index(1)? })
         };
         rows.iter().map(lease).collect()
@@ -106,7 +109,8 @@ pub struct LeasedKey {
     pub origin: Origin,
     /// The key as it was when the lease began.
     pub record: Arc<Record>,
-    /// The reservation that the key changes, as its claim saw it. `None`: the worker has to read it.
+    /// The reservation that the key changes, as its claim saw it. `None`: the worker has to read
+    /// it.
     pub before: Option<Arc<Reservation>>,
 }
 

@@ -6,14 +6,15 @@ use crate::key::{Fingerprint, KeyDigest, Operation};
 
 /// A key as a request wants to claim it.
 ///
-/// Claiming it again has no further effect: the token tells whether the stored claim is this one. So a claim whose acknowledgement was lost
-/// is simply repeated.
+/// Claiming it again has no further effect: the token tells whether the stored claim is this one.
+/// So a claim whose acknowledgement was lost is simply repeated.
 #[derive(Debug, Clone)]
 pub struct NewKey {
     pub digest: KeyDigest,
     pub account: String,
     pub operation: Operation,
-    /// The fingerprint of the request under each version of the rules that this release knows, newest first. The first one is stored.
+    /// The fingerprint of the request under each version of the rules that this release knows,
+    /// newest first. The first one is stored.
     pub fingerprints: Vec<Fingerprint>,
     /// The validated body in the form of RFC 8785.
     pub request: Vec<u8>,
@@ -46,7 +47,8 @@ pub enum Precondition {
     },
 }
 
-/// Decides once whether a claim commits or its caller is told that nothing was sent. Clones share the decision.
+/// Decides once whether a claim commits or its caller is told that nothing was sent. Clones share
+/// the decision.
 #[derive(Debug, Clone, Default)]
 pub struct CommitDecision {
     commits: Arc<OnceLock<bool>>,
@@ -54,8 +56,9 @@ pub struct CommitDecision {
 }
 
 impl CommitDecision {
-    /// New keys without a precondition share their commit with others. If `is_asked_by_batches`, they obey the decision too, which on PostgreSQL
-    /// costs two more round trips. Otherwise a refused one may commit all the same, and must be unclaimed.
+    /// New keys without a precondition share their commit with others. If `is_asked_by_batches`,
+    /// they obey the decision too, which on PostgreSQL costs two more round trips. Otherwise a
+    /// refused one may commit all the same, and must be unclaimed.
     #[must_use]
     pub fn new(is_asked_by_batches: bool) -> Self {
         Self { is_asked_by_batches, ..Self::default() }

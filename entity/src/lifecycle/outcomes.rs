@@ -12,19 +12,23 @@ statement!(
     Event::Unclaim.state_filter()
 );
 
-// A webhook is told if a creation is unclaimed, because its caller may have got 202 and may be waiting for an event.
+// A webhook is told if a creation is unclaimed, because its caller may have got 202 and may be
+// waiting for an event.
 statement!(
     UNCLAIM_WITHOUT_EVENT = Event::Unclaim.as_str(),
     "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 AND {} \
-     AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook WHERE webhook.account = idempotency_key.account))",
+     AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook WHERE webhook.account = \
+     idempotency_key.account))",
     Event::Unclaim.state_filter(),
     Operation::Create.as_str()
 );
 
-// Only the trigger writes events, and it writes `not_booked` for a final release. Nobody sees this state: the same transaction deletes the key.
+// Only the trigger writes events, and it writes `not_booked` for a final release. Nobody sees this
+// state: the same transaction deletes the key.
 statement!(
     TELL_NOT_BOOKED = "tell not booked",
-    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, expires_at_ms = {{now}}, \
+    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = \
+     NULL, expires_at_ms = {{now}}, \
      next_look_at_ms = NULL WHERE digest = $1 AND lease_token = $2 AND {}",
     Event::Unclaim.state_filter()
 );
@@ -32,23 +36,27 @@ statement!(DELETE_TOLD = Event::Unclaim.as_str(), "DELETE FROM idempotency_key W
 
 statement!(
     RELEASE = Event::Release.as_str(),
-    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = {}, \
-     next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5 WHERE digest = $1 AND lease_token = $2 AND {}",
+    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = \
+     NULL, looks = 0, maybe_sent_until_ms = {}, \
+     next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5 WHERE digest = $1 AND \
+     lease_token = $2 AND {}",
     later_of("maybe_sent_until_ms", "$3"),
     Event::Release.state_filter()
 );
 
 statement!(
     MARK_UNKNOWN = Event::MarkUnknown.as_str(),
-    "UPDATE idempotency_key SET state = 'outcome_unknown', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = looks + 1, \
-     next_look_at_ms = {{now}} + $4, maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = $2 AND {}",
+    "UPDATE idempotency_key SET state = 'outcome_unknown', lease_until_ms = NULL, \
+     lease_ended_at_ms = NULL, looks = looks + 1, \
+     next_look_at_ms = {{now}} + $4, maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = \
+     $2 AND {}",
     later_of("maybe_sent_until_ms", "$3"),
     Event::MarkUnknown.state_filter()
 );
 
 impl Keys {
-    /// Undoes the claim: deletes the key. Only allowed if no request to the booking system can have had an effect. For a creation, the same commit
-    /// writes the event `not_booked`.
+    /// Undoes the claim: deletes the key. Only allowed if no request to the booking system can have
+    /// had an effect. For a creation, the same commit writes the event `not_booked`.
     ///
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
@@ -69,8 +77,9 @@ impl Keys {
 
     /// Marks the key `released`: there is no such booking, and the same request may run again.
     ///
-    /// With `final_check_in_ms` the release job looks once more at that time, and only then is the release final. Without it the release is
-    /// final at once. The retention of `retention_ms` begins with the final release. `last_sent_ms_ago` is as in [`Keys::end_lease`].
+    /// With `final_check_in_ms` the release job looks once more at that time, and only then is the
+    /// release final. Without it the release is final at once. The retention of `retention_ms`
+    /// begins with the final release. `last_sent_ms_ago` is as in [`Keys::end_lease`].
     ///
     /// # Errors
     /// [`StoreError`]: the lease lapses, and the release job takes the key again.
@@ -82,12 +91,18 @@ impl Keys {
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
         let expires_in_ms = if final_check_in_ms.is_some() { None } else { Some(retention_ms) };
-        let values =
-            vec![lease.digest.into(), lease.token.clone().into(), last_sent_ms_ago.into(), final_check_in_ms.into(), expires_in_ms.into()];
+        let values = vec![
+            lease.digest.into(),
+            lease.token.clone().into(),
+            last_sent_ms_ago.into(),
+            final_check_in_ms.into(),
+            expires_in_ms.into(),
+        ];
         Ok(Transition::from_rows(self.db.execute(&RELEASE, values).await?))
     }
 
-    /// Marks the key `outcome_unknown`. The release job asks again in `next_check_in_ms`; without it only an operator can settle the key.
+    /// Marks the key `outcome_unknown`. The release job asks again in `next_check_in_ms`; without
+    /// it only an operator can settle the key.
     /// `last_sent_ms_ago` is as in [`Keys::end_lease`].
     ///
     /// # Errors
@@ -98,7 +113,12 @@ impl Keys {
         last_sent_ms_ago: Option<i64>,
         next_check_in_ms: Option<i64>,
     ) -> Result<Transition, StoreError> {
-        let values = vec![lease.digest.into(), lease.token.clone().into(), last_sent_ms_ago.into(), next_check_in_ms.into()];
+        let values = vec![
+            lease.digest.into(),
+            lease.token.clone().into(),
+            last_sent_ms_ago.into(),
+            next_check_in_ms.into(),
+        ];
         Ok(Transition::from_rows(self.db.execute(&MARK_UNKNOWN, values).await?))
     }
 }

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use sea_orm::sea_query::{Expr, ExprTrait as _, SelectStatement};
 use sea_orm::{
-    ActiveEnum, ColumnTrait as _, Condition, EntityTrait as _, FromQueryResult, QueryFilter as _, QueryOrder as _, QuerySelect as _,
-    QueryTrait as _,
+    ActiveEnum, ColumnTrait as _, Condition, EntityTrait as _, FromQueryResult, QueryFilter as _,
+    QueryOrder as _, QuerySelect as _, QueryTrait as _,
 };
 
 use super::Keys;
@@ -47,13 +47,18 @@ pub struct Backlog {
 }
 
 statement!(BACKLOG as Sql, {
-    let (lapsed, unknown) = ("state = 'in_progress' AND lease_until_ms <= {now}", "state = 'outcome_unknown'");
-    let count = |condition: &str| format!("(SELECT count(*) FROM idempotency_key WHERE {condition})");
-    let oldest = |column: &str, condition: &str| format!("(SELECT {{now}} - min({column}) FROM idempotency_key WHERE {condition})");
+    let (lapsed, unknown) =
+        ("state = 'in_progress' AND lease_until_ms <= {now}", "state = 'outcome_unknown'");
+    let count =
+        |condition: &str| format!("(SELECT count(*) FROM idempotency_key WHERE {condition})");
+    let oldest = |column: &str, condition: &str| {
+        format!("(SELECT {{now}} - min({column}) FROM idempotency_key WHERE {condition})")
+    };
     Sql::new(
         "read backlog",
         &format!(
-            "SELECT {} AS in_progress, {} AS lapsed, {} AS outcome_unknown, {} AS released, {} AS oldest_lapsed_ms, \
+            "SELECT {} AS in_progress, {} AS lapsed, {} AS outcome_unknown, {} AS released, {} AS \
+             oldest_lapsed_ms, \
              {} AS oldest_unknown_ms, {} AS oldest_expired_ms, {{now}} AS now_ms",
             count("state = 'in_progress'"),
             count(lapsed),
@@ -69,7 +74,10 @@ statement!(BACKLOG as Sql, {
 // Every replay and every poll sends one of these, so their text is built only once.
 statement!(FIND = "find", "SELECT {} FROM idempotency_key WHERE digest = $1", *COLUMNS);
 statement!(FIND_MANY as BatchSql<1>, {
-    let select = format!(" SELECT {} FROM idempotency_key WHERE digest IN (SELECT wanted FROM batch)", *COLUMNS);
+    let select = format!(
+        " SELECT {} FROM idempotency_key WHERE digest IN (SELECT wanted FROM batch)",
+        *COLUMNS
+    );
     BatchSql::new("find", [("wanted", Kind::Bytes)], &select, &select)
 });
 
@@ -94,18 +102,24 @@ impl Batched for Find {
             return Ok(vec![found.first().map(Record::read).transpose()]);
         }
         let wanted: BTreeSet<_> = rows.iter().map(|Self(digest)| *digest).collect();
-        let found = db.read_batch(&FIND_MANY, wanted.into_iter().map(|digest| [digest.into()]).collect()).await?;
+        let found = db
+            .read_batch(&FIND_MANY, wanted.into_iter().map(|digest| [digest.into()]).collect())
+            .await?;
         let mut by_digest = BTreeMap::new();
         for row in &found {
             let digest: Vec<u8> = row.try_get("", "digest")?;
             by_digest.insert(digest, Record::read(row));
         }
-        Ok(rows.iter().map(|Self(digest)| by_digest.get(digest.as_bytes().as_slice()).cloned().transpose()).collect())
+        Ok(rows
+            .iter()
+            .map(|Self(digest)| by_digest.get(digest.as_bytes().as_slice()).cloned().transpose())
+            .collect())
     }
 }
 
-/// Writes the value into the text of the statement. A database uses an index `WHERE state = 'outcome_unknown'` only if the text has this condition,
-/// not if the value is a parameter.
+/// Writes the value into the text of the statement. A database uses an index
+/// `WHERE state = 'outcome_unknown'` only if the text has this condition, not if the value is a
+/// parameter.
 fn in_the_text(value: &impl ActiveEnum<Value = String>) -> Expr {
     Expr::Constant(value.to_value().into())
 }
@@ -117,17 +131,37 @@ impl Keys {
     }
 
     /// Finds the key that creates this reservation, if it belongs to `account` and has not expired.
-    pub async fn find_creation(&self, account: &str, reservation_id: &str) -> Result<Option<Record>, StoreError> {
+    pub async fn find_creation(
+        &self,
+        account: &str,
+        reservation_id: &str,
+    ) -> Result<Option<Record>, StoreError> {
         let of_account = Column::Account.eq(account).and(Column::Operation.eq(Operation::Create));
-        let found = self.find_one("find creation", self.db.bytewise(Column::Reference).eq(reservation_id).and(of_account)).await?;
+        let found = self
+            .find_one(
+                "find creation",
+                self.db.bytewise(Column::Reference).eq(reservation_id).and(of_account),
+            )
+            .await?;
         Ok(found.filter(|record| !record.is_expired()))
     }
 
-    /// Finds the change or cancellation of this reservation that is not settled yet. There is at most one.
-    pub async fn find_unsettled_change(&self, reservation_id: &str) -> Result<Option<Record>, StoreError> {
-        let unsettled = Column::State.into_expr().is_in([in_the_text(&KeyState::InProgress), in_the_text(&KeyState::OutcomeUnknown)]);
-        let change = Column::Operation.into_expr().ne(in_the_text(&Operation::Create)).and(unsettled);
-        self.find_one("find unsettled change", self.db.bytewise(Column::ReservationId).eq(reservation_id).and(change)).await
+    /// Finds the change or cancellation of this reservation that is not settled yet. There is at
+    /// most one.
+    pub async fn find_unsettled_change(
+        &self,
+        reservation_id: &str,
+    ) -> Result<Option<Record>, StoreError> {
+        let unsettled = Column::State
+            .into_expr()
+            .is_in([in_the_text(&KeyState::InProgress), in_the_text(&KeyState::OutcomeUnknown)]);
+        let change =
+            Column::Operation.into_expr().ne(in_the_text(&Operation::Create)).and(unsettled);
+        self.find_one(
+            "find unsettled change",
+            self.db.bytewise(Column::ReservationId).eq(reservation_id).and(change),
+        )
+        .await
     }
 
     /// Finds a key by its reference, for any account and operation.
@@ -140,18 +174,35 @@ impl Keys {
         let conditions = Condition::all()
             .add_option(filter.state.map(|state| Column::State.into_expr().eq(in_the_text(&state))))
             .add_option(filter.account.as_ref().map(|account| Column::Account.eq(account)))
-            .add_option(filter.older_than_ms.map(|age| Expr::col(Column::CreatedAtMs).lte(self.db.ago(age))))
-            .add_option(filter.after.as_ref().map(|reference| self.db.bytewise(Column::Reference).gt(reference)));
-        // References are UUIDs of version 7, so their index has the keys in the order of their creation.
-        let query = Entity::find().filter(conditions).order_by_asc(self.db.bytewise(Column::Reference)).limit(filter.limit);
+            .add_option(
+                filter
+                    .older_than_ms
+                    .map(|age| Expr::col(Column::CreatedAtMs).lte(self.db.ago(age))),
+            )
+            .add_option(
+                filter
+                    .after
+                    .as_ref()
+                    .map(|reference| self.db.bytewise(Column::Reference).gt(reference)),
+            );
+        // References are UUIDs of version 7, so their index has the keys in the order of their
+        // creation.
+        let query = Entity::find()
+            .filter(conditions)
+            .order_by_asc(self.db.bytewise(Column::Reference))
+            .limit(filter.limit);
         Ok(Record::read_all(&self.db.select("list keys", &self.with_clock(query)).await?))
     }
 
-    /// Counts the keys that are not settled, and measures how long the oldest ones wait. The indexes answer this, however many keys are
-    /// completed.
+    /// Counts the keys that are not settled, and measures how long the oldest ones wait. The
+    /// indexes answer this, however many keys are completed.
     pub async fn backlog(&self) -> Result<Backlog, StoreError> {
         let rows = self.db.read(&BACKLOG, Vec::new()).await?;
-        Ok(rows.first().map(|row| Backlog::from_query_result(row, "")).transpose()?.unwrap_or_default())
+        Ok(rows
+            .first()
+            .map(|row| Backlog::from_query_result(row, ""))
+            .transpose()?
+            .unwrap_or_default())
     }
 
     async fn find_one(&self, name: &str, condition: Expr) -> Result<Option<Record>, StoreError> {

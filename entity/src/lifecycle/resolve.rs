@@ -1,4 +1,5 @@
-//! Resolve: an operator settles an `outcome_unknown` key. Each resolution stores an audit row in the same commit.
+//! Resolve: an operator settles an `outcome_unknown` key. Each resolution stores an audit row in
+//! the same commit.
 
 use super::finalize::{Effect, Target};
 use super::fragments::UNKNOWN_AND_IDLE;
@@ -10,21 +11,31 @@ use crate::tables::operator_action::OperatorAction;
 
 statement!(
     RELEASE = Event::Release.as_str(),
-    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, looks = 0, maybe_sent_until_ms = NULL, \
+    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, looks = 0, \
+     maybe_sent_until_ms = NULL, \
      next_look_at_ms = {{now}} + $3, expires_at_ms = {{now}} + $4 WHERE {UNKNOWN_AND_IDLE} AND {}",
     Event::Release.state_filter()
 );
 
-statement!(LOOK_AGAIN = "look again", "UPDATE idempotency_key SET next_look_at_ms = {{now}} WHERE {UNKNOWN_AND_IDLE}");
+statement!(
+    LOOK_AGAIN = "look again",
+    "UPDATE idempotency_key SET next_look_at_ms = {{now}} WHERE {UNKNOWN_AND_IDLE}"
+);
 
 impl Keys {
     /// The operator wants the release job to look up the booking again on its next run.
     ///
     /// # Errors
     /// [`StoreError`]: read the key again to see what happened.
-    pub async fn look_again(&self, seen: &Record, action: &OperatorAction) -> Result<Transition, StoreError> {
+    pub async fn look_again(
+        &self,
+        seen: &Record,
+        action: &OperatorAction,
+    ) -> Result<Transition, StoreError> {
         let tx = self.db.begin().await?;
-        if tx.execute(&LOOK_AGAIN, vec![seen.reference.clone().into(), seen.attempt.into()]).await? == 0 {
+        if tx.execute(&LOOK_AGAIN, vec![seen.reference.clone().into(), seen.attempt.into()]).await?
+            == 0
+        {
             tx.rollback().await?;
             return Ok(Transition::NotApplied);
         }
@@ -33,8 +44,9 @@ impl Keys {
         Ok(Transition::Applied)
     }
 
-    /// The operator says "not booked": the key is released, and earlier requests to the booking system no longer count. With
-    /// `final_check_in_ms` the release becomes final only after a final check, otherwise at once.
+    /// The operator says "not booked": the key is released, and earlier requests to the booking
+    /// system no longer count. With `final_check_in_ms` the release becomes final only after a
+    /// final check, otherwise at once.
     ///
     /// # Errors
     /// [`StoreError`]: read the key again to see what happened.
@@ -46,7 +58,12 @@ impl Keys {
         action: &OperatorAction,
     ) -> Result<Transition, StoreError> {
         let expires_in_ms = if final_check_in_ms.is_some() { None } else { Some(retention_ms) };
-        let values = vec![seen.reference.clone().into(), seen.attempt.into(), final_check_in_ms.into(), expires_in_ms.into()];
+        let values = vec![
+            seen.reference.clone().into(),
+            seen.attempt.into(),
+            final_check_in_ms.into(),
+            expires_in_ms.into(),
+        ];
         let tx = self.db.begin().await?;
         if tx.execute(&RELEASE, values).await? == 0 {
             tx.rollback().await?;
@@ -57,7 +74,8 @@ impl Keys {
         Ok(Transition::Applied)
     }
 
-    /// The operator says what the booking system has done. The response is stored as if the booking system had given it.
+    /// The operator says what the booking system has done. The response is stored as if the booking
+    /// system had given it.
     ///
     /// # Errors
     /// [`StoreError`]: read the key again to see what happened.

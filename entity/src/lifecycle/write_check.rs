@@ -11,15 +11,19 @@ use crate::key::{KeyDigest, Operation};
 
 statement!(
     INSERT = "insert write check",
-    "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, \
+    "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, \
+     request, reservation_id, reference, \
      lease_token, lease_until_ms, state, attempt, created_at_ms) \
-     VALUES ($1, 'write-check', 'createReservation', 0, $1, $2, $3, $3, $3, {{now}}, 'in_progress', 1, {{now}})"
+     VALUES ($1, 'write-check', 'createReservation', 0, $1, $2, $3, $3, $3, {{now}}, \
+     'in_progress', 1, {{now}})"
 );
 // The key gets an account that has a webhook, so that the trigger writes an event.
 statement!(
     COMPLETE = "complete write check",
-    "UPDATE idempotency_key SET account = coalesce((SELECT min(account) FROM webhook WHERE disabled_at_ms IS NULL), account), \
-     state = 'completed', lease_until_ms = NULL, answer_status = 204, answer_body = digest, completed_at_ms = {{now}}, \
+    "UPDATE idempotency_key SET account = coalesce((SELECT min(account) FROM webhook WHERE \
+     disabled_at_ms IS NULL), account), \
+     state = 'completed', lease_until_ms = NULL, answer_status = 204, answer_body = digest, \
+     completed_at_ms = {{now}}, \
      expires_at_ms = {{now}} WHERE digest = $1"
 );
 statement!(SAVE = "save write check", "SAVEPOINT claimed");
@@ -27,25 +31,33 @@ statement!(UNDO = "undo write check", "ROLLBACK TO claimed");
 statement!(DELETE = "delete write check", "DELETE FROM idempotency_key WHERE digest = $1");
 statement!(
     INSERT_RESERVATION = "insert reservation for write check",
-    "INSERT INTO reservation (id, account, client_reference, status, item_code, quantity, reserved_by, note, booking_id, created_at_ms, \
-     updated_at_ms) VALUES ($1, 'write-check', NULL, 'confirmed', 'write-check', 1, 'write-check', $2, $1, {{now}}, {{now}})"
+    "INSERT INTO reservation (id, account, client_reference, status, item_code, quantity, \
+     reserved_by, note, booking_id, created_at_ms, \
+     updated_at_ms) VALUES ($1, 'write-check', NULL, 'confirmed', 'write-check', 1, 'write-check', \
+     $2, $1, {{now}}, {{now}})"
 );
-statement!(DELETE_RESERVATION = "delete reservation for write check", "DELETE FROM reservation WHERE id{{by_bytes}} = $1");
+statement!(
+    DELETE_RESERVATION = "delete reservation for write check",
+    "DELETE FROM reservation WHERE id{{by_bytes}} = $1"
+);
 
-/// As much as a claim may carry with the default `BODY_LIMIT` of 64 KiB. An update in place would succeed on a full disk.
+/// As much as a claim may carry with the default `BODY_LIMIT` of 64 KiB. An update in place would
+/// succeed on a full disk.
 const REQUEST_BYTES: usize = 64 * 1024;
 /// Few pages have room for a row of this size, so the table of reservations must be able to grow.
 const NOTE_CHARACTERS: usize = 1600;
 
 impl Keys {
-    /// Whether new claims wait for a batch that the database does not answer. Other statements may work meanwhile, over other connections.
+    /// Whether new claims wait for a batch that the database does not answer. Other statements may
+    /// work meanwhile, over other connections.
     #[must_use]
     pub fn are_claims_stuck(&self) -> bool {
         self.queues.claims.is_stuck()
     }
 
-    /// Inserts a key and a reservation, completes the key, and removes all of it again in the same transaction, then commits. That takes the same
-    /// rights, triggers and space as a booking, and no other process ever sees the rows.
+    /// Inserts a key and a reservation, completes the key, and removes all of it again in the same
+    /// transaction, then commits. That takes the same rights, triggers and space as a booking, and
+    /// no other process ever sees the rows.
     ///
     /// # Errors
     /// [`StoreError`]: a claim or its outcome could not be stored, either.
@@ -56,7 +68,8 @@ impl Keys {
         let id = Uuid::new_v4().to_string();
         let digest: Value = KeyDigest::of("write-check", Operation::Create, &id).into();
         let filling = incompressible(&id);
-        let note: String = filling[..NOTE_CHARACTERS].iter().map(|byte| char::from(b'0' + byte % 64)).collect();
+        let note: String =
+            filling[..NOTE_CHARACTERS].iter().map(|byte| char::from(b'0' + byte % 64)).collect();
         let tx = self.db.begin().await?;
         tx.execute(&INSERT, vec![digest.clone(), filling.into(), id.clone().into()]).await?;
         tx.execute(&INSERT_RESERVATION, vec![id.clone().into(), note.into()]).await?;

@@ -1,4 +1,5 @@
-//! The table `api_token`. An account may have several tokens at once; only the SHA-256 of each is stored.
+//! The table `api_token`. An account may have several tokens at once; only the SHA-256 of each is
+//! stored.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{OnConflict, Query};
@@ -67,25 +68,35 @@ fn digest(token: &str) -> Vec<u8> {
     Sha256::digest(token).to_vec()
 }
 
-/// Finds the account behind a token; `None` if the token is unknown or revoked. The lookup compares digests, so its duration tells nothing
-/// about the token.
+/// Finds the account behind a token; `None` if the token is unknown or revoked. The lookup compares
+/// digests, so its duration tells nothing about the token.
 ///
 /// # Errors
 /// [`StoreError`]
 pub async fn authenticate(db: &Database, token: &str) -> Result<Option<Principal>, StoreError> {
-    let query = Entity::find_by_id(digest(token)).filter(Column::RevokedAtMs.is_null()).into_query();
+    let query =
+        Entity::find_by_id(digest(token)).filter(Column::RevokedAtMs.is_null()).into_query();
     let found = db.all::<Model>("authenticate", &query).await?.into_iter().next();
     Ok(found.map(|token| Principal { account: token.account, role: token.role }))
 }
 
-/// Adds a token. One that exists stays as it is, even if it is revoked. Returns false if it belongs to another account.
+/// Adds a token. One that exists stays as it is, even if it is revoked. Returns false if it belongs
+/// to another account.
 ///
 /// # Errors
 /// [`StoreError`]
-pub async fn add(db: &Database, token: &str, account: &str, role: Role) -> Result<bool, StoreError> {
+pub async fn add(
+    db: &Database,
+    token: &str,
+    account: &str,
+    role: Role,
+) -> Result<bool, StoreError> {
     let columns = [Column::TokenSha256, Column::Account, Column::Role, Column::CreatedAtMs];
     let mut insert = Query::insert();
-    insert.into_table(Entity).columns(columns).on_conflict(OnConflict::new().do_nothing().to_owned());
+    insert
+        .into_table(Entity)
+        .columns(columns)
+        .on_conflict(OnConflict::new().do_nothing().to_owned());
     insert.values_panic([digest(token).into(), account.into(), role.into(), db.now()]);
     if db.execute_aside("add token", &insert).await? > 0 {
         return Ok(true);
@@ -94,7 +105,8 @@ pub async fn add(db: &Database, token: &str, account: &str, role: Role) -> Resul
     Ok(!db.select("find token", &ours).await?.is_empty())
 }
 
-/// Revokes the token whose SHA-256 begins with `fingerprint` (8 or more hexadecimal digits). Returns the number of revoked tokens: 0 or 1.
+/// Revokes the token whose SHA-256 begins with `fingerprint` (8 or more hexadecimal digits).
+/// Returns the number of revoked tokens: 0 or 1.
 ///
 /// # Errors
 /// [`StoreError`]
@@ -109,18 +121,23 @@ pub async fn revoke(db: &Database, fingerprint: &str) -> Result<u64, StoreError>
     db.execute_aside("revoke token", &revoke.into_query()).await
 }
 
-/// Revokes every token except those whose SHA-256 begins with one of these fingerprints. Returns the number of revoked tokens; `None` if a
-/// fingerprint matches no valid token, and then none is revoked.
+/// Revokes every token except those whose SHA-256 begins with one of these fingerprints. Returns
+/// the number of revoked tokens; `None` if a fingerprint matches no valid token, and then none is
+/// revoked.
 ///
 /// # Errors
 /// [`StoreError`]
 pub async fn revoke_all(db: &Database, except: &[String]) -> Result<Option<u64>, StoreError> {
     let tokens = all(db).await?;
-    let is_valid = |kept: &String| tokens.iter().any(|token| token.revoked_at_ms.is_none() && token.matches(kept));
+    let is_valid = |kept: &String| {
+        tokens.iter().any(|token| token.revoked_at_ms.is_none() && token.matches(kept))
+    };
     if !except.iter().all(is_valid) {
         return Ok(None);
     }
-    let leave = tokens.into_iter().filter(|token| token.revoked_at_ms.is_none() && !except.iter().any(|kept| token.matches(kept)));
+    let leave = tokens.into_iter().filter(|token| {
+        token.revoked_at_ms.is_none() && !except.iter().any(|kept| token.matches(kept))
+    });
     let revoke = Entity::update_many()
         .col_expr(Column::RevokedAtMs, db.now())
         .filter(Column::TokenSha256.is_in(leave.map(|token| token.token_sha256)));
@@ -132,7 +149,10 @@ pub async fn revoke_all(db: &Database, except: &[String]) -> Result<Option<u64>,
 /// # Errors
 /// [`StoreError`]
 pub async fn all(db: &Database) -> Result<Vec<Model>, StoreError> {
-    let query = Entity::find().order_by_asc(Column::CreatedAtMs).order_by_asc(db.bytewise(Column::Account)).into_query();
+    let query = Entity::find()
+        .order_by_asc(Column::CreatedAtMs)
+        .order_by_asc(db.bytewise(Column::Account))
+        .into_query();
     db.all("list tokens", &query).await
 }
 

@@ -1,4 +1,5 @@
-//! The table `api_token_use`: when each process last used a token. It shows an operator whether a token is still needed, and by how many.
+//! The table `api_token_use`: when each process last used a token. It shows an operator whether a
+//! token is still needed, and by how many.
 
 use sea_orm::QueryTrait as _;
 use sea_orm::entity::prelude::*;
@@ -11,7 +12,8 @@ use crate::database::{Database, StoreError};
 pub struct Model {
     #[sea_orm(primary_key, auto_increment = false)]
     pub token_sha256: Vec<u8>,
-    /// A random number that the process chose at its start. The name of a worker is text, which no unique index should depend on.
+    /// A random number that the process chose at its start. The name of a worker is text, which no
+    /// unique index should depend on.
     #[sea_orm(primary_key, auto_increment = false)]
     pub process: i64,
     /// Milliseconds since the Unix epoch.
@@ -25,18 +27,25 @@ impl ActiveModelBehavior for ActiveModel {}
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
-/// Notes that this process uses the token now, and forgets processes that used it more than a day ago.
+/// Notes that this process uses the token now, and forgets processes that used it more than a day
+/// ago.
 ///
 /// # Errors
 /// [`StoreError`]: the list of tokens shows an older time.
 pub async fn note(db: &Database, token_sha256: &[u8], process: i64) -> Result<(), StoreError> {
     let of_token = Column::TokenSha256.eq(token_sha256);
-    let forget = Entity::delete_many().filter(of_token).filter(Expr::col(Column::LastUsedAtMs).lt(db.ago(DAY_MS)));
+    let forget = Entity::delete_many()
+        .filter(of_token)
+        .filter(Expr::col(Column::LastUsedAtMs).lt(db.ago(DAY_MS)));
     db.execute_aside("forget token use", &forget.into_query()).await?;
     let mut note = Query::insert();
     note.into_table(Entity).columns([Column::TokenSha256, Column::Process, Column::LastUsedAtMs]);
     note.values_panic([token_sha256.into(), process.into(), db.now()]);
-    note.on_conflict(OnConflict::columns([Column::TokenSha256, Column::Process]).update_column(Column::LastUsedAtMs).to_owned());
+    note.on_conflict(
+        OnConflict::columns([Column::TokenSha256, Column::Process])
+            .update_column(Column::LastUsedAtMs)
+            .to_owned(),
+    );
     db.execute_aside("note token use", &note).await.map(|_| ())
 }
 

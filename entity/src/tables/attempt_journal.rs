@@ -1,7 +1,8 @@
-//! The table `attempt_journal`: the calls to the booking system and the end of each attempt, for operators. It holds no personal data.
+//! The table `attempt_journal`: the calls to the booking system and the end of each attempt, for
+//! operators. It holds no personal data.
 //!
-//! The journal is evidence, not state: no decision depends on it. It is written in batches beside the work, so the last moments before a
-//! crash may be missing.
+//! The journal is evidence, not state: no decision depends on it. It is written in batches beside
+//! the work, so the last moments before a crash may be missing.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{Condition, QueryOrder as _, QuerySelect as _, QueryTrait as _};
@@ -31,7 +32,8 @@ pub struct Model {
     pub worker: String,
     /// The `Request-Id` of the request whose attempt this was; only in the entry of its end.
     pub request_id: Option<String>,
-    /// The [`KeyDigest`] of an attempt that had no effect. Its key is deleted, so nothing else could tell a caller what became of it.
+    /// The [`KeyDigest`] of an attempt that had no effect. Its key is deleted, so nothing else
+    /// could tell a caller what became of it.
     pub unclaimed: Option<Vec<u8>>,
 }
 
@@ -74,8 +76,10 @@ statement!(WRITE as BatchSql<11>, {
     ];
     let template = format!(
         " INSERT INTO attempt_journal \
-         (id, reference, attempt, what, result, status, duration_ms, at_ms, worker, request_id, unclaimed) {{with_id}} \
-         SELECT {ROW_ID} + tie, reference, attempt, what, result, status, duration_ms, {{now}} - ended_ms_ago, worker, request, unclaimed_digest \
+         (id, reference, attempt, what, result, status, duration_ms, at_ms, worker, request_id, \
+         unclaimed) {{with_id}} \
+         SELECT {ROW_ID} + tie, reference, attempt, what, result, status, duration_ms, {{now}} - \
+         ended_ms_ago, worker, request, unclaimed_digest \
          FROM batch"
     );
     BatchSql::new("write journal", columns, &template, &template)
@@ -112,19 +116,33 @@ pub async fn write(db: &Database, worker: &str, entries: &[Entry]) -> Result<(),
 }
 
 /// Returns the newest `limit` entries for this reference, oldest first.
-pub async fn of_reference(db: &Database, reference: &str, limit: u64) -> Result<Vec<Model>, StoreError> {
-    let query = Entity::find().filter(Column::Reference.eq(reference)).order_by_desc(Column::Id).limit(limit).into_query();
+pub async fn of_reference(
+    db: &Database,
+    reference: &str,
+    limit: u64,
+) -> Result<Vec<Model>, StoreError> {
+    let query = Entity::find()
+        .filter(Column::Reference.eq(reference))
+        .order_by_desc(Column::Id)
+        .limit(limit)
+        .into_query();
     let mut entries: Vec<Model> = db.all("list journal", &query).await?;
     // Entries are written in batches, so a later id may have ended earlier.
     entries.sort_by_key(|entry| (entry.at_ms, entry.id));
     Ok(entries)
 }
 
-/// Finds the reference of the latest request that a caller knows by this `Request-Id`, or that had one of these keys and no effect. It reads the whole
-/// journal.
-pub async fn find(db: &Database, request_id: Option<&str>, keys: &[KeyDigest]) -> Result<Option<String>, StoreError> {
+/// Finds the reference of the latest request that a caller knows by this `Request-Id`, or that had
+/// one of these keys and no effect. It reads the whole journal.
+pub async fn find(
+    db: &Database,
+    request_id: Option<&str>,
+    keys: &[KeyDigest],
+) -> Result<Option<String>, StoreError> {
     let digests = keys.iter().map(|digest| digest.as_bytes().to_vec());
-    let known = Condition::any().add(Column::Unclaimed.is_in(digests)).add_option(request_id.map(|id| Column::RequestId.eq(id)));
+    let known = Condition::any()
+        .add(Column::Unclaimed.is_in(digests))
+        .add_option(request_id.map(|id| Column::RequestId.eq(id)));
     let query = Entity::find().filter(known).order_by_desc(Column::Id).limit(1).into_query();
     Ok(db.all::<Model>("find in journal", &query).await?.pop().map(|entry| entry.reference))
 }
@@ -133,13 +151,20 @@ statement!(DELETE as Sql, {
     Sql::new(
         "delete journal",
         "WITH due AS MATERIALIZED (SELECT id FROM attempt_journal AS old WHERE at_ms <= {now} - $1 \
-         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = old.reference) ORDER BY at_ms LIMIT $2 \
+         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = \
+         old.reference) ORDER BY at_ms LIMIT $2 \
          {skip_locked}) DELETE FROM attempt_journal WHERE id IN (SELECT id FROM due)",
     )
 });
 
-/// Deletes at most `limit` entries that are older than `retention_ms` and whose key is gone, and returns their number. Several processes
-/// share the work; none waits for rows that another one deletes.
-pub async fn delete_orphaned(db: &Database, retention_ms: i64, limit: u64) -> Result<u64, StoreError> {
-    db.execute(&DELETE, vec![retention_ms.into(), i64::try_from(limit).unwrap_or(i64::MAX).into()]).await
+/// Deletes at most `limit` entries that are older than `retention_ms` and whose key is gone, and
+/// returns their number. Several processes share the work; none waits for rows that another one
+/// deletes.
+pub async fn delete_orphaned(
+    db: &Database,
+    retention_ms: i64,
+    limit: u64,
+) -> Result<u64, StoreError> {
+    db.execute(&DELETE, vec![retention_ms.into(), i64::try_from(limit).unwrap_or(i64::MAX).into()])
+        .await
 }

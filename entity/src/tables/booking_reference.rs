@@ -1,5 +1,5 @@
-//! The table `booking_reference`: later references of a booking, for booking systems in which a reference can be spent. The first reference is the
-//! reservation's id and has no row.
+//! The table `booking_reference`: later references of a booking, for booking systems in which a
+//! reference can be spent. The first reference is the reservation's id and has no row.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
@@ -26,21 +26,29 @@ pub enum Relation {}
 
 impl ActiveModelBehavior for ActiveModel {}
 
-/// The latest reference has the highest id. The database must not count alone: PostgreSQL begins at 1 again in a copy that logical replication has
-/// made.
-const INSERT: &str = "INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) {with_id} \
+/// The latest reference has the highest id. The database must not count alone: PostgreSQL begins at
+/// 1 again in a copy that logical replication has made.
+const INSERT: &str = "INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) \
+     {with_id} \
      SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference)";
 
 // Only the owner of the lease may book under another reference.
 statement!(NOTE as Sql, {
-    let of_lease = "digest = $3 AND lease_token = $4 AND lease_ended_at_ms IS NULL AND lease_until_ms > {now}";
-    Sql::new("note reference", &format!("{INSERT}, $1, $2, {{now}} FROM idempotency_key WHERE {of_lease}"))
+    let of_lease =
+        "digest = $3 AND lease_token = $4 AND lease_ended_at_ms IS NULL AND lease_until_ms > {now}";
+    Sql::new(
+        "note reference",
+        &format!("{INSERT}, $1, $2, {{now}} FROM idempotency_key WHERE {of_lease}"),
+    )
 });
 
 // The lock makes a claim of the key wait, so its worker reads the new reference.
 statement!(NOTE_RELEASED as Sql, {
     let seen = "reference{by_bytes} = $2 AND attempt = $3 AND state = 'released' {for_update}";
-    Sql::new("note reference", &format!("{INSERT}, $1, reservation_id, {{now}} FROM idempotency_key WHERE {seen}"))
+    Sql::new(
+        "note reference",
+        &format!("{INSERT}, $1, reservation_id, {{now}} FROM idempotency_key WHERE {seen}"),
+    )
 });
 
 statement!(NOTE_ADOPTED = "note reference", "{INSERT}, $1, $2, {{now}}");
@@ -48,29 +56,59 @@ statement!(NOTE_ADOPTED = "note reference", "{INSERT}, $1, $2, {{now}}");
 statement!(DELETE as Sql, {
     Sql::new(
         "delete references",
-        "DELETE FROM booking_reference WHERE id IN (SELECT id FROM booking_reference AS old WHERE created_at_ms <= {now} - $1 \
-         AND NOT EXISTS (SELECT 1 FROM reservation WHERE reservation.id{by_bytes} = old.reservation_id) \
-         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = old.reservation_id) LIMIT $2)",
+        "DELETE FROM booking_reference WHERE id IN (SELECT id FROM booking_reference AS old WHERE \
+         created_at_ms <= {now} - $1 \
+         AND NOT EXISTS (SELECT 1 FROM reservation WHERE reservation.id{by_bytes} = \
+         old.reservation_id) \
+         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = \
+         old.reservation_id) LIMIT $2)",
     )
 });
 
-/// Notes the reference that the owner of the lease will use next. Returns false if the lease is over.
+/// Notes the reference that the owner of the lease will use next. Returns false if the lease is
+/// over.
 ///
 /// # Errors
 /// [`StoreError`]: it may or may not be noted. Do not use it; the next worker may.
-pub async fn note(db: &Database, lease: &Lease, reservation_id: &str, reference: &str) -> Result<bool, StoreError> {
-    insert(db, &NOTE, vec![reference.into(), reservation_id.into(), lease.digest.into(), lease.token.clone().into()]).await
+pub async fn note(
+    db: &Database,
+    lease: &Lease,
+    reservation_id: &str,
+    reference: &str,
+) -> Result<bool, StoreError> {
+    insert(
+        db,
+        &NOTE,
+        vec![
+            reference.into(),
+            reservation_id.into(),
+            lease.digest.into(),
+            lease.token.clone().into(),
+        ],
+    )
+    .await
 }
 
-/// Notes the reference that the next worker of a released key will use. Returns false if somebody has claimed the key.
+/// Notes the reference that the next worker of a released key will use. Returns false if somebody
+/// has claimed the key.
 ///
 /// # Errors
 /// [`StoreError`]: it may or may not be noted.
-pub async fn note_released(db: &Database, seen: &Record, reference: &str) -> Result<bool, StoreError> {
-    insert(db, &NOTE_RELEASED, vec![reference.into(), seen.reference.clone().into(), seen.attempt.into()]).await
+pub async fn note_released(
+    db: &Database,
+    seen: &Record,
+    reference: &str,
+) -> Result<bool, StoreError> {
+    insert(
+        db,
+        &NOTE_RELEASED,
+        vec![reference.into(), seen.reference.clone().into(), seen.attempt.into()],
+    )
+    .await
 }
 
-/// Workers that note a reference at the same moment get the same id. One of them succeeds, and the others try again.
+/// Workers that note a reference at the same moment get the same id. One of them succeeds, and the
+/// others try again.
 const TRIES: usize = 64;
 
 async fn insert(db: &Database, sql: &Sql, values: Vec<sea_orm::Value>) -> Result<bool, StoreError> {
@@ -84,17 +122,31 @@ async fn insert(db: &Database, sql: &Sql, values: Vec<sea_orm::Value>) -> Result
 }
 
 /// Notes the reference of a reservation that an operator adds.
-pub(crate) async fn note_adopted(tx: &Transaction<'_>, reservation_id: &str, reference: &str) -> Result<(), StoreError> {
+pub(crate) async fn note_adopted(
+    tx: &Transaction<'_>,
+    reservation_id: &str,
+    reference: &str,
+) -> Result<(), StoreError> {
     tx.execute(&NOTE_ADOPTED, vec![reference.into(), reservation_id.into()]).await.map(|_| ())
 }
 
 /// Finds the latest reference of this reservation's booking.
 pub async fn latest(db: &Database, reservation_id: &str) -> Result<Option<String>, StoreError> {
-    let query = Entity::find().filter(Column::ReservationId.eq(reservation_id)).order_by_desc(Column::Id).limit(1).into_query();
+    let query = Entity::find()
+        .filter(Column::ReservationId.eq(reservation_id))
+        .order_by_desc(Column::Id)
+        .limit(1)
+        .into_query();
     Ok(db.all::<Model>("find reference", &query).await?.pop().map(|found| found.reference))
 }
 
-/// Deletes at most `limit` references older than `retention_ms` that have neither a reservation nor a key, and returns their number.
-pub async fn delete_orphaned(db: &Database, retention_ms: i64, limit: u64) -> Result<u64, StoreError> {
-    db.execute(&DELETE, vec![retention_ms.into(), i64::try_from(limit).unwrap_or(i64::MAX).into()]).await
+/// Deletes at most `limit` references older than `retention_ms` that have neither a reservation nor
+/// a key, and returns their number.
+pub async fn delete_orphaned(
+    db: &Database,
+    retention_ms: i64,
+    limit: u64,
+) -> Result<u64, StoreError> {
+    db.execute(&DELETE, vec![retention_ms.into(), i64::try_from(limit).unwrap_or(i64::MAX).into()])
+        .await
 }

@@ -1,4 +1,5 @@
-//! The table `booking_system`: where the bookings of this database are. It keeps a process without `BOOKING_URL` from faking them in the sandbox.
+//! The table `booking_system`: where the bookings of this database are. It keeps a process without
+//! `BOOKING_URL` from faking them in the sandbox.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::OnConflict;
@@ -24,7 +25,8 @@ pub enum Relation {}
 
 impl ActiveModelBehavior for ActiveModel {}
 
-/// The booking ids of the two sandboxes, as patterns of `LIKE`. Each `_` is a hexadecimal digit in small letters.
+/// The booking ids of the two sandboxes, as patterns of `LIKE`. Each `_` is a hexadecimal digit in
+/// small letters.
 const SANDBOX_IDS: [&str; 2] = ["BK-____________", "OC-____________"];
 
 /// Notes that a server books at `origin`. A usual restart writes nothing.
@@ -35,22 +37,34 @@ pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Resul
     if noted(db).await?.is_some_and(|noted| noted.origin == origin && noted.mapping == mapping) {
         return Ok(());
     }
-    let insert = Entity::insert(ActiveModel { id: Set(1), origin: Set(origin.to_owned()), mapping: Set(mapping) });
-    let upsert = insert.on_conflict(OnConflict::column(Column::Id).update_columns([Column::Origin, Column::Mapping]).to_owned());
+    let insert = Entity::insert(ActiveModel {
+        id: Set(1),
+        origin: Set(origin.to_owned()),
+        mapping: Set(mapping),
+    });
+    let upsert = insert.on_conflict(
+        OnConflict::column(Column::Id).update_columns([Column::Origin, Column::Mapping]).to_owned(),
+    );
     db.execute_aside("note booking system", &upsert.into_query()).await.map(|_| ())
 }
 
-/// Names the booking system that this database was used with. `None`: it has seen the built-in sandbox at most.
+/// Names the booking system that this database was used with. `None`: it has seen the built-in
+/// sandbox at most.
 ///
-/// Releases before 0.4.0 noted nothing, so a booking id that no sandbox makes counts too. Only a database of the sandbox is read to its end.
+/// Releases before 0.4.0 noted nothing, so a booking id that no sandbox makes counts too. Only a
+/// database of the sandbox is read to its end.
 pub async fn used(db: &Database) -> Result<Option<String>, StoreError> {
     if let Some(Model { origin, .. }) = noted(db).await? {
         return Ok(Some(format!("the booking system at {origin}")));
     }
-    let other_shape = SANDBOX_IDS.iter().fold(Condition::all(), |all, id| all.add(reservation::Column::BookingId.not_like(*id)));
+    let other_shape = SANDBOX_IDS
+        .iter()
+        .fold(Condition::all(), |all, id| all.add(reservation::Column::BookingId.not_like(*id)));
     let not_hexadecimal = Expr::cust("ltrim(substr(booking_id, 4), '0123456789abcdef') <> ''");
-    let real = reservation::Entity::find().filter(Condition::any().add(other_shape).add(not_hexadecimal));
-    let found = db.all::<reservation::Model>("find real booking", &real.limit(1).into_query()).await?;
+    let real =
+        reservation::Entity::find().filter(Condition::any().add(other_shape).add(not_hexadecimal));
+    let found =
+        db.all::<reservation::Model>("find real booking", &real.limit(1).into_query()).await?;
     Ok(found.first().map(|real| format!("a booking system (see the reservation {})", real.id)))
 }
 

@@ -1,6 +1,8 @@
-//! The table `daily_count`: how often things happened on each day (UTC). Keys are deleted after their retention; these numbers stay.
+//! The table `daily_count`: how often things happened on each day (UTC). Keys are deleted after
+//! their retention; these numbers stay.
 //!
-//! Every process adds up its own numbers and writes them now and then, so a crash loses the last ones.
+//! Every process adds up its own numbers and writes them now and then, so a crash loses the last
+//! ones.
 
 use std::collections::BTreeMap;
 
@@ -43,12 +45,18 @@ pub async fn add(db: &Database, counts: &BTreeMap<String, i64>) -> Result<(), St
         insert.values_panic([db.now().div(DAY_MS), name.as_str().into(), (*count).into()]);
     }
     let sum = Expr::col((Entity, Column::Count)).add(Expr::col(("excluded", Column::Count)));
-    insert.on_conflict(OnConflict::columns([Column::Day, Column::Name]).value(Column::Count, sum).to_owned());
+    insert.on_conflict(
+        OnConflict::columns([Column::Day, Column::Name]).value(Column::Count, sum).to_owned(),
+    );
     db.execute_aside("add counts", &insert).await.map(|_| ())
 }
 
 /// Returns the numbers of all days since the one `ms` milliseconds ago, oldest first.
 pub async fn since(db: &Database, ms: i64) -> Result<Vec<Model>, StoreError> {
     let query = Entity::find().filter(Expr::col(Column::Day).gte(db.ago(ms).div(DAY_MS)));
-    db.all("read counts", &query.order_by_asc(Column::Day).order_by_asc(db.bytewise(Column::Name)).into_query()).await
+    db.all(
+        "read counts",
+        &query.order_by_asc(Column::Day).order_by_asc(db.bytewise(Column::Name)).into_query(),
+    )
+    .await
 }

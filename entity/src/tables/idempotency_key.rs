@@ -1,8 +1,9 @@
 //! The table `idempotency_key`: one row per key, from its claim until it expires.
 //!
-//! Read it through [`Record`](crate::key::Record), whose state carries exactly the data that this state has. Only the statements in
-//! [`lifecycle`](crate::lifecycle) write to this table: each compares the expected state and the lease token. `ActiveModel::update` and `save` would
-//! compare the primary key only, so `clippy.toml` bans them.
+//! Read it through [`Record`](crate::key::Record), whose state carries exactly the data that this
+//! state has. Only the statements in [`lifecycle`](crate::lifecycle) write to this table: each
+//! compares the expected state and the lease token. `ActiveModel::update` and `save` would compare
+//! the primary key only, so `clippy.toml` bans them.
 
 use sea_orm::entity::prelude::*;
 

@@ -35,7 +35,8 @@ statement!(SUCCEEDED as Sql, {
     Sql::new(
         "note job run",
         "INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, {now}, $2) \
-         ON CONFLICT (job) DO UPDATE SET last_success_ms = excluded.last_success_ms, worker = excluded.worker",
+         ON CONFLICT (job) DO UPDATE SET last_success_ms = excluded.last_success_ms, worker = \
+         excluded.worker",
     )
 });
 
@@ -47,6 +48,7 @@ pub async fn succeeded(db: &Database, job: &str, worker: &str) -> Result<(), Sto
 /// Returns the last success of every job that ever succeeded.
 pub async fn all(db: &Database) -> Result<Vec<LastSuccess>, StoreError> {
     let age = db.now().sub(Expr::col(Column::LastSuccessMs));
-    let query = Entity::find().order_by_asc(db.bytewise(Column::Job)).expr_as(age, "age_ms").into_query();
+    let query =
+        Entity::find().order_by_asc(db.bytewise(Column::Job)).expr_as(age, "age_ms").into_query();
     db.all("list job runs", &query).await
 }

@@ -1,4 +1,5 @@
-//! The table `operator_action`: an audit of what operators did to keys. Each row is written in the commit that does it, and is never deleted.
+//! The table `operator_action`: an audit of what operators did to keys. Each row is written in the
+//! commit that does it, and is never deleted.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{QueryOrder as _, QueryTrait as _};
@@ -53,15 +54,24 @@ impl<'a> From<&'a Record> for Subject<'a> {
 }
 
 statement!(WRITE as Sql, {
-    let insert = "INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) {with_id}";
-    Sql::new("write audit", &format!("{insert} VALUES ({ROW_ID} + $1, {{now}}, $2, $3, $4, $5, $6, $7)"))
+    let insert = "INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, \
+         reason, operator) {with_id}";
+    Sql::new(
+        "write audit",
+        &format!("{insert} VALUES ({ROW_ID} + $1, {{now}}, $2, $3, $4, $5, $6, $7)"),
+    )
 });
 
 impl OperatorAction {
-    pub(crate) async fn write<'a>(&self, tx: &Transaction<'_>, subject: impl Into<Subject<'a>>) -> Result<(), StoreError> {
+    pub(crate) async fn write<'a>(
+        &self,
+        tx: &Transaction<'_>,
+        subject: impl Into<Subject<'a>>,
+    ) -> Result<(), StoreError> {
         let Subject { reference, account, attempt } = subject.into();
         let texts = [&self.said, &self.reason, &self.operator].map(|text| text.as_str().into());
-        let mut values = vec![ties().next().into(), reference.into(), account.into(), attempt.into()];
+        let mut values =
+            vec![ties().next().into(), reference.into(), account.into(), attempt.into()];
         values.extend(texts);
         tx.execute(&WRITE, values).await.map(|_| ())
     }
@@ -69,6 +79,10 @@ impl OperatorAction {
 
 /// Returns what operators did to the key of this reference, oldest first.
 pub async fn of_reference(db: &Database, reference: &str) -> Result<Vec<Model>, StoreError> {
-    let query = Entity::find().filter(Column::Reference.eq(reference)).order_by_asc(Column::AtMs).order_by_asc(Column::Id).into_query();
+    let query = Entity::find()
+        .filter(Column::Reference.eq(reference))
+        .order_by_asc(Column::AtMs)
+        .order_by_asc(Column::Id)
+        .into_query();
     db.all("list operator actions", &query).await
 }

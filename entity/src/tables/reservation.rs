@@ -1,4 +1,5 @@
-//! The table `reservation`: what the booking system has confirmed or cancelled. Only `finalize` writes it, together with the response.
+//! The table `reservation`: what the booking system has confirmed or cancelled. Only `finalize`
+//! writes it, together with the response.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{ExprTrait as _, SelectStatement};
@@ -25,7 +26,8 @@ pub struct Model {
     pub starts_at_us: Option<i64>,
     pub ends_at_us: Option<i64>,
     pub note: Option<String>,
-    /// Empty if an earlier release wrote the row. The database then takes the reference from the key.
+    /// Empty if an earlier release wrote the row. The database then takes the reference from the
+    /// key.
     pub client_reference: Option<String>,
     /// [`Extras`] as JSON, if there are any.
     pub extras: Option<String>,
@@ -42,7 +44,9 @@ pub enum Relation {}
 impl ActiveModelBehavior for ActiveModel {}
 
 /// The permanent statuses. A reservation in any other status is read from its key.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, DeriveActiveEnum, EnumString, IntoStaticStr)]
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, EnumIter, DeriveActiveEnum, EnumString, IntoStaticStr,
+)]
 #[sea_orm(rs_type = "String", db_type = "Text", rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum Status {
@@ -50,13 +54,15 @@ pub enum Status {
     Cancelled,
 }
 
-/// The members of a reservation that the caller decides. Adapters construct this struct, so it gets no new field: see [`Extras`].
+/// The members of a reservation that the caller decides. Adapters construct this struct, so it gets
+/// no new field: see [`Extras`].
 ///
-/// They stand in sorted order and leave out absent members, so their JSON is the canonical form (RFC 8785) that a key stores and that its fingerprint
-/// covers.
+/// They stand in sorted order and leave out absent members, so their JSON is the canonical form
+/// (RFC 8785) that a key stores and that its fingerprint covers.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Details {
-    /// The caller's own reference, such as an order number: 1..=255 Unicode characters, no control characters.
+    /// The caller's own reference, such as an order number: 1..=255 Unicode characters, no control
+    /// characters.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub client_reference: Option<String>,
     /// After `starts_at`.
@@ -81,7 +87,11 @@ pub struct Details {
 /// What it must be, as the end of a sentence.
 pub fn client_reference(text: &str) -> Result<String, String> {
     let fits = (1..=255).contains(&text.chars().count()) && !text.contains(char::is_control);
-    if fits { Ok(text.to_owned()) } else { Err("must be a string of 1 to 255 characters, none of them a control character".into()) }
+    if fits {
+        Ok(text.to_owned())
+    } else {
+        Err("must be a string of 1 to 255 characters, none of them a control character".into())
+    }
 }
 
 /// A confirmed or cancelled reservation.
@@ -99,7 +109,8 @@ pub struct Reservation {
     pub booked_as: Option<String>,
     /// 1, and one more with every change.
     pub version: i64,
-    /// How long another change has to wait, because an earlier request to the booking system could still undo it.
+    /// How long another change has to wait, because an earlier request to the booking system could
+    /// still undo it.
     pub busy_for_ms: Option<i64>,
     /// Milliseconds since the Unix epoch.
     pub created_at_ms: i64,
@@ -116,14 +127,20 @@ struct Row {
 }
 
 const LATEST_REFERENCE: &str = "(SELECT booking_reference.reference FROM booking_reference \
-     WHERE booking_reference.reservation_id = reservation.id ORDER BY booking_reference.id DESC LIMIT 1)";
+     WHERE booking_reference.reservation_id = reservation.id ORDER BY booking_reference.id DESC \
+     LIMIT 1)";
 
-/// Adds what a [`Row`] has besides its table. So a change need not ask for the reference of its booking.
+/// Adds what a [`Row`] has besides its table. So a change need not ask for the reference of its
+/// booking.
 fn whole(db: &Database, reservations: Select<Entity>) -> SelectStatement {
-    reservations.expr_as(Expr::cust(LATEST_REFERENCE), "booked_as").expr_as(db.now(), "now_ms").into_query()
+    reservations
+        .expr_as(Expr::cust(LATEST_REFERENCE), "booked_as")
+        .expr_as(db.now(), "now_ms")
+        .into_query()
 }
 
-/// The columns that a new reservation takes from its request and its booking, in the order of [`Reservation::fields`]. Every insert uses this list.
+/// The columns that a new reservation takes from its request and its booking, in the order of
+/// [`Reservation::fields`]. Every insert uses this list.
 pub(crate) const FIELDS: [(&str, Kind); 9] = [
     ("booking_id", Kind::Text),
     ("item_code", Kind::Text),
@@ -137,9 +154,16 @@ pub(crate) const FIELDS: [(&str, Kind); 9] = [
 ];
 
 impl Reservation {
-    /// A reservation that the booking system has just confirmed. `created_at_ms` is when its key was claimed.
+    /// A reservation that the booking system has just confirmed. `created_at_ms` is when its key
+    /// was claimed.
     #[must_use]
-    pub const fn new(id: String, account: String, details: Details, booking_id: String, created_at_ms: i64) -> Self {
+    pub const fn new(
+        id: String,
+        account: String,
+        details: Details,
+        booking_id: String,
+        created_at_ms: i64,
+    ) -> Self {
         let (status, updated_at_ms) = (Status::Confirmed, created_at_ms);
         Self {
             id,
@@ -158,7 +182,15 @@ impl Reservation {
 
     /// The values of [`FIELDS`].
     pub(crate) fn fields(&self) -> [Value; FIELDS.len()] {
-        let Details { client_reference, ends_at, item_code, note, quantity, reserved_by, starts_at } = self.details.clone();
+        let Details {
+            client_reference,
+            ends_at,
+            item_code,
+            note,
+            quantity,
+            reserved_by,
+            starts_at,
+        } = self.details.clone();
         [
             self.booking_id.clone().into(),
             item_code.into(),
@@ -181,8 +213,9 @@ impl Reservation {
     fn read(row: &QueryResult) -> Result<Self, StoreError> {
         let Row { reservation: model, booked_as, now_ms } = Row::from_query_result(row, "")?;
         let unreadable = |column: &str| StoreError::Unreadable(format!("reservation.{column}"));
-        let time =
-            |column: &str, micros: Option<i64>| micros.map(|us| Timestamp::from_micros(us).map_err(|_| unreadable(column))).transpose();
+        let time = |column: &str, micros: Option<i64>| {
+            micros.map(|us| Timestamp::from_micros(us).map_err(|_| unreadable(column))).transpose()
+        };
         Ok(Self {
             details: Details {
                 client_reference: model.client_reference.filter(|reference| !reference.is_empty()),
@@ -193,7 +226,10 @@ impl Reservation {
                 ends_at: time("ends_at_us", model.ends_at_us)?,
                 note: model.note,
             },
-            extras: model.extras.map_or(Ok(Extras::default()), |json| serde_json::from_str(&json)).map_err(|_| unreadable("extras"))?,
+            extras: model
+                .extras
+                .map_or(Ok(Extras::default()), |json| serde_json::from_str(&json))
+                .map_err(|_| unreadable("extras"))?,
             id: model.id,
             account: model.account,
             status: model.status,
@@ -211,22 +247,43 @@ impl Reservation {
 ///
 /// # Errors
 /// [`StoreError`]
-pub async fn find(db: &Database, account: &str, id: &str) -> Result<Option<Reservation>, StoreError> {
-    let query = whole(db, Entity::find().filter(db.bytewise(Column::Id).eq(id)).filter(Column::Account.eq(account)));
+pub async fn find(
+    db: &Database,
+    account: &str,
+    id: &str,
+) -> Result<Option<Reservation>, StoreError> {
+    let query = whole(
+        db,
+        Entity::find().filter(db.bytewise(Column::Id).eq(id)).filter(Column::Account.eq(account)),
+    );
     db.select("find reservation", &query).await?.first().map(Reservation::read).transpose()
 }
 
-/// Finds the reservation that stands for an order of `account`: of several, the oldest confirmed one, or else the oldest.
+/// Finds the reservation that stands for an order of `account`: of several, the oldest confirmed
+/// one, or else the oldest.
 ///
 /// # Errors
 /// [`StoreError`]
-pub async fn of_order(db: &Database, account: &str, client_reference: &str) -> Result<Option<Reservation>, StoreError> {
-    let of_order = db.bytewise(Column::Account).eq(account).and(db.bytewise(Column::ClientReference).eq(client_reference));
+pub async fn of_order(
+    db: &Database,
+    account: &str,
+    client_reference: &str,
+) -> Result<Option<Reservation>, StoreError> {
+    let of_order = db
+        .bytewise(Column::Account)
+        .eq(account)
+        .and(db.bytewise(Column::ClientReference).eq(client_reference));
     // The index has only rows with a reference, and is used only if the statement says so as well.
     let found = Entity::find().filter(of_order).filter(Expr::cust("client_reference <> ''"));
-    let found =
-        found.order_by_asc(Expr::cust("status = 'cancelled'")).order_by_asc(Column::CreatedAtMs).order_by_asc(db.bytewise(Column::Id));
-    db.select("find order", &whole(db, found.limit(1))).await?.first().map(Reservation::read).transpose()
+    let found = found
+        .order_by_asc(Expr::cust("status = 'cancelled'"))
+        .order_by_asc(Column::CreatedAtMs)
+        .order_by_asc(db.bytewise(Column::Id));
+    db.select("find order", &whole(db, found.limit(1)))
+        .await?
+        .first()
+        .map(Reservation::read)
+        .transpose()
 }
 
 /// Finds a reservation of any account.
@@ -238,15 +295,25 @@ pub async fn find_any(db: &Database, id: &str) -> Result<Option<Reservation>, St
     db.select("find any reservation", &query).await?.first().map(Reservation::read).transpose()
 }
 
-/// Returns the id and the booking id of at most `limit` confirmed reservations of all accounts, in the order of their ids. These are greater than
-/// `after` and no greater than `until`.
+/// Returns the id and the booking id of at most `limit` confirmed reservations of all accounts, in
+/// the order of their ids. These are greater than `after` and no greater than `until`.
 ///
 /// # Errors
 /// [`StoreError`]
-pub async fn confirmed(db: &Database, after: &str, until: &str, limit: u64) -> Result<Vec<(String, String)>, StoreError> {
+pub async fn confirmed(
+    db: &Database,
+    after: &str,
+    until: &str,
+    limit: u64,
+) -> Result<Vec<(String, String)>, StoreError> {
     let id = || db.bytewise(Column::Id);
-    let query = Entity::find().filter(id().gt(after)).filter(id().lte(until)).filter(Column::Status.eq(Status::Confirmed));
-    let found = db.all::<Model>("list bookings", &query.order_by_asc(id()).limit(limit).into_query()).await?;
+    let query = Entity::find()
+        .filter(id().gt(after))
+        .filter(id().lte(until))
+        .filter(Column::Status.eq(Status::Confirmed));
+    let found = db
+        .all::<Model>("list bookings", &query.order_by_asc(id()).limit(limit).into_query())
+        .await?;
     Ok(found.into_iter().map(|reservation| (reservation.id, reservation.booking_id)).collect())
 }
 
@@ -255,7 +322,10 @@ pub async fn confirmed(db: &Database, after: &str, until: &str, limit: u64) -> R
 /// # Errors
 /// [`StoreError`]
 pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservation>, StoreError> {
-    let found = Entity::find().filter(Column::Status.eq(Status::Confirmed)).order_by_desc(db.bytewise(Column::Id)).limit(limit);
+    let found = Entity::find()
+        .filter(Column::Status.eq(Status::Confirmed))
+        .order_by_desc(db.bytewise(Column::Id))
+        .limit(limit);
     db.select("read reservations", &whole(db, found)).await?.iter().map(Reservation::read).collect()
 }
 
@@ -263,12 +333,16 @@ pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservati
 ///
 /// # Errors
 /// [`StoreError`]
-pub async fn find_by_booking(db: &Database, booking_id: &str) -> Result<Option<Reservation>, StoreError> {
+pub async fn find_by_booking(
+    db: &Database,
+    booking_id: &str,
+) -> Result<Option<Reservation>, StoreError> {
     let query = whole(db, Entity::find().filter(Column::BookingId.eq(booking_id)).limit(1));
     db.select("find booking", &query).await?.first().map(Reservation::read).transpose()
 }
 
-/// Returns at most `limit` reservations of all accounts in the order of their ids, which are greater than `after`.
+/// Returns at most `limit` reservations of all accounts in the order of their ids, which are
+/// greater than `after`.
 ///
 /// # Errors
 /// [`StoreError`]
@@ -278,14 +352,26 @@ pub async fn page(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservat
     db.select("read reservations", &query).await?.iter().map(Reservation::read).collect()
 }
 
-/// As [`page`], but only confirmed reservations that have not ended. One without an end lasts for a day from its start, and one without times forever.
-pub async fn current(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservation>, StoreError> {
+/// As [`page`], but only confirmed reservations that have not ended. One without an end lasts for a
+/// day from its start, and one without times forever.
+pub async fn current(
+    db: &Database,
+    after: &str,
+    limit: u64,
+) -> Result<Vec<Reservation>, StoreError> {
     const DAY_US: i64 = 86_400_000_000;
     let id = || db.bytewise(Column::Id);
     let end_us = || Expr::col(Column::EndsAtUs).if_null(Expr::col(Column::StartsAtUs).add(DAY_US));
     let lasts = end_us().is_null().or(end_us().gt(db.now().mul(1000_i64)));
-    let found = Entity::find().filter(id().gt(after)).filter(Column::Status.eq(Status::Confirmed)).filter(lasts);
-    db.select("read current reservations", &whole(db, found.order_by_asc(id()).limit(limit))).await?.iter().map(Reservation::read).collect()
+    let found = Entity::find()
+        .filter(id().gt(after))
+        .filter(Column::Status.eq(Status::Confirmed))
+        .filter(lasts);
+    db.select("read current reservations", &whole(db, found.order_by_asc(id()).limit(limit)))
+        .await?
+        .iter()
+        .map(Reservation::read)
+        .collect()
 }
 
 /// What to list, newest first. An absent filter matches every reservation of the account.
@@ -300,27 +386,43 @@ pub struct Filter {
 
 /// Lists reservations of `account`.
 ///
-/// Ids are never reused and never change, so pages neither repeat nor skip a reservation that existed when the first page was read.
+/// Ids are never reused and never change, so pages neither repeat nor skip a reservation that
+/// existed when the first page was read.
 ///
 /// # Errors
 /// [`StoreError`]
-pub async fn list(db: &Database, account: &str, filter: Filter) -> Result<Vec<Reservation>, StoreError> {
+pub async fn list(
+    db: &Database,
+    account: &str,
+    filter: Filter,
+) -> Result<Vec<Reservation>, StoreError> {
     let Filter { status, client_reference, before, limit } = filter;
     // The index has only rows with a reference, and is used only if the statement says so as well.
     let has_reference = client_reference.is_some().then(|| Expr::cust("client_reference <> ''"));
     // The same holds for the index of cancelled ones.
-    let has_status = |status: Status| Column::Status.into_expr().eq(Expr::Constant(status.to_value().into()));
+    let has_status =
+        |status: Status| Column::Status.into_expr().eq(Expr::Constant(status.to_value().into()));
     let account_column = || db.bytewise(Column::Account);
-    // For a single account, PostgreSQL may read all ids downwards instead, past the reservations of all others. From two accounts, even if they are the
-    // same, only the index of the account gives the rows in this order.
-    let of_account = if db.is_postgres() { account_column().is_in([account, account]) } else { account_column().eq(account) };
+    // For a single account, PostgreSQL may read all ids downwards instead, past the reservations of
+    // all others. From two accounts, even if they are the same, only the index of the account gives
+    // the rows in this order.
+    let of_account = if db.is_postgres() {
+        account_column().is_in([account, account])
+    } else {
+        account_column().eq(account)
+    };
     let filter = Condition::all()
         .add(of_account)
         .add_option(status.map(has_status))
         .add_option(before.map(|id| db.bytewise(Column::Id).lt(id)))
         .add_option(has_reference)
-        .add_option(client_reference.map(|reference| db.bytewise(Column::ClientReference).eq(reference)));
-    let found = Entity::find().filter(filter).order_by_desc(account_column()).order_by_desc(db.bytewise(Column::Id));
+        .add_option(
+            client_reference.map(|reference| db.bytewise(Column::ClientReference).eq(reference)),
+        );
+    let found = Entity::find()
+        .filter(filter)
+        .order_by_desc(account_column())
+        .order_by_desc(db.bytewise(Column::Id));
     let query = whole(db, found.limit(limit));
     db.select("list reservations", &query).await?.iter().map(Reservation::read).collect()
 }

@@ -1,4 +1,5 @@
-//! Claims and finalizes that arrive together share a statement. Every promise still holds for each key by itself.
+//! Claims and finalizes that arrive together share a statement. Every promise still holds for each
+//! key by itself.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -42,10 +43,21 @@ async fn lease_all(keys: &Keys, count: usize) -> Vec<LeasedKey> {
     leased.collect()
 }
 
-async fn finalize_all(keys: &Keys, leased: &[LeasedKey]) -> Vec<Result<Transition, entity::database::StoreError>> {
+async fn finalize_all(
+    keys: &Keys,
+    leased: &[LeasedKey],
+) -> Vec<Result<Transition, entity::database::StoreError>> {
     let finalizes = leased.iter().cloned().map(|leased| {
         let keys = keys.clone();
-        tokio::spawn(async move { keys.finalize(&leased.lease, &response(&leased.record.reference), &booked(&leased), LONG_MS).await })
+        tokio::spawn(async move {
+            keys.finalize(
+                &leased.lease,
+                &response(&leased.record.reference),
+                &booked(&leased),
+                LONG_MS,
+            )
+            .await
+        })
     });
     join_all(finalizes).await.into_iter().map(Result::unwrap).collect()
 }
@@ -62,17 +74,38 @@ async fn keys_that_arrive_together_share_statements(fresh: Fresh) {
         other.commit().await
     });
     released.unwrap();
-    assert!(db.statements() - before < COUNT as u64 / 10, "{} statements", db.statements() - before);
-    assert_eq!(leased.iter().map(|key| &key.record.reference).collect::<BTreeSet<_>>().len(), COUNT);
+    assert!(
+        db.statements() - before < COUNT as u64 / 10,
+        "{} statements",
+        db.statements() - before
+    );
+    assert_eq!(
+        leased.iter().map(|key| &key.record.reference).collect::<BTreeSet<_>>().len(),
+        COUNT
+    );
 
-    assert!(finalize_all(keys, &leased).await.into_iter().all(|done| matches!(done, Ok(Transition::Applied))));
+    assert!(
+        finalize_all(keys, &leased)
+            .await
+            .into_iter()
+            .all(|done| matches!(done, Ok(Transition::Applied)))
+    );
     for key in &leased {
-        let found = reservation::find(db, "local", &key.record.reservation_id).await.unwrap().unwrap();
+        let found =
+            reservation::find(db, "local", &key.record.reservation_id).await.unwrap().unwrap();
         assert_eq!((found.booking_id.as_str(), found.details), ("BK-1", crate::support::details()));
         let mode = ClaimMode::Existing;
         let again = NewKey { digest: key.lease.digest, ..new_key("unused") };
-        let ClaimResult::Completed { response, .. } = keys.claim(&Arc::new(again), mode).await.unwrap() else { panic!("not completed") };
-        assert_eq!(response.body, key.record.reference.as_bytes(), "every key has its own response");
+        let ClaimResult::Completed { response, .. } =
+            keys.claim(&Arc::new(again), mode).await.unwrap()
+        else {
+            panic!("not completed")
+        };
+        assert_eq!(
+            response.body,
+            key.record.reference.as_bytes(),
+            "every key has its own response"
+        );
     }
 }
 
@@ -87,7 +120,9 @@ fn lock(fresh: &Fresh) -> &'static str {
 async fn of_many_claims_of_one_key_one_succeeds(fresh: Fresh) {
     for round in 0..5 {
         let claimed = claim_all(&fresh.keys, (0..100).map(|_| new_key(&format!("k{round}")))).await;
-        let count = |matches: fn(&ClaimResult) -> bool| claimed.iter().filter(|claimed| matches(claimed)).count();
+        let count = |matches: fn(&ClaimResult) -> bool| {
+            claimed.iter().filter(|claimed| matches(claimed)).count()
+        };
         assert_eq!(count(|claimed| matches!(claimed, ClaimResult::Leased(_))), 1);
         assert_eq!(count(|claimed| matches!(claimed, ClaimResult::InProgress(_))), 99);
     }
@@ -109,9 +144,16 @@ async fn a_refused_row_fails_alone(fresh: Fresh) {
     tokio::time::sleep(std::time::Duration::from_millis(300)).await;
     other.commit().await.unwrap();
     let claimed = join_all(claims).await;
-    let leased =
-        claimed.into_iter().map(Result::unwrap).filter_map(Result::ok).filter(|claimed| matches!(claimed, ClaimResult::Leased(_))).count();
-    assert_eq!(leased, if fresh.raw.get_database_backend() == DatabaseBackend::Postgres { 19 } else { 20 });
+    let leased = claimed
+        .into_iter()
+        .map(Result::unwrap)
+        .filter_map(Result::ok)
+        .filter(|claimed| matches!(claimed, ClaimResult::Leased(_)))
+        .count();
+    assert_eq!(
+        leased,
+        if fresh.raw.get_database_backend() == DatabaseBackend::Postgres { 19 } else { 20 }
+    );
 
     let mut leased = Vec::new();
     for i in 100..110 {
@@ -127,7 +169,9 @@ async fn a_refused_row_fails_alone(fresh: Fresh) {
             let keys = keys.clone();
             // The schema refuses an empty response.
             let body = if i == 3 { "" } else { "x" };
-            tokio::spawn(async move { keys.finalize(&leased.lease, &response(body), &Effect::Refused, LONG_MS).await })
+            tokio::spawn(async move {
+                keys.finalize(&leased.lease, &response(body), &Effect::Refused, LONG_MS).await
+            })
         })
         .collect();
     tokio::time::sleep(std::time::Duration::from_millis(300)).await;
@@ -142,8 +186,13 @@ async fn reads_that_arrive_together_get_their_own_records(fresh: Fresh) {
     let leased = lease_all(keys, 40).await;
     let missing = new_key("missing").digest;
     let wanted: Vec<_> = leased.iter().flat_map(|key| [key.lease.digest, missing]).collect();
-    for (found, wanted) in join_all(wanted.iter().map(|digest| keys.find(digest))).await.into_iter().zip(&wanted) {
-        assert_eq!(found.unwrap().map(|record| record.digest), Some(*wanted).filter(|digest| *digest != missing));
+    for (found, wanted) in
+        join_all(wanted.iter().map(|digest| keys.find(digest))).await.into_iter().zip(&wanted)
+    {
+        assert_eq!(
+            found.unwrap().map(|record| record.digest),
+            Some(*wanted).filter(|digest| *digest != missing)
+        );
     }
 }
 
@@ -154,13 +203,23 @@ async fn only_the_owner_of_a_lease_renews_and_finalizes_in_a_batch(fresh: Fresh)
         key.lease = stolen(&key.lease);
     }
     let expected = |i| if i % 2 == 0 { Transition::NotApplied } else { Transition::Applied };
-    for (i, done) in join_all(leased.iter().map(|key| keys.renew(&key.lease, LONG_MS))).await.into_iter().enumerate() {
+    for (i, done) in join_all(leased.iter().map(|key| keys.renew(&key.lease, LONG_MS)))
+        .await
+        .into_iter()
+        .enumerate()
+    {
         assert_eq!(done.unwrap(), expected(i), "row {i}");
     }
     for (i, done) in finalize_all(keys, &leased).await.into_iter().enumerate() {
         assert_eq!(done.unwrap(), expected(i), "row {i}");
     }
-    assert_eq!(reservation::list(&fresh.db, "local", Filter { limit: 100, ..Filter::default() }).await.unwrap().len(), 20);
+    assert_eq!(
+        reservation::list(&fresh.db, "local", Filter { limit: 100, ..Filter::default() })
+            .await
+            .unwrap()
+            .len(),
+        20
+    );
 }
 
 /// One run of the release job takes many keys over with one token.
@@ -173,14 +232,19 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
     let taken = keys.take_over_stale("t", LONG_MS, 30).await.unwrap();
     assert_eq!(taken.len(), 30);
     for key in taken.iter().step_by(3) {
-        let lost = format!("UPDATE idempotency_key SET lease_token = 'another worker' WHERE reference = '{}'", key.record.reference);
+        let lost = format!(
+            "UPDATE idempotency_key SET lease_token = 'another worker' WHERE reference = '{}'",
+            key.record.reference
+        );
         fresh.raw.execute_unprepared(&lost).await.unwrap();
     }
-    let expected = |i: usize| if i.is_multiple_of(3) { Transition::NotApplied } else { Transition::Applied };
+    let expected =
+        |i: usize| if i.is_multiple_of(3) { Transition::NotApplied } else { Transition::Applied };
 
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared(lock(&fresh)).await.unwrap();
-    let together = async |work: Vec<tokio::task::JoinHandle<Transition>>, other: sea_orm::DatabaseTransaction| {
+    let together = async |work: Vec<tokio::task::JoinHandle<Transition>>,
+                          other: sea_orm::DatabaseTransaction| {
         tokio::time::sleep(std::time::Duration::from_millis(300)).await;
         other.commit().await.unwrap();
         for (i, done) in join_all(work).await.into_iter().enumerate() {
@@ -199,13 +263,24 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
         let (keys, reference) = (keys.clone(), key.record.reference.clone());
         let Effect::Create(new) = booked(&key) else { unreachable!() };
         // Only one is booked: the database would refuse a mix-up of two bookings by itself.
-        let effect = if i != BOOKED { Effect::Refused } else { Effect::Create(Reservation { booking_id: reference.clone(), ..new }) };
-        tokio::spawn(async move { keys.finalize(&key.lease, &response(&reference), &effect, LONG_MS).await.unwrap() })
+        let effect = if i != BOOKED {
+            Effect::Refused
+        } else {
+            Effect::Create(Reservation { booking_id: reference.clone(), ..new })
+        };
+        tokio::spawn(async move {
+            keys.finalize(&key.lease, &response(&reference), &effect, LONG_MS).await.unwrap()
+        })
     });
     together(finalizes.collect(), other).await;
     for (i, key) in taken.iter().enumerate() {
-        let found = reservation::find(&fresh.db, "local", &key.record.reservation_id).await.unwrap();
-        assert_eq!(found.map(|reservation| reservation.booking_id), (i == BOOKED).then(|| key.record.reference.clone()), "row {i}");
+        let found =
+            reservation::find(&fresh.db, "local", &key.record.reservation_id).await.unwrap();
+        assert_eq!(
+            found.map(|reservation| reservation.booking_id),
+            (i == BOOKED).then(|| key.record.reference.clone()),
+            "row {i}"
+        );
     }
 }
 
@@ -217,7 +292,10 @@ async fn absent_and_empty_values_stay_apart_in_a_batch(fresh: Fresh) {
             let Effect::Create(new) = booked(key) else { unreachable!() };
             let starts_at = Timestamp::from_micros(0).ok().filter(|_| i % 2 == 0);
             // Every third key is refused, so its row has no values at all.
-            (i % 3 > 0).then(|| Reservation { details: Details { note: note.map(str::to_owned), starts_at, ..new.details }, ..new })
+            (i % 3 > 0).then(|| Reservation {
+                details: Details { note: note.map(str::to_owned), starts_at, ..new.details },
+                ..new
+            })
         })
         .collect();
     let other = fresh.raw.begin().await.unwrap();
@@ -233,7 +311,10 @@ async fn absent_and_empty_values_stay_apart_in_a_batch(fresh: Fresh) {
     released.unwrap();
     assert!(done.iter().all(|done| *done == Transition::Applied));
     for (key, new) in leased.iter().zip(reservations) {
-        assert_eq!(reservation::find(&fresh.db, "local", &key.record.reservation_id).await.unwrap(), new);
+        assert_eq!(
+            reservation::find(&fresh.db, "local", &key.record.reservation_id).await.unwrap(),
+            new
+        );
     }
 }
 
@@ -257,14 +338,21 @@ async fn claims_responses_and_renewals_may_arrive_together(fresh: Fresh) {
     assert!(finalized.into_iter().all(|done| done.unwrap() == Transition::Applied));
     // PostgreSQL writes responses and renewals at the same time, so a renewal may come too late.
     if fresh.raw.get_database_backend() == DatabaseBackend::Sqlite {
-        assert!(renewed.into_iter().all(|done| done.unwrap() == Transition::Applied), "a lease is renewed before its response is stored");
+        assert!(
+            renewed.into_iter().all(|done| done.unwrap() == Transition::Applied),
+            "a lease is renewed before its response is stored"
+        );
     }
 }
 
 async fn a_caller_that_gives_up_does_not_stop_its_row(fresh: Fresh) {
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared(lock(&fresh)).await.unwrap();
-    let given_up = tokio::time::timeout(std::time::Duration::from_millis(200), lease(&fresh.keys, &new_key("k"))).await;
+    let given_up = tokio::time::timeout(
+        std::time::Duration::from_millis(200),
+        lease(&fresh.keys, &new_key("k")),
+    )
+    .await;
     assert!(given_up.is_err());
     other.commit().await.unwrap();
     let digest = new_key("k").digest;
@@ -277,7 +365,8 @@ async fn a_caller_that_gives_up_does_not_stop_its_row(fresh: Fresh) {
     panic!("the claim was never stored");
 }
 
-/// Two processes claim the same keys in batches, in opposite orders. Sorted batches cannot deadlock.
+/// Two processes claim the same keys in batches, in opposite orders. Sorted batches cannot
+/// deadlock.
 async fn batches_of_two_processes_do_not_block_each_other(fresh: Fresh) {
     let (one, other) = (fresh.keys.clone(), Keys::new(fresh.db.clone()));
     for round in 0..20 {
@@ -285,7 +374,11 @@ async fn batches_of_two_processes_do_not_block_each_other(fresh: Fresh) {
         let forward = claim_all(&one, names.iter().map(|name| new_key(name)));
         let backward = claim_all(&other, names.iter().rev().map(|name| new_key(name)));
         let (forward, backward) = tokio::join!(forward, backward);
-        let leased = forward.iter().chain(&backward).filter(|claimed| matches!(claimed, ClaimResult::Leased(_))).count();
+        let leased = forward
+            .iter()
+            .chain(&backward)
+            .filter(|claimed| matches!(claimed, ClaimResult::Leased(_)))
+            .count();
         assert_eq!(leased, names.len());
     }
 }
@@ -293,15 +386,26 @@ async fn batches_of_two_processes_do_not_block_each_other(fresh: Fresh) {
 /// On PostgreSQL, one row and several rows are sent in different ways.
 async fn a_batch_tells_null_from_empty(fresh: Fresh) {
     let digest = new_key("k").digest;
-    let full = Entry { status: Some(0), request_id: Some(String::new()), unclaimed: Some(digest), ..entry("full", 0) };
+    let full = Entry {
+        status: Some(0),
+        request_id: Some(String::new()),
+        unclaimed: Some(digest),
+        ..entry("full", 0)
+    };
     let entries = [entry("null", 0), full];
     for batch in [&entries[..1], &entries[1..], &entries[..]] {
         attempt_journal::write(&fresh.db, "w", batch).await.unwrap();
     }
     let stored = async |reference| {
         let entries = attempt_journal::of_reference(&fresh.db, reference, 10).await.unwrap();
-        entries.into_iter().map(|entry| (entry.status, entry.request_id, entry.unclaimed)).collect::<Vec<_>>()
+        entries
+            .into_iter()
+            .map(|entry| (entry.status, entry.request_id, entry.unclaimed))
+            .collect::<Vec<_>>()
     };
     assert_eq!(stored("null").await, vec![(None, None, None); 2]);
-    assert_eq!(stored("full").await, vec![(Some(0), Some(String::new()), Some(digest.as_bytes().to_vec())); 2]);
+    assert_eq!(
+        stored("full").await,
+        vec![(Some(0), Some(String::new()), Some(digest.as_bytes().to_vec())); 2]
+    );
 }

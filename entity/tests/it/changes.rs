@@ -13,7 +13,10 @@ async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: F
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = confirmed(&fresh).await;
     let leased = lease(keys, &change_of(&before, "c1", to_version(1))).await;
-    assert!(matches!(claim(keys, &change_of(&before, "c2", to_version(1))).await, ClaimResult::PreconditionFailed));
+    assert!(matches!(
+        claim(keys, &change_of(&before, "c2", to_version(1))).await,
+        ClaimResult::PreconditionFailed
+    ));
     assert!(matches!(
         claim(keys, &change_of(&before, &before.id, Precondition::Cancel { version: None })).await,
         ClaimResult::PreconditionFailed
@@ -23,30 +26,51 @@ async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: F
 
     let after = Reservation { version: 2, ..before.clone() };
     let effect = Effect::Change { after, busy_for_ms: None };
-    assert_eq!(keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap(), Transition::Applied);
-    assert!(matches!(claim(keys, &change_of(&before, "c3", to_version(1))).await, ClaimResult::PreconditionFailed));
+    assert_eq!(
+        keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap(),
+        Transition::Applied
+    );
+    assert!(matches!(
+        claim(keys, &change_of(&before, "c3", to_version(1))).await,
+        ClaimResult::PreconditionFailed
+    ));
     let leased = lease(keys, &change_of(&before, "c3", to_version(2))).await;
     keys.unclaim(&leased.lease).await.unwrap();
 
     assert!(matches!(
-        claim(keys, &change_of(&before, &before.id, Precondition::Cancel { version: Some(1) })).await,
+        claim(keys, &change_of(&before, &before.id, Precondition::Cancel { version: Some(1) }))
+            .await,
         ClaimResult::PreconditionFailed
     ));
-    let cancellation = lease(keys, &change_of(&before, &before.id, Precondition::Cancel { version: Some(2) })).await;
+    let cancellation =
+        lease(keys, &change_of(&before, &before.id, Precondition::Cancel { version: Some(2) }))
+            .await;
     let effect = Effect::Cancel { id: before.id.clone(), at_ms: cancellation.record.created_at_ms };
-    assert_eq!(keys.finalize(&cancellation.lease, &response("z"), &effect, LONG_MS).await.unwrap(), Transition::Applied);
+    assert_eq!(
+        keys.finalize(&cancellation.lease, &response("z"), &effect, LONG_MS).await.unwrap(),
+        Transition::Applied
+    );
     let cancelled = reservation::find(db, "local", &before.id).await.unwrap().unwrap();
     assert_eq!((cancelled.status, cancelled.version), (Status::Cancelled, 3));
-    assert!(matches!(claim(keys, &change_of(&before, "c4", to_version(3))).await, ClaimResult::PreconditionFailed));
+    assert!(matches!(
+        claim(keys, &change_of(&before, "c4", to_version(3))).await,
+        ClaimResult::PreconditionFailed
+    ));
 }
 
 async fn a_change_that_could_be_undone_keeps_the_reservation_busy(fresh: Fresh) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = confirmed(&fresh).await;
     let leased = lease(keys, &change_of(&before, "c1", to_version(1))).await;
-    let effect = Effect::Change { after: Reservation { version: 2, ..before.clone() }, busy_for_ms: Some(LONG_MS) };
+    let effect = Effect::Change {
+        after: Reservation { version: 2, ..before.clone() },
+        busy_for_ms: Some(LONG_MS),
+    };
     keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap();
-    assert!(matches!(claim(keys, &change_of(&before, "c2", to_version(2))).await, ClaimResult::PreconditionFailed));
+    assert!(matches!(
+        claim(keys, &change_of(&before, "c2", to_version(2))).await,
+        ClaimResult::PreconditionFailed
+    ));
     let busy = reservation::find(db, "local", &before.id).await.unwrap().unwrap();
     assert!((1..=LONG_MS).contains(&busy.busy_for_ms.unwrap()));
 }

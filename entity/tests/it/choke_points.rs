@@ -1,4 +1,5 @@
-//! Every statement and every call passes one place each, where the crash points sit: so none can be without.
+//! Every statement and every call passes one place each, where the crash points sit: so none can be
+//! without.
 
 use std::path::{Path, PathBuf};
 
@@ -16,16 +17,35 @@ fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
         (
             &["entity", "jobs", "api"][..],
             "entity/src/database",
-            &["one_raw(", "all_raw(", "execute_raw(", "execute_unprepared", "begin_with", ".commit()", "sqlx::query", "raw_sql("][..],
+            &[
+                "one_raw(",
+                "all_raw(",
+                "execute_raw(",
+                "execute_unprepared",
+                "begin_with",
+                ".commit()",
+                "sqlx::query",
+                "raw_sql(",
+            ][..],
         ),
-        (&["entity", "jobs", "api"][..], "jobs/src/booking/client.rs", &["reqwest::Client", ".send().await"][..]),
+        (
+            &["entity", "jobs", "api"][..],
+            "jobs/src/booking/client.rs",
+            &["reqwest::Client", ".send().await"][..],
+        ),
     ] {
         for path in crates.iter().flat_map(|name| sources(&root.join(name).join("src"))) {
             let text = std::fs::read_to_string(&path).unwrap();
             // Tests may do more.
-            let through_ours = text.split("#[cfg(test)]").next().unwrap_or_default().replace("tx.commit()", "");
-            let text =
-                if path.starts_with(root.join(allowed)) || path.to_string_lossy().ends_with("tests.rs") { continue } else { through_ours };
+            let through_ours =
+                text.split("#[cfg(test)]").next().unwrap_or_default().replace("tx.commit()", "");
+            let text = if path.starts_with(root.join(allowed))
+                || path.to_string_lossy().ends_with("tests.rs")
+            {
+                continue;
+            } else {
+                through_ours
+            };
             for word in words {
                 assert!(!text.contains(word), "{} uses {word}: only {allowed} may", path.display());
             }

@@ -1,4 +1,5 @@
-//! PostgreSQL: no unique index and no page order depends on how the operating system sorts text. That changes with its C library.
+//! PostgreSQL: no unique index and no page order depends on how the operating system sorts text.
+//! That changes with its C library.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,17 +17,26 @@ use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response};
 const BEFORE: u32 = 6;
 
 /// Unique indexes over text that is not compared by its bytes.
-const OTHER_COLLATIONS: &str = "SELECT format('%s.%s', i.indexrelid::regclass, a.attname) AS name FROM pg_index i \
-     JOIN pg_attribute a ON a.attrelid = i.indexrelid JOIN pg_collation c ON c.oid = a.attcollation \
-     JOIN pg_class t ON t.oid = i.indrelid WHERE t.relnamespace = 'public'::regnamespace AND i.indisunique AND c.collname <> 'C'";
+const OTHER_COLLATIONS: &str = "SELECT format('%s.%s', i.indexrelid::regclass, a.attname) AS name \
+     FROM pg_index i \
+     JOIN pg_attribute a ON a.attrelid = i.indexrelid JOIN pg_collation c ON c.oid = \
+     a.attcollation \
+     JOIN pg_class t ON t.oid = i.indrelid WHERE t.relnamespace = 'public'::regnamespace AND \
+     i.indisunique AND c.collname <> 'C'";
 
 async fn names(raw: &impl ConnectionTrait, sql: &str) -> Vec<String> {
-    let rows = raw.query_all_raw(Statement::from_string(DatabaseBackend::Postgres, sql)).await.unwrap();
+    let rows =
+        raw.query_all_raw(Statement::from_string(DatabaseBackend::Postgres, sql)).await.unwrap();
     rows.iter().map(|row| row.try_get_by_index(0).unwrap()).collect()
 }
 
 async fn number(raw: &DatabaseConnection, sql: &str) -> i64 {
-    raw.query_one_raw(Statement::from_string(DatabaseBackend::Postgres, sql)).await.unwrap().unwrap().try_get_by_index(0).unwrap()
+    raw.query_one_raw(Statement::from_string(DatabaseBackend::Postgres, sql))
+        .await
+        .unwrap()
+        .unwrap()
+        .try_get_by_index(0)
+        .unwrap()
 }
 
 /// Completes a key and returns its reservation's id.
@@ -39,14 +49,22 @@ async fn book(keys: &Keys, key: &str) -> String {
 /// A lock that waits for a long reader makes all later requests wait, too.
 #[tokio::test]
 async fn a_migration_that_waits_for_a_reader_blocks_no_request() {
-    for (applied, table) in [(8, "idempotency_key"), (10, "attempt_journal"), (11, "reservation"), (13, "reservation")] {
+    for (applied, table) in
+        [(8, "idempotency_key"), (10, "attempt_journal"), (11, "reservation"), (13, "reservation")]
+    {
         let url = Fresh::postgres_database().await;
         let connect = async || sea_orm::Database::connect(&url).await.unwrap();
         let (upgrade, reader, request) = (connect().await, connect().await, connect().await);
         migration::up_to(&upgrade, applied).await.unwrap();
-        reader.execute_unprepared(&format!("BEGIN; LOCK TABLE {table} IN ACCESS SHARE MODE")).await.unwrap();
-        let upgrade = tokio::spawn(async move { migration::up(&upgrade, migration::session::Sessions::Own).await });
-        let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+        reader
+            .execute_unprepared(&format!("BEGIN; LOCK TABLE {table} IN ACCESS SHARE MODE"))
+            .await
+            .unwrap();
+        let upgrade = tokio::spawn(async move {
+            migration::up(&upgrade, migration::session::Sessions::Own).await
+        });
+        let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() \
+             AND wait_event_type = 'Lock'";
         let read = async {
             while number(&request, waiting).await == 0 {}
             number(&request, &format!("SELECT count(*) FROM {table}")).await
@@ -57,20 +75,32 @@ async fn a_migration_that_waits_for_a_reader_blocks_no_request() {
     }
 }
 
-/// The earlier release has filled the database, and one of its processes goes on with prepared statements while the next one migrates.
+/// The earlier release has filled the database, and one of its processes goes on with prepared
+/// statements while the next one migrates.
 #[tokio::test]
 async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     let url = Fresh::postgres_database().await;
     let raw = sea_orm::Database::connect(&url).await.unwrap();
     migration::up_to(&raw, BEFORE).await.unwrap();
-    // The statements of this release stand in for those of the earlier one, but they need what later migrations add.
-    let column = "ALTER TABLE idempotency_key ADD COLUMN trace text; ALTER TABLE reservation ADD COLUMN client_reference text; \
+    // The statements of this release stand in for those of the earlier one, but they need what
+    // later migrations add.
+    let column = "ALTER TABLE idempotency_key ADD COLUMN trace text; ALTER TABLE reservation ADD \
+         COLUMN client_reference text; \
                   ALTER TABLE reservation ADD COLUMN extras text; \
-                  CREATE TABLE booking_reference (id bigserial PRIMARY KEY, reference text, reservation_id text, created_at_ms bigint); \
-                  INSERT INTO seaql_migrations (version, applied_at) VALUES ('m20261217_000008_create_booking_reference', 0), \
-                  ('m20261217_000009_add_trace', 0), ('m20261220_000015_add_client_reference', 0), ('m20261225_000029_add_extras', 0)";
+                  CREATE TABLE booking_reference (id bigserial PRIMARY KEY, reference text, \
+                  reservation_id text, created_at_ms bigint); \
+                  INSERT INTO seaql_migrations (version, applied_at) VALUES \
+                  ('m20261217_000008_create_booking_reference', 0), \
+                  ('m20261217_000009_add_trace', 0), ('m20261220_000015_add_client_reference', 0), \
+                  ('m20261225_000029_add_extras', 0)";
     raw.execute_unprepared(column).await.unwrap();
-    let db = Database::connect(&DatabaseSettings { url: url.clone(), pool: 4, acquire_timeout: Duration::from_secs(60) }).await.unwrap();
+    let db = Database::connect(&DatabaseSettings {
+        url: url.clone(),
+        pool: 4,
+        acquire_timeout: Duration::from_secs(60),
+    })
+    .await
+    .unwrap();
     let keys = Keys::new(db.clone());
     let mut booked = Vec::new();
     for number in 0..100 {
@@ -82,7 +112,9 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
 
     // Somebody reads all of it for a while, as a dump does.
     let dump = sea_orm::Database::connect(&url).await.unwrap();
-    dump.execute_unprepared("BEGIN; LOCK TABLE idempotency_key, reservation IN ACCESS SHARE MODE").await.unwrap();
+    dump.execute_unprepared("BEGIN; LOCK TABLE idempotency_key, reservation IN ACCESS SHARE MODE")
+        .await
+        .unwrap();
     let over = Arc::new(AtomicBool::new(false));
     let load = {
         let (db, keys, over) = (db.clone(), keys.clone(), Arc::clone(&over));
@@ -113,7 +145,11 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
         assert!(reservation::find(&db, "local", id).await.unwrap().is_some());
         assert!(keys.find_by_reference(id).await.unwrap().is_some());
     }
-    let again = NewKey { reference: booked[0].clone(), reservation_id: booked[0].clone(), ..new_key("another") };
+    let again = NewKey {
+        reference: booked[0].clone(),
+        reservation_id: booked[0].clone(),
+        ..new_key("another")
+    };
     let claimed = keys.claim(&Arc::new(again), ClaimMode::Insert).await;
     assert!(!matches!(claimed, Ok(ClaimResult::Leased(_))), "a reference twice");
     for copy in [
@@ -131,7 +167,13 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     booked.sort();
     booked.reverse();
     let mut seen: Vec<String> = Vec::new();
-    while let page = reservation::list(&db, "local", Filter { before: seen.last().cloned(), limit: 30, ..Filter::default() }).await.unwrap()
+    while let page = reservation::list(
+        &db,
+        "local",
+        Filter { before: seen.last().cloned(), limit: 30, ..Filter::default() },
+    )
+    .await
+    .unwrap()
         && !page.is_empty()
     {
         seen.extend(page.into_iter().map(|reservation| reservation.id));
@@ -142,11 +184,15 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     as_the_service.execute_unprepared("SET LOCAL enable_seqscan = off").await.unwrap();
     for (sql, index) in [
         (
-            "SELECT id FROM reservation WHERE account = 'nobody' COLLATE \"C\" AND id < 'z' COLLATE \"C\" ORDER BY id COLLATE \"C\" DESC LIMIT 9",
+            "SELECT id FROM reservation WHERE account = 'nobody' COLLATE \"C\" AND id < 'z' \
+             COLLATE \"C\" ORDER BY id COLLATE \"C\" DESC LIMIT 9",
             "reservation_account_c_idx",
         ),
         ("SELECT account FROM reservation WHERE id COLLATE \"C\" = 'x'", "reservation_id_c_idx"),
-        ("SELECT account FROM idempotency_key WHERE reference COLLATE \"C\" = 'x'", "idempotency_key_reference_c_idx"),
+        (
+            "SELECT account FROM idempotency_key WHERE reference COLLATE \"C\" = 'x'",
+            "idempotency_key_reference_c_idx",
+        ),
     ] {
         let plan = names(&as_the_service, &format!("EXPLAIN {sql}")).await.join("\n");
         assert!(plan.contains(index) && !plan.contains("Sort"), "{plan}");

@@ -1,7 +1,7 @@
 //! SQLite: a commit that fails must not look like a success.
 //!
-//! On a full disk the statement returns its row and then the commit fails, or SQLite ends the transaction by itself. These tests provoke the
-//! same with triggers, on any machine.
+//! On a full disk the statement returns its row and then the commit fails, or SQLite ends the
+//! transaction by itself. These tests provoke the same with triggers, on any machine.
 
 use std::sync::Arc;
 
@@ -14,11 +14,13 @@ use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, stolen};
 #[tokio::test]
 async fn a_claim_whose_commit_fails_is_an_error() {
     let fresh = Fresh::sqlite().await;
-    // The insert returns its row, then the commit fails: the child refers to a parent that does not exist.
+    // The insert returns its row, then the commit fails: the child refers to a parent that does not
+    // exist.
     for sql in [
         "CREATE TABLE parent (id integer PRIMARY KEY)",
         "CREATE TABLE child (id integer REFERENCES parent (id) DEFERRABLE INITIALLY DEFERRED)",
-        "CREATE TRIGGER fail AFTER INSERT ON idempotency_key BEGIN INSERT INTO child VALUES (1); END",
+        "CREATE TRIGGER fail AFTER INSERT ON idempotency_key BEGIN INSERT INTO child VALUES (1); \
+         END",
     ] {
         fresh.raw.execute_unprepared(sql).await.unwrap();
     }
@@ -37,20 +39,27 @@ async fn commits_hold_after_sqlite_has_ended_a_transaction_by_itself() {
     let fresh = Fresh::sqlite().await;
     let (db, keys) = (&fresh.db, &fresh.keys);
     let leased = lease(keys, &new_key("k")).await;
-    let end = "CREATE TRIGGER fail BEFORE INSERT ON reservation BEGIN SELECT RAISE(ROLLBACK, 'the disk is full'); END";
+    let end = "CREATE TRIGGER fail BEFORE INSERT ON reservation BEGIN SELECT RAISE(ROLLBACK, 'the \
+         disk is full'); END";
     fresh.raw.execute_unprepared(end).await.unwrap();
     assert!(keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.is_err());
     fresh.raw.execute_unprepared("DROP TRIGGER fail").await.unwrap();
 
-    // An ordinary rollback follows, then a finalize that reports success: every connection must see its result.
+    // An ordinary rollback follows, then a finalize that reports success: every connection must see
+    // its result.
     let cancellation = Effect::Cancel { id: "missing".into(), at_ms: 1 };
     let lost = keys.finalize(&stolen(&leased.lease), &response("y"), &cancellation, LONG_MS).await;
     assert_eq!(lost.unwrap(), Transition::NotApplied);
     let done = keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await;
     assert_eq!(done.unwrap(), Transition::Applied);
-    assert!(reservation::find(db, "local", &leased.record.reservation_id).await.unwrap().is_some(), "reported as stored, but missing");
-    let seen =
-        fresh.raw.query_one_raw(sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, "SELECT count(*) AS n FROM reservation"));
+    assert!(
+        reservation::find(db, "local", &leased.record.reservation_id).await.unwrap().is_some(),
+        "reported as stored, but missing"
+    );
+    let seen = fresh.raw.query_one_raw(sea_orm::Statement::from_string(
+        sea_orm::DatabaseBackend::Sqlite,
+        "SELECT count(*) AS n FROM reservation",
+    ));
     assert_eq!(seen.await.unwrap().unwrap().try_get::<i64>("", "n").unwrap(), 1);
 }
 
@@ -58,31 +67,51 @@ async fn commits_hold_after_sqlite_has_ended_a_transaction_by_itself() {
 #[tokio::test]
 async fn the_pool_replaces_a_connection_whose_transaction_sqlite_has_ended() {
     let folder = tempfile::tempdir().unwrap();
-    let mut options = sea_orm::ConnectOptions::new(format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display()));
+    let mut options = sea_orm::ConnectOptions::new(format!(
+        "sqlite://{}?mode=rwc",
+        folder.path().join("test.db").display()
+    ));
     options.max_connections(1);
-    let open = async || migration::connect::open(options.clone(), std::time::Duration::from_secs(60)).await.unwrap();
+    let open = async || {
+        migration::connect::open(options.clone(), std::time::Duration::from_secs(60)).await.unwrap()
+    };
     let pool = open().await;
-    pool.execute_unprepared("CREATE TABLE t (n integer NOT NULL ON CONFLICT ROLLBACK)").await.unwrap();
+    pool.execute_unprepared("CREATE TABLE t (n integer NOT NULL ON CONFLICT ROLLBACK)")
+        .await
+        .unwrap();
     let ended = pool.begin().await.unwrap();
     assert!(ended.execute_unprepared("INSERT INTO t VALUES (NULL)").await.is_err());
     drop(ended);
 
     pool.begin().await.unwrap().rollback().await.unwrap();
     pool.execute_unprepared("INSERT INTO t VALUES (1)").await.unwrap();
-    let select = sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, "SELECT n FROM t");
-    assert!(open().await.query_one_raw(select).await.unwrap().is_some(), "reported as stored, but missing");
+    let select =
+        sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, "SELECT n FROM t");
+    assert!(
+        open().await.query_one_raw(select).await.unwrap().is_some(),
+        "reported as stored, but missing"
+    );
 }
 
-/// An acknowledged commit survives a power failure only if SQLite waits for the disk (2 is FULL), and on macOS only with `fullfsync`. A lost
-/// response would be booked again.
+/// An acknowledged commit survives a power failure only if SQLite waits for the disk (2 is FULL),
+/// and on macOS only with `fullfsync`. A lost response would be booked again.
 #[tokio::test]
 async fn a_commit_waits_for_the_disk() {
     let folder = tempfile::tempdir().unwrap();
     let url = format!("sqlite://{}?mode=rwc", folder.path().join("test.db").display());
-    let opened = migration::connect::open(sea_orm::ConnectOptions::new(url), std::time::Duration::from_secs(60)).await.unwrap();
+    let opened = migration::connect::open(
+        sea_orm::ConnectOptions::new(url),
+        std::time::Duration::from_secs(60),
+    )
+    .await
+    .unwrap();
     let pragma = async |name: &str| {
         let sql = format!("PRAGMA {name}");
-        let row = opened.query_one_raw(sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, sql)).await.unwrap().unwrap();
+        let row = opened
+            .query_one_raw(sea_orm::Statement::from_string(sea_orm::DatabaseBackend::Sqlite, sql))
+            .await
+            .unwrap()
+            .unwrap();
         row.try_get_by_index::<i64>(0).unwrap()
     };
     assert_eq!((pragma("synchronous").await, pragma("foreign_keys").await), (2, 1));

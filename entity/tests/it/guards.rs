@@ -1,4 +1,5 @@
-//! One test for each condition in the SQL that no other test covers: what a statement must leave alone if somebody else was faster.
+//! One test for each condition in the SQL that no other test covers: what a statement must leave
+//! alone if somebody else was faster.
 //! `operators.rs` and `sessions.rs` contain the others.
 //!
 //! `.ci/planted` removes these conditions one at a time and names the test that must fail.
@@ -6,11 +7,13 @@
 use std::sync::Arc;
 
 use crate::support::{
-    COMPLETED, Fresh, LONG_MS, booked, change_of, claim, confirmed, entry, lease, new_key, record, response, stolen, to_version, unknown,
-    until_one_waits,
+    COMPLETED, Fresh, LONG_MS, booked, change_of, claim, confirmed, entry, lease, new_key, record,
+    response, stolen, to_version, unknown, until_one_waits,
 };
 use entity::key::{KeyState, Operation, Record, State};
-use entity::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Effect, KeyFilter, NewKey, Precondition, Transition};
+use entity::lifecycle::{
+    ClaimMode, ClaimResult, CommitDecision, Effect, KeyFilter, NewKey, Precondition, Transition,
+};
 use entity::tables::api_token::{self, Role};
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Filter, Reservation, Status};
@@ -51,12 +54,14 @@ async fn released(fresh: &Fresh, name: &str) -> Record {
     record(fresh, &leased.record).await
 }
 
-/// Claims `new` while another session runs `sql` between the claim's read and the statement that takes the key.
+/// Claims `new` while another session runs `sql` between the claim's read and the statement that
+/// takes the key.
 async fn claim_interrupted(fresh: &Fresh, new: NewKey, sql: &str) -> ClaimResult {
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared(sql).await.unwrap();
     let keys = fresh.keys.clone();
-    let claiming = tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Existing).await.unwrap() });
+    let claiming =
+        tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Existing).await.unwrap() });
     until_one_waits(fresh).await;
     other.commit().await.unwrap();
     claiming.await.unwrap()
@@ -74,7 +79,9 @@ async fn a_claim_takes_only_the_life_that_it_has_read(fresh: Fresh) {
 async fn a_claim_takes_no_key_that_was_completed_meanwhile(fresh: Fresh) {
     let seen = released(&fresh, "k").await;
     // The final check found a late booking, which leaves the attempt as it is.
-    let claimed = claim_interrupted(&fresh, new_key("k"), &format!("UPDATE idempotency_key SET {COMPLETED}")).await;
+    let claimed =
+        claim_interrupted(&fresh, new_key("k"), &format!("UPDATE idempotency_key SET {COMPLETED}"))
+            .await;
     assert!(matches!(claimed, ClaimResult::Completed { .. }), "{claimed:?}");
     assert_eq!(record(&fresh, &seen).await.attempt, 1);
 }
@@ -90,7 +97,10 @@ async fn a_claim_takes_no_key_that_expired_meanwhile(fresh: Fresh) {
     released(&fresh, "k").await;
     let expired = "UPDATE idempotency_key SET next_look_at_ms = NULL, expires_at_ms = 1";
     let claimed = claim_interrupted(&fresh, new_key("k"), expired).await;
-    assert!(matches!(claimed, ClaimResult::NotFound), "an expired key behaves like none: {claimed:?}");
+    assert!(
+        matches!(claimed, ClaimResult::NotFound),
+        "an expired key behaves like none: {claimed:?}"
+    );
 }
 
 /// Nobody checked what a new change requires, because the key was there.
@@ -109,11 +119,29 @@ async fn an_account_cannot_change_the_reservations_of_another(fresh: Fresh) {
         assert!(matches!(claim(keys, &theirs).await, ClaimResult::PreconditionFailed));
     }
     assert_eq!(reservation::find(db, "other", &before.id).await.unwrap(), None);
-    assert_eq!(reservation::list(db, "other", Filter { limit: 10, ..Filter::default() }).await.unwrap(), []);
-    let of = |status| reservation::list(db, "local", Filter { status: Some(status), limit: 10, ..Filter::default() });
-    assert_eq!((of(Status::Confirmed).await.unwrap().len(), of(Status::Cancelled).await.unwrap().len()), (1, 0));
     assert_eq!(
-        reservation::list(db, "local", Filter { before: Some(before.id.clone()), limit: 10, ..Filter::default() }).await.unwrap(),
+        reservation::list(db, "other", Filter { limit: 10, ..Filter::default() }).await.unwrap(),
+        []
+    );
+    let of = |status| {
+        reservation::list(
+            db,
+            "local",
+            Filter { status: Some(status), limit: 10, ..Filter::default() },
+        )
+    };
+    assert_eq!(
+        (of(Status::Confirmed).await.unwrap().len(), of(Status::Cancelled).await.unwrap().len()),
+        (1, 0)
+    );
+    assert_eq!(
+        reservation::list(
+            db,
+            "local",
+            Filter { before: Some(before.id.clone()), limit: 10, ..Filter::default() }
+        )
+        .await
+        .unwrap(),
         []
     );
 }
@@ -132,7 +160,8 @@ fn block_writes(fresh: &Fresh) -> &'static str {
     }
 }
 
-/// The last renewal of a worker arrives after the worker has marked the key unknown. A lease would keep rechecks and operators away.
+/// The last renewal of a worker arrives after the worker has marked the key unknown. A lease would
+/// keep rechecks and operators away.
 async fn a_late_renewal_leases_no_unknown_key_without_a_worker(fresh: Fresh) {
     let keys = &fresh.keys;
     let leased = lease(keys, &new_key("k")).await;
@@ -148,14 +177,23 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: Fresh) {
     let before = confirmed(&fresh).await;
     lease(keys, &NewKey { lease_ms: 0, ..new_key("lapsed") }).await;
     released(&fresh, "released").await;
-    for new in [change_of(&before, "c", to_version(1)), new_key("lapsed"), new_key("released"), new_key("new")] {
-        let found = async || keys.find(&new.digest).await.unwrap().map(|record| (record.state, record.attempt));
+    for new in [
+        change_of(&before, "c", to_version(1)),
+        new_key("lapsed"),
+        new_key("released"),
+        new_key("new"),
+    ] {
+        let found = async || {
+            keys.find(&new.digest).await.unwrap().map(|record| (record.state, record.attempt))
+        };
         let (before, verdict) = (found().await, CommitDecision::new(true));
         let other = fresh.raw.begin().await.unwrap();
         other.execute_unprepared(block_writes(&fresh)).await.unwrap();
         let claiming = {
             let (keys, new, verdict) = (keys.clone(), Arc::new(new.clone()), verdict.clone());
-            tokio::spawn(async move { keys.claim_unless_refused(&new, ClaimMode::Insert, &verdict).await })
+            tokio::spawn(async move {
+                keys.claim_unless_refused(&new, ClaimMode::Insert, &verdict).await
+            })
         };
         until_one_waits(&fresh).await;
         // The statement is under way, and its caller waits no longer.
@@ -166,7 +204,10 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: Fresh) {
         assert_eq!(found().await, before);
 
         let verdict = CommitDecision::new(true);
-        let claimed = keys.claim_unless_refused(&Arc::new(new.clone()), ClaimMode::Insert, &verdict).await.unwrap();
+        let claimed = keys
+            .claim_unless_refused(&Arc::new(new.clone()), ClaimMode::Insert, &verdict)
+            .await
+            .unwrap();
         assert!(matches!(claimed, ClaimResult::Leased(_)) && !verdict.refuse(), "{claimed:?}");
     }
 }
@@ -174,27 +215,36 @@ async fn a_claim_whose_caller_was_refused_does_not_commit(fresh: Fresh) {
 async fn a_lost_lease_stores_no_reservation_and_no_change(fresh: Fresh) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let leased = lease(keys, &new_key("mine")).await;
-    let lost = keys.finalize(&stolen(&leased.lease), &response("x"), &booked(&leased), LONG_MS).await.unwrap();
+    let lost = keys
+        .finalize(&stolen(&leased.lease), &response("x"), &booked(&leased), LONG_MS)
+        .await
+        .unwrap();
     assert_eq!(lost, Transition::NotApplied);
     assert_eq!(reservation::find(db, "local", &leased.record.reservation_id).await.unwrap(), None);
 
     let before = confirmed(&fresh).await;
     let change = lease(keys, &change_of(&before, "c", to_version(1))).await;
-    let effect = Effect::Change { after: Reservation { version: 2, ..before.clone() }, busy_for_ms: None };
-    let lost = keys.finalize(&stolen(&change.lease), &response("x"), &effect, LONG_MS).await.unwrap();
+    let effect =
+        Effect::Change { after: Reservation { version: 2, ..before.clone() }, busy_for_ms: None };
+    let lost =
+        keys.finalize(&stolen(&change.lease), &response("x"), &effect, LONG_MS).await.unwrap();
     assert_eq!(lost, Transition::NotApplied);
     assert_eq!(reservation::find(db, "local", &before.id).await.unwrap(), Some(before));
 }
 
-/// A claim reads an expired key. Before it deletes the key, another request has claimed it again and settled it.
+/// A claim reads an expired key. Before it deletes the key, another request has claimed it again
+/// and settled it.
 async fn an_expired_key_that_lives_again_meanwhile_is_not_deleted(fresh: Fresh) {
     let old = lease(&fresh.keys, &new_key("k")).await;
     fresh.keys.finalize(&old.lease, &response("x"), &Effect::Refused, 0).await.unwrap();
     let other = fresh.raw.begin().await.unwrap();
-    let anew = "UPDATE idempotency_key SET reference = 'next', reservation_id = 'next', expires_at_ms = 9000000000000000";
+    let anew = "UPDATE idempotency_key SET reference = 'next', reservation_id = 'next', \
+         expires_at_ms = 9000000000000000";
     other.execute_unprepared(anew).await.unwrap();
     let keys = fresh.keys.clone();
-    let claiming = tokio::spawn(async move { keys.claim(&Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap() });
+    let claiming = tokio::spawn(async move {
+        keys.claim(&Arc::new(new_key("k")), ClaimMode::Existing).await.unwrap()
+    });
     until_one_waits(&fresh).await;
     other.commit().await.unwrap();
     let claimed = claiming.await.unwrap();
@@ -202,15 +252,23 @@ async fn an_expired_key_that_lives_again_meanwhile_is_not_deleted(fresh: Fresh) 
     assert_eq!(record(&fresh, &old.record).await.reference, "next");
 }
 
-/// A unique index allows one unsettled change per reservation. This guard holds even if that index failed.
+/// A unique index allows one unsettled change per reservation. This guard holds even if that index
+/// failed.
 async fn a_change_is_stored_only_over_the_version_that_its_claim_saw(fresh: Fresh) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = confirmed(&fresh).await;
     let leased = lease(keys, &change_of(&before, "c", to_version(1))).await;
     fresh.raw.execute_unprepared("UPDATE reservation SET version = 2, quantity = 7").await.unwrap();
-    let effect = Effect::Change { after: Reservation { version: 2, ..before.clone() }, busy_for_ms: None };
-    assert_eq!(keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap(), Transition::NotApplied);
-    assert_eq!(reservation::find(db, "local", &before.id).await.unwrap().unwrap().details.quantity, 7);
+    let effect =
+        Effect::Change { after: Reservation { version: 2, ..before.clone() }, busy_for_ms: None };
+    assert_eq!(
+        keys.finalize(&leased.lease, &response("y"), &effect, LONG_MS).await.unwrap(),
+        Transition::NotApplied
+    );
+    assert_eq!(
+        reservation::find(db, "local", &before.id).await.unwrap().unwrap().details.quantity,
+        7
+    );
     assert_eq!(record(&fresh, &leased.record).await.key_state(), KeyState::InProgress);
 }
 
@@ -220,7 +278,10 @@ async fn a_cancelled_reservation_is_neither_changed_nor_cancelled_again(fresh: F
     let change = lease(keys, &change_of(&before, "c", to_version(1))).await;
     fresh.raw.execute_unprepared("UPDATE reservation SET status = 'cancelled'").await.unwrap();
     let after = Reservation { version: 2, ..before.clone() };
-    for effect in [Effect::Change { after, busy_for_ms: None }, Effect::Cancel { id: before.id.clone(), at_ms: 1 }] {
+    for effect in [
+        Effect::Change { after, busy_for_ms: None },
+        Effect::Cancel { id: before.id.clone(), at_ms: 1 },
+    ] {
         let stored = keys.finalize(&change.lease, &response("y"), &effect, LONG_MS).await.unwrap();
         assert_eq!(stored, Transition::NotApplied, "{effect:?}");
     }
@@ -233,7 +294,10 @@ async fn a_final_check_moves_only_the_attempt_that_it_has_seen(fresh: Fresh) {
     let retry = lease(keys, &new_key("k")).await;
     keys.release(&retry.lease, None, Some(0), LONG_MS).await.unwrap();
     let now = record(&fresh, &seen).await;
-    assert_eq!((now.reference.as_str(), now.attempt, now.key_state()), (seen.reference.as_str(), 2, KeyState::Released));
+    assert_eq!(
+        (now.reference.as_str(), now.attempt, now.key_state()),
+        (seen.reference.as_str(), 2, KeyState::Released)
+    );
 
     assert_eq!(keys.confirm_absence(&seen, LONG_MS).await.unwrap(), Transition::NotApplied);
     keys.postpone_final_check(&seen, LONG_MS).await.unwrap();
@@ -267,7 +331,13 @@ async fn only_one_process_runs_a_final_check_and_only_when_it_is_due(fresh: Fres
     keys.release(&later.lease, None, Some(LONG_MS), LONG_MS).await.unwrap();
     // An unknown key waits for a recheck, not for a final check.
     unknown(&fresh, "unknown").await;
-    let taken: Vec<_> = keys.take_final_checks(LONG_MS, 10).await.unwrap().into_iter().map(|r| r.reference).collect();
+    let taken: Vec<_> = keys
+        .take_final_checks(LONG_MS, 10)
+        .await
+        .unwrap()
+        .into_iter()
+        .map(|r| r.reference)
+        .collect();
     assert_eq!(taken, [due.reference]);
     assert_eq!(keys.take_final_checks(LONG_MS, 10).await.unwrap(), []);
 }
@@ -277,7 +347,10 @@ async fn a_sweep_takes_no_live_lease(fresh: Fresh) {
     assert_eq!(fresh.keys.take_over_stale("t", LONG_MS, 10).await.unwrap(), []);
     fresh.keys.end_lease(&leased.lease, None).await.unwrap();
     let taken = fresh.keys.take_over_stale("t", LONG_MS, 10).await.unwrap().remove(0);
-    assert_eq!((taken.record.attempt, taken.record.reference.as_str()), (2, leased.record.reference.as_str()));
+    assert_eq!(
+        (taken.record.attempt, taken.record.reference.as_str()),
+        (2, leased.record.reference.as_str())
+    );
     assert_eq!(fresh.keys.take_over_stale("u", LONG_MS, 10).await.unwrap(), []);
 }
 
@@ -289,11 +362,15 @@ async fn an_unknown_key_is_rechecked_by_one_worker_and_only_when_it_is_due(fresh
     let never = lease(keys, &new_key("never")).await;
     keys.mark_unknown(&never.lease, None, None).await.unwrap();
     let taken = keys.take_for_recheck("t", LONG_MS, 10).await.unwrap();
-    assert_eq!(taken.iter().map(|leased| &leased.record.reference).collect::<Vec<_>>(), [&due.reference]);
+    assert_eq!(
+        taken.iter().map(|leased| &leased.record.reference).collect::<Vec<_>>(),
+        [&due.reference]
+    );
     assert_eq!(keys.take_for_recheck("u", LONG_MS, 10).await.unwrap(), []);
 }
 
-/// An unknown key has a lease during a recheck, and the worker may die. The key stays unknown, and only the next recheck takes it.
+/// An unknown key has a lease during a recheck, and the worker may die. The key stays unknown, and
+/// only the next recheck takes it.
 async fn a_key_under_recheck_is_not_taken_over(fresh: Fresh) {
     let keys = &fresh.keys;
     unknown(&fresh, "k").await;
@@ -337,7 +414,11 @@ async fn a_creation_is_found_only_by_its_own_account(fresh: Fresh) {
 async fn an_unsettled_change_is_found_only_for_its_own_reservation(fresh: Fresh) {
     let keys = &fresh.keys;
     let before = confirmed(&fresh).await;
-    assert_eq!(keys.find_unsettled_change(&before.id).await.unwrap(), None, "a creation is no change");
+    assert_eq!(
+        keys.find_unsettled_change(&before.id).await.unwrap(),
+        None,
+        "a creation is no change"
+    );
     let leased = lease(keys, &change_of(&before, "c", to_version(1))).await;
     assert_eq!(keys.find_unsettled_change("another").await.unwrap(), None);
     let found = keys.find_unsettled_change(&before.id).await.unwrap().unwrap();
@@ -358,13 +439,19 @@ async fn a_list_contains_only_what_its_filter_selects(fresh: Fresh) {
     let both = [unknown.reference.clone(), leased.record.reference.clone()];
     assert_eq!(listed(all.clone()).await, both);
     assert_eq!(listed(KeyFilter { limit: 1, ..all.clone() }).await, both[..1]);
-    assert_eq!(listed(KeyFilter { state: Some(KeyState::OutcomeUnknown), ..all.clone() }).await, both[..1]);
+    assert_eq!(
+        listed(KeyFilter { state: Some(KeyState::OutcomeUnknown), ..all.clone() }).await,
+        both[..1]
+    );
     assert_eq!(listed(KeyFilter { account: Some("other".into()), ..all.clone() }).await, [""; 0]);
     assert_eq!(listed(KeyFilter { account: Some("local".into()), ..all.clone() }).await, both);
     assert_eq!(listed(KeyFilter { older_than_ms: Some(LONG_MS), ..all.clone() }).await, [""; 0]);
     assert_eq!(listed(KeyFilter { older_than_ms: Some(0), ..all }).await, both);
     assert_eq!(keys.backlog().await.unwrap().outcome_unknown, 1);
-    assert_eq!(keys.find_by_reference(&both[1]).await.unwrap().map(|r| r.reference).as_ref(), Some(&both[1]));
+    assert_eq!(
+        keys.find_by_reference(&both[1]).await.unwrap().map(|r| r.reference).as_ref(),
+        Some(&both[1])
+    );
     assert_eq!(keys.find_by_reference("another").await.unwrap(), None);
 }
 
@@ -390,9 +477,17 @@ async fn a_revoked_token_authenticates_nobody(fresh: Fresh) {
 async fn the_journal_of_a_stored_key_is_kept(fresh: Fresh) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let leased = lease(keys, &new_key("k")).await;
-    let entries = [entry(&leased.record.reference, 2 * LONG_MS), entry("gone", 2 * LONG_MS), entry("young", 0)];
+    let entries = [
+        entry(&leased.record.reference, 2 * LONG_MS),
+        entry("gone", 2 * LONG_MS),
+        entry("young", 0),
+    ];
     attempt_journal::write(db, "w", &entries).await.unwrap();
     assert_eq!(attempt_journal::delete_orphaned(db, LONG_MS, 10).await.unwrap(), 1);
-    let left = async |reference| attempt_journal::of_reference(db, reference, 10).await.unwrap().len();
-    assert_eq!((left(&leased.record.reference).await, left("gone").await, left("young").await), (1, 0, 1));
+    let left =
+        async |reference| attempt_journal::of_reference(db, reference, 10).await.unwrap().len();
+    assert_eq!(
+        (left(&leased.record.reference).await, left("gone").await, left("young").await),
+        (1, 0, 1)
+    );
 }

@@ -1,9 +1,11 @@
-//! Each transition on a real database: it moves a key exactly where the pure rules allow, and nothing else.
+//! Each transition on a real database: it moves a key exactly where the pure rules allow, and
+//! nothing else.
 
 use std::sync::Arc;
 
 use crate::support::{
-    FINGERPRINT, Fresh, LONG_MS, booked, change_of, claim, confirmed, entry, lease, new_key, response, stolen, to_version,
+    FINGERPRINT, Fresh, LONG_MS, booked, change_of, claim, confirmed, entry, lease, new_key,
+    response, stolen, to_version,
 };
 use entity::key::{Event, Fingerprint, KeyState, State, next};
 use entity::lifecycle::{ClaimMode, ClaimResult, Effect, LeasedKey, NewKey, Origin, Transition};
@@ -35,12 +37,24 @@ async fn repeating_a_claim_has_no_further_effect(fresh: Fresh) {
     // The acknowledgement was lost: the same token finds its own claim.
     let again = lease(keys, &first).await;
     assert_eq!((again.origin, &again.record.reference), (Origin::First, &leased.record.reference));
-    assert!(matches!(claim(keys, &second).await, ClaimResult::InProgress(r) if r.lease_left_ms().unwrap() > LONG_MS / 2));
+    assert!(matches!(
+        claim(keys, &second).await,
+        ClaimResult::InProgress(r) if r.lease_left_ms().unwrap() > LONG_MS / 2
+    ));
     let other = Fingerprint { sha256: [8; 32], ..FINGERPRINT };
-    assert!(matches!(claim(keys, &NewKey { fingerprints: vec![other], ..new_key("k") }).await, ClaimResult::Mismatch(_)));
+    assert!(matches!(
+        claim(keys, &NewKey { fingerprints: vec![other], ..new_key("k") }).await,
+        ClaimResult::Mismatch(_)
+    ));
     let newer = Fingerprint { version: 2, ..FINGERPRINT };
-    assert!(matches!(claim(keys, &NewKey { fingerprints: vec![newer], ..new_key("k") }).await, ClaimResult::UnknownFingerprint(1)));
-    assert!(matches!(claim(keys, &NewKey { fingerprints: vec![newer, FINGERPRINT], ..new_key("k") }).await, ClaimResult::InProgress(_)));
+    assert!(matches!(
+        claim(keys, &NewKey { fingerprints: vec![newer], ..new_key("k") }).await,
+        ClaimResult::UnknownFingerprint(1)
+    ));
+    assert!(matches!(
+        claim(keys, &NewKey { fingerprints: vec![newer, FINGERPRINT], ..new_key("k") }).await,
+        ClaimResult::InProgress(_)
+    ));
     keys.end_lease(&leased.lease, None).await.unwrap();
     for _ in 0..2 {
         let taken = lease(keys, &second).await;
@@ -48,7 +62,8 @@ async fn repeating_a_claim_has_no_further_effect(fresh: Fresh) {
     }
 }
 
-/// The number of statements is a promise (`docs/benchmarks.md`). It also tells the order in which a claim inserts and reads.
+/// The number of statements is a promise (`docs/benchmarks.md`). It also tells the order in which a
+/// claim inserts and reads.
 async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: Fresh) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let is_postgres = fresh.raw.get_database_backend() == DatabaseBackend::Postgres;
@@ -57,24 +72,43 @@ async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: Fresh) {
         let claimed = keys.claim(&Arc::new(new), mode).await.unwrap();
         (claimed, db.statements() - before)
     };
-    let (ClaimResult::Leased(leased), 1) = claimed(new_key("fresh"), ClaimMode::Insert).await else { panic!("one insert") };
-    let (ClaimResult::Leased(refused), 1) = claimed(new_key("refused"), ClaimMode::Insert).await else { panic!("one insert") };
+    let (ClaimResult::Leased(leased), 1) = claimed(new_key("fresh"), ClaimMode::Insert).await
+    else {
+        panic!("one insert")
+    };
+    let (ClaimResult::Leased(refused), 1) = claimed(new_key("refused"), ClaimMode::Insert).await
+    else {
+        panic!("one insert")
+    };
     let before = db.statements();
-    assert_eq!(keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap(), Transition::Applied);
+    assert_eq!(
+        keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap(),
+        Transition::Applied
+    );
     assert_eq!(db.statements() - before, 1);
     let before = db.statements();
-    assert_eq!(keys.finalize(&refused.lease, &response("x"), &Effect::Refused, LONG_MS).await.unwrap(), Transition::Applied);
+    assert_eq!(
+        keys.finalize(&refused.lease, &response("x"), &Effect::Refused, LONG_MS).await.unwrap(),
+        Transition::Applied
+    );
     assert_eq!(db.statements() - before, 1);
-    assert!(matches!(claimed(new_key("fresh"), ClaimMode::Existing).await, (ClaimResult::Completed { .. }, 1)));
+    assert!(matches!(
+        claimed(new_key("fresh"), ClaimMode::Existing).await,
+        (ClaimResult::Completed { .. }, 1)
+    ));
     // PostgreSQL returns the existing key with the statement that tried the insert.
     let (replay, statements) = claimed(new_key("fresh"), ClaimMode::Insert).await;
     assert!(matches!(replay, ClaimResult::Completed { .. }));
     assert_eq!(statements, if is_postgres { 1 } else { 2 });
 
-    let reservation = reservation::find(db, "local", &leased.record.reservation_id).await.unwrap().unwrap();
+    let reservation =
+        reservation::find(db, "local", &leased.record.reservation_id).await.unwrap().unwrap();
     let change = change_of(&reservation, "c", to_version(1));
     assert!(matches!(claimed(change, ClaimMode::Insert).await, (ClaimResult::Leased(_), 1)));
-    assert!(matches!(claimed(new_key("gone"), ClaimMode::Existing).await, (ClaimResult::NotFound, 1)));
+    assert!(matches!(
+        claimed(new_key("gone"), ClaimMode::Existing).await,
+        (ClaimResult::NotFound, 1)
+    ));
 }
 
 /// Brings a key into a state by its own transitions.
@@ -105,11 +139,16 @@ async fn every_event_is_possible_exactly_where_the_rules_say(fresh: Fresh) {
             let (held, digest) = (&leased.lease, leased.lease.digest);
             let seen = keys.find(&digest).await.unwrap().unwrap();
             let past = |column: &str| {
-                let sql = format!("UPDATE idempotency_key SET {column} = 1 WHERE reference = '{}'", leased.record.reference);
+                let sql = format!(
+                    "UPDATE idempotency_key SET {column} = 1 WHERE reference = '{}'",
+                    leased.record.reference
+                );
                 async { fresh.raw.execute_unprepared(&{ sql }).await.unwrap() }
             };
             let moved = match event {
-                Event::Claim => matches!(claim(keys, &new_key(&name)).await, ClaimResult::Leased(_)),
+                Event::Claim => {
+                    matches!(claim(keys, &new_key(&name)).await, ClaimResult::Leased(_))
+                }
                 Event::TakeOver => {
                     if state == KeyState::InProgress {
                         past("lease_until_ms").await;
@@ -126,15 +165,32 @@ async fn every_event_is_possible_exactly_where_the_rules_say(fresh: Fresh) {
                 Event::EndLease => keys.end_lease(held, None).await.unwrap() == Transition::Applied,
                 // Repeating a finalize is safe by design, so try with another worker's lease.
                 Event::Finalize if state == KeyState::Completed => {
-                    keys.finalize(&stolen(held), &response("y"), &Effect::Refused, LONG_MS).await.unwrap() == Transition::Applied
+                    keys.finalize(&stolen(held), &response("y"), &Effect::Refused, LONG_MS)
+                        .await
+                        .unwrap()
+                        == Transition::Applied
                 }
-                Event::Finalize => keys.finalize(held, &response("y"), &booked(&leased), LONG_MS).await.unwrap() == Transition::Applied,
+                Event::Finalize => {
+                    keys.finalize(held, &response("y"), &booked(&leased), LONG_MS).await.unwrap()
+                        == Transition::Applied
+                }
                 Event::Unclaim => keys.unclaim(held).await.unwrap() == Transition::Applied,
-                Event::Release => keys.release(held, None, None, LONG_MS).await.unwrap() == Transition::Applied,
-                Event::MarkUnknown => keys.mark_unknown(held, None, None).await.unwrap() == Transition::Applied,
-                Event::Recheck => !keys.take_for_recheck("t", LONG_MS, 10).await.unwrap().is_empty(),
-                Event::FindLate => keys.find_late(&seen, &response("y"), &booked(&leased), LONG_MS).await.unwrap() == Transition::Applied,
-                Event::ConfirmAbsence => keys.confirm_absence(&seen, LONG_MS).await.unwrap() == Transition::Applied,
+                Event::Release => {
+                    keys.release(held, None, None, LONG_MS).await.unwrap() == Transition::Applied
+                }
+                Event::MarkUnknown => {
+                    keys.mark_unknown(held, None, None).await.unwrap() == Transition::Applied
+                }
+                Event::Recheck => {
+                    !keys.take_for_recheck("t", LONG_MS, 10).await.unwrap().is_empty()
+                }
+                Event::FindLate => {
+                    keys.find_late(&seen, &response("y"), &booked(&leased), LONG_MS).await.unwrap()
+                        == Transition::Applied
+                }
+                Event::ConfirmAbsence => {
+                    keys.confirm_absence(&seen, LONG_MS).await.unwrap() == Transition::Applied
+                }
                 Event::Expire => {
                     if state == KeyState::Released {
                         keys.confirm_absence(&seen, LONG_MS).await.unwrap();
@@ -169,24 +225,35 @@ async fn a_worker_that_lost_its_lease_moves_nothing(fresh: Fresh) {
     assert_eq!(keys.end_lease(&old.lease, None).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.release(&old.lease, None, None, 1).await.unwrap(), Transition::NotApplied);
     assert_eq!(keys.mark_unknown(&old.lease, None, None).await.unwrap(), Transition::NotApplied);
-    let finalize = async |leased: &LeasedKey, body| keys.finalize(&leased.lease, &response(body), &booked(leased), LONG_MS).await.unwrap();
+    let finalize = async |leased: &LeasedKey, body| {
+        keys.finalize(&leased.lease, &response(body), &booked(leased), LONG_MS).await.unwrap()
+    };
     assert_eq!(finalize(&old, "old").await, Transition::NotApplied);
     assert_eq!(finalize(&new, "new").await, Transition::Applied);
     // An acknowledgement was lost, so the worker finalizes again.
     assert_eq!(finalize(&new, "again").await, Transition::Applied);
     assert_eq!(finalize(&old, "old").await, Transition::NotApplied);
-    assert!(matches!(claim(keys, &new_key("k")).await, ClaimResult::Completed { response, .. } if response.body == b"new"));
+    assert!(matches!(
+        claim(keys, &new_key("k")).await,
+        ClaimResult::Completed { response, .. } if response.body == b"new"
+    ));
 }
 
 async fn a_takeover_knows_when_the_last_worker_may_have_sent(fresh: Fresh) {
     let keys = &fresh.keys;
     // A worker that vanished may have sent until the end of its lease.
     let vanished = lease(keys, &NewKey { lease_ms: 0, ..new_key("vanished") }).await;
-    let State::InProgress { lease_until_ms, .. } = vanished.record.state else { panic!("not in progress") };
+    let State::InProgress { lease_until_ms, .. } = vanished.record.state else {
+        panic!("not in progress")
+    };
     assert_eq!(vanished.record.maybe_sent_until_ms, None);
-    assert_eq!(lease(keys, &new_key("vanished")).await.record.maybe_sent_until_ms, Some(lease_until_ms));
+    assert_eq!(
+        lease(keys, &new_key("vanished")).await.record.maybe_sent_until_ms,
+        Some(lease_until_ms)
+    );
 
-    // A worker that ended its lease stored when it last sent. A later worker never moves that time back.
+    // A worker that ended its lease stored when it last sent. A later worker never moves that time
+    // back.
     let leased = lease(keys, &new_key("ended")).await;
     keys.end_lease(&leased.lease, None).await.unwrap();
     let leased = lease(keys, &new_key("ended")).await;
@@ -208,34 +275,65 @@ async fn a_response_and_its_reservation_are_stored_together_and_unchanged(fresh:
     let body = "{\"b\":1.10,\"a\":18446744073709551617,\"n\":\"窓側 \\/ \\\"\"}";
     let leased = lease(keys, &new_key("k")).await;
     keys.finalize(&leased.lease, &response(body), &booked(&leased), LONG_MS).await.unwrap();
-    let ClaimResult::Completed { response: stored, expires_in_ms } = claim(keys, &new_key("k")).await else { panic!("not completed") };
+    let ClaimResult::Completed { response: stored, expires_in_ms } =
+        claim(keys, &new_key("k")).await
+    else {
+        panic!("not completed")
+    };
     assert!((1..=LONG_MS).contains(&expires_in_ms));
     assert_eq!(stored, *response(body));
-    let found = reservation::find(db, "local", &leased.record.reservation_id).await.unwrap().unwrap();
-    assert_eq!((found.booking_id.as_str(), found.details, found.version), ("BK-1", crate::support::details(), 1));
+    let found =
+        reservation::find(db, "local", &leased.record.reservation_id).await.unwrap().unwrap();
+    assert_eq!(
+        (found.booking_id.as_str(), found.details, found.version),
+        ("BK-1", crate::support::details(), 1)
+    );
     assert_eq!(reservation::find(db, "other", &leased.record.reservation_id).await.unwrap(), None);
-    assert_eq!(reservation::list(db, "local", Filter { limit: 10, ..Filter::default() }).await.unwrap().len(), 1);
+    assert_eq!(
+        reservation::list(db, "local", Filter { limit: 10, ..Filter::default() })
+            .await
+            .unwrap()
+            .len(),
+        1
+    );
 }
 
-/// Without the reference, a caller who looks for its order would not find the booking, and would book again.
+/// Without the reference, a caller who looks for its order would not find the booking, and would
+/// book again.
 async fn a_reservation_that_the_release_before_stores_keeps_its_client_reference(fresh: Fresh) {
-    let with = |reference: Option<&str>| Details { client_reference: reference.map(str::to_owned), ..crate::support::details() };
+    let with = |reference: Option<&str>| Details {
+        client_reference: reference.map(str::to_owned),
+        ..crate::support::details()
+    };
     for (name, details) in [("a", with(Some("order \"17\""))), ("b", with(None))] {
-        lease(&fresh.keys, &NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key(name) }).await;
+        lease(
+            &fresh.keys,
+            &NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key(name) },
+        )
+        .await;
     }
     // The statements of that release name these columns.
-    let insert = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, \
+    let insert = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
+         starts_at_us, ends_at_us, note, \
                   booking_id, created_at_ms, updated_at_ms) \
-                  SELECT reservation_id, account, 'confirmed', 'ROOM', 1, 'taro', NULL, NULL, NULL, 'BK-' || digest, 1, 1";
+                  SELECT reservation_id, account, 'confirmed', 'ROOM', 1, 'taro', NULL, NULL, \
+                  NULL, 'BK-' || digest, 1, 1";
     let stored = match fresh.raw.get_database_backend() {
         DatabaseBackend::Postgres => {
-            format!("WITH completed AS (UPDATE idempotency_key SET attempt = 2 RETURNING *) {insert} FROM completed")
+            format!(
+                "WITH completed AS (UPDATE idempotency_key SET attempt = 2 RETURNING *) {insert} \
+                 FROM completed"
+            )
         }
         _ => format!("{} FROM idempotency_key", insert.replace("digest", "hex(digest)")),
     };
     fresh.raw.execute_unprepared(&stored).await.unwrap();
     let list = async |reference: Option<&str>| {
-        let filter = Filter { client_reference: reference.map(str::to_owned), limit: 10, ..Filter::default() };
+        let filter = Filter {
+            client_reference: reference.map(str::to_owned),
+            limit: 10,
+            ..Filter::default()
+        };
         let found = reservation::list(&fresh.db, "local", filter).await.unwrap();
         found.into_iter().map(|reservation| reservation.details).collect::<Vec<_>>()
     };
@@ -284,8 +382,10 @@ async fn the_schema_refuses_impossible_states(fresh: Fresh) {
     let leased = lease(&fresh.keys, &new_key("l")).await;
     for change in [
         "state = 'completed'",
-        "state = 'completed', answer_status = 201, answer_body = digest, completed_at_ms = 1, expires_at_ms = 1, lease_until_ms = NULL",
-        "state = 'completed', answer_status = 201, answer_content_type = 'x', answer_body = '', completed_at_ms = 1, expires_at_ms = 1, \
+        "state = 'completed', answer_status = 201, answer_body = digest, completed_at_ms = 1, \
+         expires_at_ms = 1, lease_until_ms = NULL",
+        "state = 'completed', answer_status = 201, answer_content_type = 'x', answer_body = '', \
+         completed_at_ms = 1, expires_at_ms = 1, \
          lease_until_ms = NULL",
         "lease_token = NULL",
         "lease_until_ms = NULL",
@@ -304,11 +404,23 @@ async fn the_schema_refuses_impossible_states(fresh: Fresh) {
         "reference = 'another'",
         "digest = fingerprint, fingerprint = request",
     ] {
-        let sql = format!("UPDATE idempotency_key SET {change} WHERE reference = '{}'", leased.record.reference);
+        let sql = format!(
+            "UPDATE idempotency_key SET {change} WHERE reference = '{}'",
+            leased.record.reference
+        );
         assert!(fresh.raw.execute_unprepared(&sql).await.is_err(), "{change}");
     }
-    for change in ["status = 'pending'", "quantity = 0", "starts_at_us = 2, ends_at_us = 1", "version = 0"] {
-        assert!(fresh.raw.execute_unprepared(&format!("UPDATE reservation SET {change}")).await.is_err(), "{change}");
+    for change in
+        ["status = 'pending'", "quantity = 0", "starts_at_us = 2, ends_at_us = 1", "version = 0"]
+    {
+        assert!(
+            fresh
+                .raw
+                .execute_unprepared(&format!("UPDATE reservation SET {change}"))
+                .await
+                .is_err(),
+            "{change}"
+        );
     }
 }
 
@@ -322,7 +434,11 @@ async fn sweeps_share_the_work_and_skip_an_unreadable_row(fresh: Fresh) {
     fresh.raw.execute_unprepared(broken).await.unwrap();
     let sweep = |token: &'static str| keys.take_over_stale(token, LONG_MS, 7);
     let (a, b, c) = tokio::join!(sweep("a"), sweep("b"), sweep("c"));
-    let mut taken: Vec<_> = [a, b, c].into_iter().flat_map(Result::unwrap).map(|key| key.record.reference.clone()).collect();
+    let mut taken: Vec<_> = [a, b, c]
+        .into_iter()
+        .flat_map(Result::unwrap)
+        .map(|key| key.record.reference.clone())
+        .collect();
     assert!(taken.len() <= 21);
     taken.extend(sweep("d").await.unwrap().into_iter().map(|key| key.record.reference.clone()));
     let all = taken.len();
@@ -331,7 +447,8 @@ async fn sweeps_share_the_work_and_skip_an_unreadable_row(fresh: Fresh) {
     assert_eq!((all, taken.len()), (19, 19));
 }
 
-/// On a table without statistics PostgreSQL prefers a plan that runs a plain subquery once per row and so exceeds its LIMIT.
+/// On a table without statistics PostgreSQL prefers a plan that runs a plain subquery once per row
+/// and so exceeds its LIMIT.
 async fn no_sweep_takes_more_than_its_limit(fresh: Fresh) {
     const LIMIT: u64 = 4;
     let (db, keys) = (&fresh.db, &fresh.keys);
@@ -339,7 +456,11 @@ async fn no_sweep_takes_more_than_its_limit(fresh: Fresh) {
         lease(keys, &NewKey { lease_ms: 0, ..new_key(&format!("k{i}")) }).await;
     }
     let all = async |change: &str| {
-        fresh.raw.execute_unprepared(&format!("UPDATE idempotency_key SET {change}")).await.unwrap();
+        fresh
+            .raw
+            .execute_unprepared(&format!("UPDATE idempotency_key SET {change}"))
+            .await
+            .unwrap();
     };
     assert_eq!(keys.take_over_stale("t", LONG_MS, LIMIT).await.unwrap().len(), 4);
     all("state = 'outcome_unknown', lease_until_ms = NULL, next_look_at_ms = 1").await;
@@ -348,6 +469,12 @@ async fn no_sweep_takes_more_than_its_limit(fresh: Fresh) {
     assert_eq!(keys.take_final_checks(LONG_MS, LIMIT).await.unwrap().len(), 4);
     all("next_look_at_ms = NULL, expires_at_ms = 1").await;
     assert_eq!(keys.expire(LIMIT).await.unwrap(), 4);
-    attempt_journal::write(db, "w", &(0..20).map(|reference| entry(&reference.to_string(), LONG_MS)).collect::<Vec<_>>()).await.unwrap();
+    attempt_journal::write(
+        db,
+        "w",
+        &(0..20).map(|reference| entry(&reference.to_string(), LONG_MS)).collect::<Vec<_>>(),
+    )
+    .await
+    .unwrap();
     assert_eq!(attempt_journal::delete_orphaned(db, 0, LIMIT).await.unwrap(), 4);
 }

@@ -1,6 +1,9 @@
-//! What an operator's commands must leave alone. `.ci/planted` removes these conditions one at a time.
+//! What an operator's commands must leave alone. `.ci/planted` removes these conditions one at a
+//! time.
 
-use crate::support::{COMPLETED, Fresh, LONG_MS, confirmed, details, entry, lease, new_key, record, response, unknown};
+use crate::support::{
+    COMPLETED, Fresh, LONG_MS, confirmed, details, entry, lease, new_key, record, response, unknown,
+};
 use entity::key::{KeyState, Record};
 use entity::lifecycle::{Effect, NewKey, Person, Transition};
 use entity::tables::attempt_journal::{self, BATCH};
@@ -21,16 +24,23 @@ crate::on_both_databases![
 #[tokio::test]
 async fn journal_and_audit_go_on_in_a_copy_of_the_database() {
     let fresh = Fresh::postgres().await;
-    let earlier = "INSERT INTO attempt_journal (reference, attempt, what, result, duration_ms, at_ms, worker) VALUES ('r', 1, 'a', 'b', 1, 1, 'w'); \
-         INSERT INTO operator_action (at_ms, reference, account, attempt, said, reason, operator) VALUES (1, 'r', 'a', 1, 's', 'r', 'o'); \
-         INSERT INTO booking_reference (reference, reservation_id, created_at_ms) VALUES ('a', 'r', 1), ('b', 'r', 1); \
-         ALTER TABLE attempt_journal ALTER id RESTART; ALTER TABLE operator_action ALTER id RESTART; \
+    let earlier = "INSERT INTO attempt_journal (reference, attempt, what, result, duration_ms, \
+         at_ms, worker) VALUES ('r', 1, 'a', 'b', 1, 1, 'w'); \
+         INSERT INTO operator_action (at_ms, reference, account, attempt, said, reason, operator) \
+         VALUES (1, 'r', 'a', 1, 's', 'r', 'o'); \
+         INSERT INTO booking_reference (reference, reservation_id, created_at_ms) VALUES ('a', \
+         'r', 1), ('b', 'r', 1); \
+         ALTER TABLE attempt_journal ALTER id RESTART; ALTER TABLE operator_action ALTER id \
+         RESTART; \
          ALTER TABLE booking_reference ALTER id RESTART";
     fresh.raw.execute_unprepared(earlier).await.unwrap();
     for _ in 0..2 {
         attempt_journal::write(&fresh.db, "w", &vec![entry("r", 0); BATCH]).await.unwrap();
     }
-    assert_eq!(attempt_journal::of_reference(&fresh.db, "r", 2000).await.unwrap().len(), 2 * BATCH + 1);
+    assert_eq!(
+        attempt_journal::of_reference(&fresh.db, "r", 2000).await.unwrap().len(),
+        2 * BATCH + 1
+    );
     let seen = unknown(&fresh, "k").await;
     assert_eq!(fresh.keys.look_again(&seen, &action()).await.unwrap(), Transition::Applied);
     assert_eq!(operator_action::of_reference(&fresh.db, &seen.reference).await.unwrap().len(), 1);
@@ -40,18 +50,31 @@ async fn journal_and_audit_go_on_in_a_copy_of_the_database() {
 }
 
 fn action() -> OperatorAction {
-    OperatorAction { said: "booked".into(), reason: "asked by telephone".into(), operator: "kim".into() }
+    OperatorAction {
+        said: "booked".into(),
+        reason: "asked by telephone".into(),
+        operator: "kim".into(),
+    }
 }
 
 /// Neither of the operator's statements moves this key or writes an audit row.
 async fn no_operator_moves(fresh: &Fresh, seen: &Record) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let before = record(fresh, seen).await;
-    assert_eq!(keys.resolve_not_booked(seen, None, LONG_MS, &action()).await.unwrap(), Transition::NotApplied);
-    let stored = keys.resolve_with_response(seen, &response("x"), &Effect::Refused, LONG_MS, &action()).await.unwrap();
+    assert_eq!(
+        keys.resolve_not_booked(seen, None, LONG_MS, &action()).await.unwrap(),
+        Transition::NotApplied
+    );
+    let stored = keys
+        .resolve_with_response(seen, &response("x"), &Effect::Refused, LONG_MS, &action())
+        .await
+        .unwrap();
     assert_eq!(stored, Transition::NotApplied);
     let after = record(fresh, seen).await;
-    assert_eq!((after.state, after.lease_token, after.attempt), (before.state, before.lease_token, before.attempt));
+    assert_eq!(
+        (after.state, after.lease_token, after.attempt),
+        (before.state, before.lease_token, before.attempt)
+    );
     assert_eq!(operator_action::of_reference(db, &seen.reference).await.unwrap(), []);
 }
 
@@ -60,12 +83,21 @@ async fn an_operator_moves_only_the_attempt_that_was_seen(fresh: Fresh) {
     fresh.raw.execute_unprepared("UPDATE idempotency_key SET attempt = 2").await.unwrap();
     no_operator_moves(&fresh, &seen).await;
     let now = record(&fresh, &seen).await;
-    assert_eq!(fresh.keys.resolve_not_booked(&now, None, LONG_MS, &action()).await.unwrap(), Transition::Applied);
-    assert_eq!(operator_action::of_reference(&fresh.db, &seen.reference).await.unwrap()[0].reason, action().reason);
+    assert_eq!(
+        fresh.keys.resolve_not_booked(&now, None, LONG_MS, &action()).await.unwrap(),
+        Transition::Applied
+    );
+    assert_eq!(
+        operator_action::of_reference(&fresh.db, &seen.reference).await.unwrap()[0].reason,
+        action().reason
+    );
 
     // Another key with the same attempt stays as it is.
     let (first, second) = (unknown(&fresh, "first").await, unknown(&fresh, "second").await);
-    assert_eq!(fresh.keys.resolve_not_booked(&first, None, LONG_MS, &action()).await.unwrap(), Transition::Applied);
+    assert_eq!(
+        fresh.keys.resolve_not_booked(&first, None, LONG_MS, &action()).await.unwrap(),
+        Transition::Applied
+    );
     assert_eq!(record(&fresh, &second).await.key_state(), KeyState::OutcomeUnknown);
 }
 
@@ -75,7 +107,11 @@ async fn an_operator_moves_no_key_that_a_worker_holds(fresh: Fresh) {
     let leased = fresh.keys.take_for_recheck("t", LONG_MS, 1).await.unwrap().remove(0);
     no_operator_moves(&fresh, &leased.record).await;
     fresh.raw.execute_unprepared("UPDATE idempotency_key SET lease_until_ms = 1").await.unwrap();
-    let stored = fresh.keys.resolve_with_response(&leased.record, &response("x"), &Effect::Refused, LONG_MS, &action()).await.unwrap();
+    let stored = fresh
+        .keys
+        .resolve_with_response(&leased.record, &response("x"), &Effect::Refused, LONG_MS, &action())
+        .await
+        .unwrap();
     assert_eq!(stored, Transition::Applied);
 }
 
@@ -84,7 +120,10 @@ async fn a_reservation_is_adopted_once(fresh: Fresh) {
     let new = Reservation::new(id.clone(), "local".into(), details(), "BK-1".into(), 1);
     assert!(fresh.keys.adopt(&new, Some("later"), &action()).await.unwrap());
     assert!(!fresh.keys.adopt(&new, Some("again"), &action()).await.unwrap());
-    assert_eq!(reservation::find(&fresh.db, "local", &id).await.unwrap().unwrap().booking_id, "BK-1");
+    assert_eq!(
+        reservation::find(&fresh.db, "local", &id).await.unwrap().unwrap().booking_id,
+        "BK-1"
+    );
     assert_eq!(booking_reference::latest(&fresh.db, &id).await.unwrap().as_deref(), Some("later"));
     assert_eq!(operator_action::of_reference(&fresh.db, &id).await.unwrap().len(), 1);
 }
@@ -102,20 +141,33 @@ async fn an_operator_moves_only_unknown_keys(fresh: Fresh) {
 }
 
 async fn a_person_is_erased_only_from_settled_keys(fresh: Fresh) {
-    let request = serde_json::to_vec(&Details { note: Some("window".into()), ..details() }).unwrap();
-    let key = async |name: &str| lease(&fresh.keys, &NewKey { request: request.clone(), ..new_key(name) }).await.record;
+    let request =
+        serde_json::to_vec(&Details { note: Some("window".into()), ..details() }).unwrap();
+    let key = async |name: &str| {
+        lease(&fresh.keys, &NewKey { request: request.clone(), ..new_key(name) }).await.record
+    };
     let erase = async |state: &str| {
         fresh.raw.execute_unprepared(&format!("UPDATE idempotency_key SET {state}")).await.unwrap();
-        let erased = fresh.keys.erase(&Person::Name("taro".into()), &response("gone"), Some(&action())).await.unwrap();
+        let erased = fresh
+            .keys
+            .erase(&Person::Name("taro".into()), &response("gone"), Some(&action()))
+            .await
+            .unwrap();
         (erased.keys, erased.unsettled)
     };
     // The final check may still find a booking, which needs the details.
     let released = key("released").await;
-    assert_eq!(erase("state = 'released', lease_until_ms = NULL, next_look_at_ms = 1").await, (1, 1));
+    assert_eq!(
+        erase("state = 'released', lease_until_ms = NULL, next_look_at_ms = 1").await,
+        (1, 1)
+    );
     assert_eq!(record(&fresh, &released).await.request, request);
     assert_eq!(erase("next_look_at_ms = NULL, expires_at_ms = 9000000000000000").await, (1, 0));
     assert!(fresh.keys.find(&released.digest).await.unwrap().is_none());
-    assert_eq!(operator_action::of_reference(&fresh.db, &released.reservation_id).await.unwrap().len(), 1);
+    assert_eq!(
+        operator_action::of_reference(&fresh.db, &released.reservation_id).await.unwrap().len(),
+        1
+    );
 
     let completed = key("completed").await;
     assert_eq!(erase(COMPLETED).await, (1, 0));
@@ -123,12 +175,14 @@ async fn a_person_is_erased_only_from_settled_keys(fresh: Fresh) {
     assert_eq!(kept, Details { reserved_by: "(erased)".into(), ..details() });
 }
 
-/// `pg_restore` sets no search path. Reservations of the release before run a trigger that reads another table.
+/// `pg_restore` sets no search path. Reservations of the release before run a trigger that reads
+/// another table.
 #[tokio::test]
 async fn reservations_are_restored_without_a_search_path() {
     let fresh = Fresh::postgres().await;
     confirmed(&fresh).await;
-    let restore = "CREATE TEMP TABLE saved AS SELECT * FROM reservation; UPDATE saved SET client_reference = ''; DELETE FROM reservation; \
+    let restore = "CREATE TEMP TABLE saved AS SELECT * FROM reservation; UPDATE saved SET \
+         client_reference = ''; DELETE FROM reservation; \
          SET LOCAL search_path = ''; INSERT INTO public.reservation SELECT * FROM pg_temp.saved";
     fresh.raw.execute_unprepared(restore).await.unwrap();
 }

@@ -20,8 +20,18 @@ pub fn order(reference: &str) -> NewKey {
 pub async fn book(fresh: &Fresh, reference: &str) {
     let leased = lease(&fresh.keys, &order(reference)).await;
     let details = Details { client_reference: Some(reference.into()), ..details() };
-    let new = Reservation::new(leased.record.reservation_id.clone(), "local".into(), details, "BK-1".into(), 1);
-    fresh.keys.finalize(&leased.lease, &response("x"), &Effect::Create(new), LONG_MS).await.unwrap();
+    let new = Reservation::new(
+        leased.record.reservation_id.clone(),
+        "local".into(),
+        details,
+        "BK-1".into(),
+        1,
+    );
+    fresh
+        .keys
+        .finalize(&leased.lease, &response("x"), &Effect::Create(new), LONG_MS)
+        .await
+        .unwrap();
 }
 
 async fn orders_and_keys_share_a_batch(fresh: Fresh) {
@@ -30,19 +40,38 @@ async fn orders_and_keys_share_a_batch(fresh: Fresh) {
     let keyed = NewKey { request: order("old").request, ..new_key("k") };
     let [first, old, keyed, new] = [new_key("first"), order("old"), keyed, order("new")];
     let keys = &fresh.keys;
-    let claimed = tokio::join!(claim(keys, &first), claim(keys, &old), claim(keys, &keyed), claim(keys, &new));
-    assert!(matches!(claimed, (_, ClaimResult::PreconditionFailed, ClaimResult::Leased(_), ClaimResult::Leased(_))), "{claimed:?}");
+    let claimed = tokio::join!(
+        claim(keys, &first),
+        claim(keys, &old),
+        claim(keys, &keyed),
+        claim(keys, &new)
+    );
+    assert!(
+        matches!(
+            claimed,
+            (_, ClaimResult::PreconditionFailed, ClaimResult::Leased(_), ClaimResult::Leased(_))
+        ),
+        "{claimed:?}"
+    );
     assert_eq!(keys.find(&old.digest).await.unwrap(), None);
 }
 
-/// Commits `sql` while the claim runs: as soon as the claim waits for its rows, or else after the claim.
+/// Commits `sql` while the claim runs: as soon as the claim waits for its rows, or else after the
+/// claim.
 async fn claim_during(fresh: &Fresh, sql: &str, new: NewKey) -> ClaimResult {
     let tx = fresh.raw.begin().await.unwrap();
     tx.execute_unprepared(sql).await.unwrap();
     let keys = fresh.keys.clone();
-    let claiming = tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Insert).await.unwrap() });
+    let claiming =
+        tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Insert).await.unwrap() });
     let waits = "SELECT 1 FROM pg_locks WHERE NOT granted AND pg_backend_pid() = ANY (pg_blocking_pids(pid))";
-    while !claiming.is_finished() && tx.query_one_raw(Statement::from_string(DatabaseBackend::Postgres, waits)).await.unwrap().is_none() {
+    while !claiming.is_finished()
+        && tx
+            .query_one_raw(Statement::from_string(DatabaseBackend::Postgres, waits))
+            .await
+            .unwrap()
+            .is_none()
+    {
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     tx.commit().await.unwrap();
@@ -55,7 +84,8 @@ async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
     let fresh = Fresh::postgres().await;
     lease(&fresh.keys, &order("o")).await;
     let book_and_delete = "DELETE FROM idempotency_key; \
-         INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference) \
+         INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
+         booking_id, created_at_ms, updated_at_ms, client_reference) \
          VALUES ('1', 'local', 'confirmed', 'ROOM', 1, 'taro', 'b', 1, 1, 'o')";
     let claimed = claim_during(&fresh, book_and_delete, order("o")).await;
     assert!(matches!(claimed, ClaimResult::InProgress(_)), "{claimed:?}");
@@ -69,7 +99,8 @@ async fn a_key_that_was_claimed_again_does_not_give_way() {
     let leased = lease(&fresh.keys, &order("o")).await;
     fresh.keys.release(&leased.lease, None, None, LONG_MS).await.unwrap();
     let again = "UPDATE idempotency_key SET attempt = 2, next_look_at_ms = expires_at_ms, expires_at_ms = NULL";
-    let other_body = NewKey { fingerprints: vec![Fingerprint { version: 1, sha256: [8; 32] }], ..order("o") };
+    let other_body =
+        NewKey { fingerprints: vec![Fingerprint { version: 1, sha256: [8; 32] }], ..order("o") };
     let claimed = claim_during(&fresh, again, other_body).await;
     assert!(matches!(claimed, ClaimResult::Mismatch(_)), "{claimed:?}");
 }

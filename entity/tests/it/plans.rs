@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
-use crate::support::{Fresh, LONG_MS, change_of, confirmed, entry, lease, new_key, response, to_version, unknown};
+use crate::support::{
+    Fresh, LONG_MS, change_of, confirmed, entry, lease, new_key, response, to_version, unknown,
+};
 use entity::key::KeyState;
 use entity::lifecycle::{Effect, KeyFilter, Precondition, Transition};
 use entity::tables::operator_action::OperatorAction;
@@ -11,36 +13,48 @@ use entity::tables::{attempt_journal, booking_reference};
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement};
 
 async fn value<T: sea_orm::TryGetable>(raw: &DatabaseConnection, sql: &str) -> T {
-    let row = raw.query_one_raw(Statement::from_string(DatabaseBackend::Postgres, sql)).await.unwrap();
+    let row =
+        raw.query_one_raw(Statement::from_string(DatabaseBackend::Postgres, sql)).await.unwrap();
     row.unwrap().try_get_by_index(0).unwrap()
 }
 
 /// The sequential scans of the tables that grow.
 async fn scans(url: &str) -> i64 {
-    counted(url, "SELECT sum(seq_scan)::bigint FROM pg_stat_user_tables WHERE relname IN ('idempotency_key', 'reservation')").await
+    counted(
+        url,
+        "SELECT sum(seq_scan)::bigint FROM pg_stat_user_tables WHERE relname IN \
+         ('idempotency_key', 'reservation')",
+    )
+    .await
 }
 
-/// Reads a counter. A session reports its counts at the latest when it ends, so this ends all others.
+/// Reads a counter. A session reports its counts at the latest when it ends, so this ends all
+/// others.
 async fn counted(url: &str, sql: &str) -> i64 {
     let mut options = ConnectOptions::new(url);
     let raw = sea_orm::Database::connect(options.max_connections(1).clone()).await.unwrap();
-    let end_others =
-        "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND pid <> pg_backend_pid()";
+    let end_others = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname \
+         = current_database() AND pid <> pg_backend_pid()";
     while value::<i64>(&raw, end_others).await > 0 {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     value(&raw, sql).await
 }
 
-/// With few accounts, the planner expects to meet one's reservations soon among all others, but they may be old or absent.
+/// With few accounts, the planner expects to meet one's reservations soon among all others, but
+/// they may be old or absent.
 #[tokio::test]
 async fn a_list_reads_only_what_it_returns() {
-    const READ: &str = "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
+    const READ: &str =
+        "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
     let url = Fresh::postgres_database().await;
     let fresh = Fresh::connect(url.clone(), None).await;
-    let many = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference) \
-         SELECT lpad(i::text, 9, '0'), CASE WHEN i <= 500 THEN 'small' ELSE 'large' END, CASE WHEN i % 500 = 1 THEN 'cancelled' ELSE 'confirmed' END, \
-         'ROOM', 1, 'taro', 'b', 1, 1, CASE WHEN i % 100 = 7 THEN 'order' END FROM generate_series(1, 50000) AS i";
+    let many = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
+         booking_id, created_at_ms, updated_at_ms, client_reference) \
+         SELECT lpad(i::text, 9, '0'), CASE WHEN i <= 500 THEN 'small' ELSE 'large' END, CASE WHEN \
+         i % 500 = 1 THEN 'cancelled' ELSE 'confirmed' END, \
+         'ROOM', 1, 'taro', 'b', 1, 1, CASE WHEN i % 100 = 7 THEN 'order' END FROM \
+         generate_series(1, 50000) AS i";
     fresh.raw.execute_unprepared(many).await.unwrap();
     fresh.raw.execute_unprepared("ANALYZE reservation").await.unwrap();
     drop(fresh);
@@ -48,15 +62,26 @@ async fn a_list_reads_only_what_it_returns() {
 
     let fresh = Fresh::connect(url.clone(), None).await;
     let ids = async |account, status, order: Option<&str>, before: Option<&str>| {
-        let filter = Filter { status, client_reference: order.map(Into::into), before: before.map(Into::into), limit: 2 };
+        let filter = Filter {
+            status,
+            client_reference: order.map(Into::into),
+            before: before.map(Into::into),
+            limit: 2,
+        };
         let found = reservation::list(&fresh.db, account, filter).await.unwrap();
-        found.into_iter().map(|reservation| reservation.id.trim_start_matches('0').to_owned()).collect::<Vec<_>>()
+        found
+            .into_iter()
+            .map(|reservation| reservation.id.trim_start_matches('0').to_owned())
+            .collect::<Vec<_>>()
     };
     assert_eq!(ids("small", None, None, None).await, ["500", "499"]);
     assert_eq!(ids("small", None, None, Some("000000300")).await, ["299", "298"]);
     assert_eq!(ids("small", Some(Status::Confirmed), None, None).await, ["500", "499"]);
     assert_eq!(ids("small", Some(Status::Cancelled), None, None).await, ["1"]);
-    assert_eq!(ids("large", Some(Status::Cancelled), None, Some("000001002")).await, ["1001", "501"]);
+    assert_eq!(
+        ids("large", Some(Status::Cancelled), None, Some("000001002")).await,
+        ["1001", "501"]
+    );
     assert_eq!(ids("small", None, Some("order"), Some("000000400")).await, ["307", "207"]);
     assert_eq!(ids("none", None, None, None).await, [""; 0]);
     drop(fresh);
@@ -67,7 +92,8 @@ async fn a_list_reads_only_what_it_returns() {
 /// A session keeps the plans that it made while the table was empty.
 #[tokio::test]
 async fn an_order_reads_no_other_reservation_of_its_account() {
-    const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname = 'reservation') + \
+    const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname \
+         = 'reservation') + \
          (SELECT seq_tup_read FROM pg_stat_user_tables WHERE relname = 'reservation'))::bigint";
     let url = Fresh::postgres_database().await;
     let fresh = Fresh::connect(url.clone(), None).await;
@@ -89,11 +115,21 @@ async fn no_request_reads_a_whole_table() {
     let by_the_migrations = scans(&url).await;
 
     let fresh = Fresh::connect(url.clone(), None).await;
-    assert_eq!(value::<i64>(&fresh.raw, "SELECT count(*) FROM pg_indexes WHERE indexdef LIKE '%USING hash%'").await, 0);
+    assert_eq!(
+        value::<i64>(
+            &fresh.raw,
+            "SELECT count(*) FROM pg_indexes WHERE indexdef LIKE '%USING hash%'"
+        )
+        .await,
+        0
+    );
     let before = confirmed(&fresh).await;
     let change = lease(&fresh.keys, &change_of(&before, "c", to_version(1))).await;
     let keys = &fresh.keys;
-    assert_eq!(keys.find_unsettled_change(&before.id).await.unwrap().unwrap().reference, change.record.reference);
+    assert_eq!(
+        keys.find_unsettled_change(&before.id).await.unwrap().unwrap().reference,
+        change.record.reference
+    );
     keys.find_creation("local", &before.id).await.unwrap();
     keys.find_by_reference(&before.id).await.unwrap();
     keys.backlog().await.unwrap();
@@ -102,21 +138,40 @@ async fn no_request_reads_a_whole_table() {
     }
     reservation::find(&fresh.db, "local", &before.id).await.unwrap();
     reservation::list(&fresh.db, "local", Filter { limit: 10, ..Filter::default() }).await.unwrap();
-    let of_order = Filter { client_reference: Some("order-17".into()), limit: 10, ..Filter::default() };
+    let of_order =
+        Filter { client_reference: Some("order-17".into()), limit: 10, ..Filter::default() };
     reservation::list(&fresh.db, "local", of_order).await.unwrap();
 
     let after = Reservation { version: 2, ..before.clone() };
     let cancelled = Effect::Cancel { id: before.id.clone(), at_ms: 1 };
     assert_eq!(
-        keys.finalize(&change.lease, &response("x"), &Effect::Change { after, busy_for_ms: None }, LONG_MS).await.unwrap(),
+        keys.finalize(
+            &change.lease,
+            &response("x"),
+            &Effect::Change { after, busy_for_ms: None },
+            LONG_MS
+        )
+        .await
+        .unwrap(),
         Transition::Applied
     );
-    let cancellation = lease(keys, &change_of(&before, "d", Precondition::Cancel { version: None })).await;
-    assert_eq!(keys.finalize(&cancellation.lease, &response("x"), &cancelled, LONG_MS).await.unwrap(), Transition::Applied);
+    let cancellation =
+        lease(keys, &change_of(&before, "d", Precondition::Cancel { version: None })).await;
+    assert_eq!(
+        keys.finalize(&cancellation.lease, &response("x"), &cancelled, LONG_MS).await.unwrap(),
+        Transition::Applied
+    );
     keys.check_writable().await.unwrap();
     let seen = unknown(&fresh, "u").await;
-    let action = OperatorAction { said: "not booked".into(), reason: "asked".into(), operator: "kim".into() };
-    assert_eq!(keys.resolve_not_booked(&seen, Some(0), LONG_MS, &action).await.unwrap(), Transition::Applied);
+    let action = OperatorAction {
+        said: "not booked".into(),
+        reason: "asked".into(),
+        operator: "kim".into(),
+    };
+    assert_eq!(
+        keys.resolve_not_booked(&seen, Some(0), LONG_MS, &action).await.unwrap(),
+        Transition::Applied
+    );
     assert!(booking_reference::note_released(&fresh.db, &seen, "another").await.unwrap());
     assert_eq!(booking_reference::delete_orphaned(&fresh.db, 0, 10).await.unwrap(), 0);
     assert_eq!(keys.confirm_absence(&seen, LONG_MS).await.unwrap(), Transition::Applied);
@@ -133,7 +188,8 @@ async fn no_statement_is_compiled_to_machine_code() {
         let record = "CREATE TABLE seen (jit text); \
              CREATE FUNCTION record_jit() RETURNS trigger LANGUAGE plpgsql \
              AS $$ BEGIN INSERT INTO seen VALUES (current_setting('jit')); RETURN NULL; END $$; \
-             CREATE TRIGGER record_jit AFTER INSERT ON idempotency_key EXECUTE FUNCTION record_jit()";
+             CREATE TRIGGER record_jit AFTER INSERT ON idempotency_key EXECUTE FUNCTION \
+             record_jit()";
         fresh.raw.execute_unprepared(record).await.unwrap();
         lease(&fresh.keys, &new_key("k")).await;
         assert_eq!(value::<String>(&fresh.raw, "SELECT jit FROM seen").await, "off");

@@ -1,4 +1,5 @@
-//! A cancellation that the booking system made is stored only if nobody else is changing the reservation.
+//! A cancellation that the booking system made is stored only if nobody else is changing the
+//! reservation.
 
 use std::sync::Arc;
 
@@ -8,7 +9,9 @@ use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::webhook::{self, EventFilter};
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
-use crate::support::{Fresh, LONG_MS, change_of, confirmed, lease, response, to_version, until_one_waits};
+use crate::support::{
+    Fresh, LONG_MS, change_of, confirmed, lease, response, to_version, until_one_waits,
+};
 
 crate::on_both_databases![
     a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under_way,
@@ -25,14 +28,18 @@ async fn read(fresh: &Fresh, id: &str) -> Reservation {
 
 async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under_way(fresh: Fresh) {
     let keys = &fresh.keys;
-    let follow = async |seen: &Reservation| keys.follow_cancellation(seen, &action()).await.unwrap();
+    let follow =
+        async |seen: &Reservation| keys.follow_cancellation(seen, &action()).await.unwrap();
     let first = confirmed(&fresh).await;
     let change = lease(keys, &change_of(&first, "change", to_version(1))).await;
     assert!(!follow(&first).await, "the change is in progress");
     keys.mark_unknown(&change.lease, None, Some(0)).await.unwrap();
     assert!(!follow(&first).await, "its outcome is unknown");
     let change = keys.take_for_recheck("again", LONG_MS, 1).await.unwrap().remove(0);
-    let effect = Effect::Change { after: Reservation { version: 2, ..first.clone() }, busy_for_ms: Some(LONG_MS) };
+    let effect = Effect::Change {
+        after: Reservation { version: 2, ..first.clone() },
+        busy_for_ms: Some(LONG_MS),
+    };
     keys.finalize(&change.lease, &response("x"), &effect, LONG_MS).await.unwrap();
     let second = read(&fresh, &first.id).await;
     assert!(!follow(&second).await, "a copy of the change may still arrive");
@@ -46,8 +53,13 @@ async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under
     let cancelled = read(&fresh, &first.id).await;
     assert_eq!((cancelled.status, cancelled.version), (Status::Cancelled, 3));
     assert!(!follow(&cancelled).await, "it is cancelled once");
-    let events = webhook::events(&fresh.db, &EventFilter { limit: 10, ..EventFilter::default() }).await.unwrap();
-    assert_eq!(events.iter().map(|event| (event.webhook_id, &*event.event_type)).collect::<Vec<_>>(), [(ours, "reservation.cancelled")]);
+    let events = webhook::events(&fresh.db, &EventFilter { limit: 10, ..EventFilter::default() })
+        .await
+        .unwrap();
+    assert_eq!(
+        events.iter().map(|event| (event.webhook_id, &*event.event_type)).collect::<Vec<_>>(),
+        [(ours, "reservation.cancelled")]
+    );
 }
 
 async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: Fresh) {
@@ -56,12 +68,22 @@ async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: Fresh) {
     let cancellation = || change_of(&seen, "cancel", Precondition::Cancel { version: None });
     let first = lease(keys, &cancellation()).await;
     keys.mark_unknown(&first.lease, None, Some(0)).await.unwrap();
-    assert!(!keys.follow_cancellation(&seen, &action()).await.unwrap(), "the outcome of the cancellation is unknown");
-    fresh.raw.execute_unprepared("DELETE FROM idempotency_key WHERE state = 'outcome_unknown'").await.unwrap();
+    assert!(
+        !keys.follow_cancellation(&seen, &action()).await.unwrap(),
+        "the outcome of the cancellation is unknown"
+    );
+    fresh
+        .raw
+        .execute_unprepared("DELETE FROM idempotency_key WHERE state = 'outcome_unknown'")
+        .await
+        .unwrap();
 
     assert!(keys.follow_cancellation(&seen, &action()).await.unwrap());
     let late = keys.claim(&Arc::new(cancellation()), ClaimMode::Insert).await.unwrap();
-    assert!(matches!(late, ClaimResult::PreconditionFailed), "it read the reservation before the refresh: {late:?}");
+    assert!(
+        matches!(late, ClaimResult::PreconditionFailed),
+        "it read the reservation before the refresh: {late:?}"
+    );
 }
 
 #[tokio::test]
@@ -69,11 +91,23 @@ async fn a_refresh_sees_the_claim_that_it_has_waited_for() {
     let fresh = Fresh::postgres().await;
     let seen = confirmed(&fresh).await;
     let change = lease(&fresh.keys, &change_of(&seen, "change", to_version(1))).await;
-    // Its key is put aside, and comes back as a claim inserts it: under the lock of the reservation.
-    fresh.raw.execute_unprepared("CREATE TABLE aside AS SELECT * FROM idempotency_key WHERE state = 'in_progress'").await.unwrap();
+    // Its key is put aside, and comes back as a claim inserts it: under the lock of the
+    // reservation.
+    fresh
+        .raw
+        .execute_unprepared(
+            "CREATE TABLE aside AS SELECT * FROM idempotency_key WHERE state = 'in_progress'",
+        )
+        .await
+        .unwrap();
     fresh.keys.unclaim(&change.lease).await.unwrap();
     let claim = fresh.raw.begin().await.unwrap();
-    claim.execute_unprepared("SELECT FROM reservation FOR UPDATE; INSERT INTO idempotency_key SELECT * FROM aside").await.unwrap();
+    claim
+        .execute_unprepared(
+            "SELECT FROM reservation FOR UPDATE; INSERT INTO idempotency_key SELECT * FROM aside",
+        )
+        .await
+        .unwrap();
     let keys = fresh.keys.clone();
     let refresh = tokio::spawn(async move { keys.follow_cancellation(&seen, &action()).await });
     until_one_waits(&fresh).await;

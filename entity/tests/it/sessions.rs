@@ -1,10 +1,16 @@
-//! Two sessions of PostgreSQL at once: one holds a lock that the other one needs. SQLite has one writer at a time.
+//! Two sessions of PostgreSQL at once: one holds a lock that the other one needs. SQLite has one
+//! writer at a time.
 
 use std::time::Duration;
 
-use crate::support::{Fresh, LONG_MS, booked, change_of, claim, confirmed, details, lease, new_key, response, to_version, until_one_waits};
+use crate::support::{
+    Fresh, LONG_MS, booked, change_of, claim, confirmed, details, lease, new_key, response,
+    to_version, until_one_waits,
+};
 use entity::database::StoreError;
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Erased, NewKey, Person, Precondition, Transition};
+use entity::lifecycle::{
+    ClaimMode, ClaimResult, Effect, Erased, NewKey, Person, Precondition, Transition,
+};
 use entity::tables::booking_reference;
 use entity::tables::reservation::Reservation;
 use migration::session::Sessions;
@@ -39,31 +45,44 @@ async fn a_sweep_passes_over_what_another_one_is_taking() {
     let new = NewKey { lease_ms: 0, ..new_key("k") };
     lease(keys, &new).await;
     let other = fresh.raw.begin().await.unwrap();
-    other.execute_unprepared("UPDATE idempotency_key SET lease_until_ms = 9000000000000000").await.unwrap();
+    other
+        .execute_unprepared("UPDATE idempotency_key SET lease_until_ms = 9000000000000000")
+        .await
+        .unwrap();
     // If it waited for the other one, its lock timeout would end it.
     assert_eq!(keys.take_over_stale("t", LONG_MS, 10).await.unwrap(), []);
     other.commit().await.unwrap();
     assert_eq!(keys.take_over_stale("t", LONG_MS, 10).await.unwrap(), []);
 }
 
-/// Renewals share statements. A row that somebody keeps locked may delay the others, but not for as long as the lock lasts.
+/// Renewals share statements. A row that somebody keeps locked may delay the others, but not for as
+/// long as the lock lasts.
 #[tokio::test]
 async fn a_locked_row_does_not_hold_up_other_keys() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
-        let (locked, free) = (lease(&fresh.keys, &new_key("locked")).await, lease(&fresh.keys, &new_key("free")).await);
+        let (locked, free) = (
+            lease(&fresh.keys, &new_key("locked")).await,
+            lease(&fresh.keys, &new_key("free")).await,
+        );
         let other = fresh.raw.begin().await.unwrap();
-        let lock = format!("UPDATE idempotency_key SET looks = looks WHERE reference = '{}'", locked.record.reference);
+        let lock = format!(
+            "UPDATE idempotency_key SET looks = looks WHERE reference = '{}'",
+            locked.record.reference
+        );
         other.execute_unprepared(&lock).await.unwrap();
         let keys = fresh.keys.clone();
         let waiting = tokio::spawn(async move { keys.renew(&locked.lease, LONG_MS).await });
         until_one_waits(&fresh).await;
-        let renewed = tokio::time::timeout(Duration::from_secs(30), fresh.keys.renew(&free.lease, LONG_MS)).await;
+        let renewed =
+            tokio::time::timeout(Duration::from_secs(30), fresh.keys.renew(&free.lease, LONG_MS))
+                .await;
         assert_eq!(renewed.expect("it does not wait for the lock").unwrap(), Transition::Applied);
         assert!(waiting.await.unwrap().is_err(), "the row is still locked");
     }
 }
 
-/// Somebody may have vanished with the lock, so nobody waits for it for ever, and PostgreSQL ends a transaction that does nothing.
+/// Somebody may have vanished with the lock, so nobody waits for it for ever, and PostgreSQL ends a
+/// transaction that does nothing.
 #[tokio::test]
 async fn nobody_waits_for_a_lock_without_a_limit() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
@@ -72,41 +91,63 @@ async fn nobody_waits_for_a_lock_without_a_limit() {
         let other = fresh.raw.begin().await.unwrap();
         other.execute_unprepared("UPDATE idempotency_key SET looks = looks").await.unwrap();
         let take_over = NewKey { lease_token: "t".into(), ..lapsed };
-        let claimed = tokio::time::timeout(Duration::from_secs(60), fresh.keys.claim(&take_over.into(), ClaimMode::Existing)).await;
+        let claimed = tokio::time::timeout(
+            Duration::from_secs(60),
+            fresh.keys.claim(&take_over.into(), ClaimMode::Existing),
+        )
+        .await;
         assert!(claimed.expect("it gives up").is_err());
-        let record_the_setting = "CREATE TABLE seen (ends text); CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS \
-             'BEGIN INSERT INTO seen VALUES (current_setting(''idle_in_transaction_session_timeout'')); RETURN NULL; END'; \
-             CREATE TRIGGER see AFTER INSERT OR UPDATE ON reservation FOR EACH STATEMENT EXECUTE FUNCTION see()";
+        let record_the_setting = "CREATE TABLE seen (ends text); CREATE FUNCTION see() RETURNS \
+             trigger LANGUAGE plpgsql AS \
+             'BEGIN INSERT INTO seen VALUES \
+             (current_setting(''idle_in_transaction_session_timeout'')); RETURN NULL; END'; \
+             CREATE TRIGGER see AFTER INSERT OR UPDATE ON reservation FOR EACH STATEMENT EXECUTE \
+             FUNCTION see()";
         other.rollback().await.unwrap();
         fresh.raw.execute_unprepared(record_the_setting).await.unwrap();
         confirmed(&fresh).await;
-        assert_eq!(fresh.raw.execute_unprepared("SELECT 1 FROM seen WHERE ends = '10s'").await.unwrap().rows_affected(), 1);
+        assert_eq!(
+            fresh
+                .raw
+                .execute_unprepared("SELECT 1 FROM seen WHERE ends = '10s'")
+                .await
+                .unwrap()
+                .rows_affected(),
+            1
+        );
     }
 }
 
-/// Its connection may seem dead. But if its commit waits for a standby, it goes on after we hang up, and each try would occupy one more session.
+/// Its connection may seem dead. But if its commit waits for a standby, it goes on after we hang
+/// up, and each try would occupy one more session.
 #[tokio::test]
 async fn a_statement_on_which_the_server_still_works_is_awaited() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
-        let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(7); RETURN NEW; END'; \
-             CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait()";
+        let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM \
+             pg_sleep(7); RETURN NEW; END'; \
+             CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION \
+             wait()";
         fresh.raw.execute_unprepared(slow).await.unwrap();
         lease(&fresh.keys, &new_key("k")).await;
     }
 }
 
-/// A machine or a server with too much to do opens no connection in time, or the server has none left.
+/// A machine or a server with too much to do opens no connection in time, or the server has none
+/// left.
 #[tokio::test]
 async fn a_connection_is_not_given_up_because_one_question_about_it_fails() {
     let fresh = Fresh::postgres().await;
-    let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NEW; END'; \
-         CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait(); \
+    let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM \
+         pg_sleep(3); RETURN NEW; END'; \
+         CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION \
+         wait(); \
          UPDATE pg_database SET datallowconn = false WHERE datname = current_database()";
     fresh.raw.execute_unprepared(slow).await.unwrap();
     lease(&fresh.keys, &new_key("k")).await;
 }
 
-/// Connections that were just used stay out of the pool for a moment. Whoever waits for the pool must get one all the same.
+/// Connections that were just used stay out of the pool for a moment. Whoever waits for the pool
+/// must get one all the same.
 #[tokio::test]
 async fn more_statements_than_connections_all_get_their_turn() {
     let fresh = Fresh::postgres().await;
@@ -119,7 +160,8 @@ async fn more_statements_than_connections_all_get_their_turn() {
     assert_eq!(found.expect("nobody waits in vain").len(), 100);
 }
 
-/// Each gets the next free number, which others may take first. After an outage, many holds have expired, and their workers come at once.
+/// Each gets the next free number, which others may take first. After an outage, many holds have
+/// expired, and their workers come at once.
 #[tokio::test]
 async fn a_worker_can_note_a_new_reference_while_others_do() {
     let fresh = Fresh::postgres().await;
@@ -127,37 +169,57 @@ async fn a_worker_can_note_a_new_reference_while_others_do() {
     let mut others = Vec::new();
     for id in 1..=3 {
         let other = fresh.raw.begin().await.unwrap();
-        let insert = "INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVERRIDING SYSTEM VALUE";
+        let insert = "INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) \
+             OVERRIDING SYSTEM VALUE";
         other.execute_unprepared(&format!("{insert} VALUES ({id}, 'r', 'r', 1)")).await.unwrap();
-        let own = Statement::from_string(DatabaseBackend::Postgres, "SELECT pg_backend_pid() AS pid");
-        others.push((other.query_one_raw(own).await.unwrap().unwrap().try_get::<i32>("", "pid").unwrap(), other));
+        let own =
+            Statement::from_string(DatabaseBackend::Postgres, "SELECT pg_backend_pid() AS pid");
+        others.push((
+            other.query_one_raw(own).await.unwrap().unwrap().try_get::<i32>("", "pid").unwrap(),
+            other,
+        ));
     }
     let db = fresh.db.clone();
-    let noting = tokio::spawn(async move { booking_reference::note(&db, &worker.lease, &worker.record.reference, "new").await });
+    let noting = tokio::spawn(async move {
+        booking_reference::note(&db, &worker.lease, &worker.record.reference, "new").await
+    });
     for (pid, other) in others {
-        let waits = format!("SELECT 1 FROM pg_stat_activity WHERE {pid} = ANY (pg_blocking_pids(pid))");
-        while !noting.is_finished() && fresh.raw.execute_unprepared(&waits).await.unwrap().rows_affected() == 0 {}
+        let waits =
+            format!("SELECT 1 FROM pg_stat_activity WHERE {pid} = ANY (pg_blocking_pids(pid))");
+        while !noting.is_finished()
+            && fresh.raw.execute_unprepared(&waits).await.unwrap().rows_affected() == 0
+        {}
         other.commit().await.unwrap();
     }
     assert!(noting.await.unwrap().unwrap());
 }
 
-/// Otherwise a request that has one table and needs the other would end in a deadlock during an upgrade.
+/// Otherwise a request that has one table and needs the other would end in a deadlock during an
+/// upgrade.
 #[tokio::test]
 async fn a_migration_waits_for_the_keys_before_it_locks_the_reservations() {
     const BEFORE: u32 = 11;
     let url = Fresh::postgres_database().await;
-    let [raw, upgrade] = [sea_orm::Database::connect(&url).await.unwrap(), sea_orm::Database::connect(&url).await.unwrap()];
+    let [raw, upgrade] = [
+        sea_orm::Database::connect(&url).await.unwrap(),
+        sea_orm::Database::connect(&url).await.unwrap(),
+    ];
     migration::up_to(&raw, BEFORE).await.unwrap();
     let request = raw.begin().await.unwrap();
     request.execute_unprepared("LOCK TABLE idempotency_key IN ROW EXCLUSIVE MODE").await.unwrap();
     let upgrading = tokio::spawn(async move { migration::up(&upgrade, Sessions::Own).await });
-    let waits = "SELECT EXISTS (SELECT 1 FROM pg_locks AS held WHERE held.pid = waits.pid AND held.granted \
-         AND held.relation = 'reservation'::regclass AND held.mode <> 'ShareUpdateExclusiveLock') AS holds FROM pg_locks AS waits \
+    let waits = "SELECT EXISTS (SELECT 1 FROM pg_locks AS held WHERE held.pid = waits.pid AND \
+         held.granted \
+         AND held.relation = 'reservation'::regclass AND held.mode <> 'ShareUpdateExclusiveLock') \
+         AS holds FROM pg_locks AS waits \
          WHERE NOT waits.granted AND waits.relation = 'idempotency_key'::regclass";
     let holds = async {
         loop {
-            if let Some(row) = raw.query_one_raw(Statement::from_string(DatabaseBackend::Postgres, waits)).await.unwrap() {
+            if let Some(row) = raw
+                .query_one_raw(Statement::from_string(DatabaseBackend::Postgres, waits))
+                .await
+                .unwrap()
+            {
                 return row.try_get::<bool>("", "holds").unwrap();
             }
         }
@@ -167,7 +229,8 @@ async fn a_migration_waits_for_the_keys_before_it_locks_the_reservations() {
     upgrading.await.unwrap().unwrap();
 }
 
-/// The check has 10 s, after which the connection counts as lost. A dump or an upgrade may lock a table for longer.
+/// The check has 10 s, after which the connection counts as lost. A dump or an upgrade may lock a
+/// table for longer.
 #[tokio::test]
 async fn a_start_waits_for_a_lock_that_lasts() {
     let fresh = Fresh::postgres().await;
@@ -179,14 +242,17 @@ async fn a_start_waits_for_a_lock_that_lasts() {
     starting.await.unwrap().unwrap();
 }
 
-/// If the setting outlived its transaction, a crash could lose keys and responses that were acknowledged.
+/// If the setting outlived its transaction, a crash could lose keys and responses that were
+/// acknowledged.
 #[tokio::test]
 async fn only_the_deletion_of_expired_keys_does_not_wait_for_the_disk() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
         let record_the_setting = "CREATE TABLE seen (operation text, waits boolean); \
              CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS \
-             'BEGIN INSERT INTO seen VALUES (TG_OP, current_setting(''synchronous_commit'') <> ''off''); RETURN NULL; END'; \
-             CREATE TRIGGER see AFTER INSERT OR UPDATE OR DELETE ON idempotency_key FOR EACH STATEMENT EXECUTE FUNCTION see()";
+             'BEGIN INSERT INTO seen VALUES (TG_OP, current_setting(''synchronous_commit'') <> \
+             ''off''); RETURN NULL; END'; \
+             CREATE TRIGGER see AFTER INSERT OR UPDATE OR DELETE ON idempotency_key FOR EACH \
+             STATEMENT EXECUTE FUNCTION see()";
         fresh.raw.execute_unprepared(record_the_setting).await.unwrap();
         let leased = lease(&fresh.keys, &new_key("old")).await;
         fresh.keys.finalize(&leased.lease, &response("x"), &Effect::Refused, 0).await.unwrap();
@@ -197,11 +263,15 @@ async fn only_the_deletion_of_expired_keys_does_not_wait_for_the_disk() {
         }
         let unexpected = "SELECT 1 FROM seen WHERE waits = (operation = 'DELETE')";
         assert_eq!(fresh.raw.execute_unprepared(unexpected).await.unwrap().rows_affected(), 0);
-        assert_eq!(fresh.raw.execute_unprepared("SELECT 1 FROM seen").await.unwrap().rows_affected(), 11);
+        assert_eq!(
+            fresh.raw.execute_unprepared("SELECT 1 FROM seen").await.unwrap().rows_affected(),
+            11
+        );
     }
 }
 
-/// The claim of the next change locks them in this order, too. Otherwise each could wait for the other.
+/// The claim of the next change locks them in this order, too. Otherwise each could wait for the
+/// other.
 #[tokio::test]
 async fn a_change_locks_its_reservation_before_its_key() {
     let fresh = Fresh::postgres().await;
@@ -211,7 +281,9 @@ async fn a_change_locks_its_reservation_before_its_key() {
     other.execute_unprepared("UPDATE reservation SET version = version").await.unwrap();
     let keys = fresh.keys.clone();
     let effect = Effect::Change { after: Reservation { version: 2, ..before }, busy_for_ms: None };
-    let finalizing = tokio::spawn(async move { keys.finalize(&leased.lease, &response("x"), &effect, LONG_MS).await });
+    let finalizing = tokio::spawn(async move {
+        keys.finalize(&leased.lease, &response("x"), &effect, LONG_MS).await
+    });
     until_one_waits(&fresh).await;
     other.execute_unprepared("UPDATE idempotency_key SET looks = looks").await.unwrap();
     other.commit().await.unwrap();
@@ -255,5 +327,7 @@ async fn reserved(fresh: &Fresh) {
 
 fn erase(fresh: &Fresh) -> tokio::task::JoinHandle<Result<Erased, StoreError>> {
     let keys = fresh.keys.clone();
-    tokio::spawn(async move { keys.erase(&Person::Name("taro".into()), &response("gone"), None).await })
+    tokio::spawn(
+        async move { keys.erase(&Person::Name("taro".into()), &response("gone"), None).await },
+    )
 }

@@ -1,14 +1,19 @@
-//! A fresh, migrated database for each test: a SQLite file, or a new database on the server that `TEST_DATABASE_URL` names.
+//! A fresh, migrated database for each test: a SQLite file, or a new database on the server that
+//! `TEST_DATABASE_URL` names.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, StoredResponse};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, Lease, LeasedKey, NewKey, Precondition};
+use entity::lifecycle::{
+    ClaimMode, ClaimResult, Effect, Keys, Lease, LeasedKey, NewKey, Precondition,
+};
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Details, Reservation};
-use sea_orm::{ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait as _};
+use sea_orm::{
+    ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait as _,
+};
 use uuid::Uuid;
 
 pub const LONG_MS: i64 = 60_000;
@@ -32,7 +37,8 @@ impl Fresh {
         Self::connect(Self::postgres_database().await, None).await
     }
 
-    /// As behind a pooler in transaction mode, which gives a session to one transaction after another.
+    /// As behind a pooler in transaction mode, which gives a session to one transaction after
+    /// another.
     pub async fn postgres_with_shared_sessions() -> Self {
         let url = Self::postgres_database().await;
         let separator = if url.contains('?') { '&' } else { '?' };
@@ -41,22 +47,38 @@ impl Fresh {
 
     /// The address of an empty database.
     pub async fn postgres_database() -> String {
-        let server = std::env::var("TEST_DATABASE_URL")
-            .expect("TEST_DATABASE_URL names no PostgreSQL server: run the tests with `make test` or `.ci/with-postgres cargo test`");
+        let server = std::env::var("TEST_DATABASE_URL").expect(
+            "TEST_DATABASE_URL names no PostgreSQL server: run the tests with `make test` or \
+                 `.ci/with-postgres cargo test`",
+        );
         let name = format!("t{}", Uuid::new_v4().simple());
         let admin = sea_orm::Database::connect(&server).await.unwrap();
         admin.execute_unprepared(&format!("CREATE DATABASE {name}")).await.unwrap();
         admin.close().await.unwrap();
-        let (base, parameters) = server.split_once('?').map_or((server.as_str(), String::new()), |(b, p)| (b, format!("?{p}")));
-        let base = base.rsplit_once('/').filter(|(b, _)| !b.ends_with('/')).map_or(base, |(b, _)| b);
+        let (base, parameters) = server
+            .split_once('?')
+            .map_or((server.as_str(), String::new()), |(b, p)| (b, format!("?{p}")));
+        let base =
+            base.rsplit_once('/').filter(|(b, _)| !b.ends_with('/')).map_or(base, |(b, _)| b);
         format!("{base}/{name}{parameters}")
     }
 
     pub async fn connect(url: String, folder: Option<tempfile::TempDir>) -> Self {
         let raw = url.clone();
-        let db = Database::connect(&DatabaseSettings { url, pool: 4, acquire_timeout: Duration::from_secs(60) }).await.unwrap();
+        let db = Database::connect(&DatabaseSettings {
+            url,
+            pool: 4,
+            acquire_timeout: Duration::from_secs(60),
+        })
+        .await
+        .unwrap();
         db.migrate().await.unwrap();
-        Self { keys: Keys::new(db.clone()), db, raw: sea_orm::Database::connect(raw).await.unwrap(), _folder: folder }
+        Self {
+            keys: Keys::new(db.clone()),
+            db,
+            raw: sea_orm::Database::connect(raw).await.unwrap(),
+            _folder: folder,
+        }
     }
 }
 
@@ -65,10 +87,18 @@ impl Fresh {
 macro_rules! on_both_databases {
     ($($name:ident),* $(,)?) => {
         mod sqlite {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)] async fn $name() { super::$name($crate::support::Fresh::sqlite().await).await; })*
+            $(
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)] async fn $name() {
+                    super::$name($crate::support::Fresh::sqlite().await).await;
+                }
+            )*
         }
         mod postgres {
-            $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)] async fn $name() { super::$name($crate::support::Fresh::postgres().await).await; })*
+            $(
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)] async fn $name() {
+                    super::$name($crate::support::Fresh::postgres().await).await;
+                }
+            )*
         }
     };
 }
@@ -127,11 +157,21 @@ pub fn response(body: &str) -> Arc<StoredResponse> {
 
 pub fn booked(leased: &LeasedKey) -> Effect {
     let Record { reservation_id, account, created_at_ms, .. } = &*leased.record;
-    Effect::Create(Reservation::new(reservation_id.clone(), account.clone(), details(), "BK-1".into(), *created_at_ms))
+    Effect::Create(Reservation::new(
+        reservation_id.clone(),
+        account.clone(),
+        details(),
+        "BK-1".into(),
+        *created_at_ms,
+    ))
 }
 
 pub fn change_of(reservation: &Reservation, key: &str, precondition: Precondition) -> NewKey {
-    let operation = if matches!(precondition, Precondition::Cancel { .. }) { Operation::Cancel } else { Operation::Change };
+    let operation = if matches!(precondition, Precondition::Cancel { .. }) {
+        Operation::Cancel
+    } else {
+        Operation::Change
+    };
     NewKey {
         digest: KeyDigest::of("local", operation, key),
         operation,
@@ -169,17 +209,26 @@ pub async fn unknown(fresh: &Fresh, name: &str) -> Record {
 }
 
 /// The columns of a completed key.
-pub const COMPLETED: &str = "state = 'completed', lease_until_ms = NULL, next_look_at_ms = NULL, answer_status = 204, answer_body = digest, \
+pub const COMPLETED: &str = "state = 'completed', lease_until_ms = NULL, next_look_at_ms = NULL, \
+     answer_status = 204, answer_body = digest, \
      completed_at_ms = 1, expires_at_ms = 9000000000000000";
 
-/// Returns when a session waits for another one's lock. SQLite does not show that, so there this waits for long enough.
+/// Returns when a session waits for another one's lock. SQLite does not show that, so there this
+/// waits for long enough.
 pub async fn until_one_waits(fresh: &Fresh) {
     if fresh.raw.get_database_backend() == DatabaseBackend::Sqlite {
         return tokio::time::sleep(Duration::from_millis(500)).await;
     }
-    let sql = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+    let sql = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND \
+         wait_event_type = 'Lock'";
     for _ in 0..6000 {
-        if fresh.raw.query_one_raw(Statement::from_string(DatabaseBackend::Postgres, sql)).await.unwrap().is_some() {
+        if fresh
+            .raw
+            .query_one_raw(Statement::from_string(DatabaseBackend::Postgres, sql))
+            .await
+            .unwrap()
+            .is_some()
+        {
             return;
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
@@ -187,12 +236,19 @@ pub async fn until_one_waits(fresh: &Fresh) {
     panic!("nobody waits");
 }
 
-/// Fails if `change` holds the second row while it waits for the first: a statement that locks them in this order would wait for it, and it for that one.
+/// Fails if `change` holds the second row while it waits for the first: a statement that locks them
+/// in this order would wait for it, and it for that one.
 /// Each row is given as a table and a condition.
-pub async fn locks_in_this_order<T: Send + 'static>(fresh: &Fresh, rows: [&str; 2], change: impl Future<Output = T> + Send + 'static) -> T {
+pub async fn locks_in_this_order<T: Send + 'static>(
+    fresh: &Fresh,
+    rows: [&str; 2],
+    change: impl Future<Output = T> + Send + 'static,
+) -> T {
     let other = fresh.raw.begin().await.unwrap();
     other.execute_unprepared("SET LOCAL deadlock_timeout = '10ms'").await.unwrap();
-    let lock = async |row: &str| other.execute_unprepared(&format!("SELECT 1 FROM {row} FOR UPDATE")).await;
+    let lock = async |row: &str| {
+        other.execute_unprepared(&format!("SELECT 1 FROM {row} FOR UPDATE")).await
+    };
     lock(rows[0]).await.unwrap();
     let changing = tokio::spawn(change);
     until_one_waits(fresh).await;

@@ -7,8 +7,8 @@ use entity::tables::webhook::{self, Again, Event, EventFilter, Next};
 use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
 
 use crate::support::{
-    Fresh, LONG_MS, booked, change_of, confirmed, details, lease, locks_in_this_order, new_key, record, response, to_version,
-    until_one_waits,
+    Fresh, LONG_MS, booked, change_of, confirmed, details, lease, locks_in_this_order, new_key,
+    record, response, to_version, until_one_waits,
 };
 
 crate::on_both_databases![
@@ -27,13 +27,20 @@ async fn hook(fresh: &Fresh, account: &str) -> i64 {
 
 /// All events, oldest first.
 async fn events(fresh: &Fresh) -> Vec<Event> {
-    let mut events = webhook::events(&fresh.db, &EventFilter { limit: 100, ..EventFilter::default() }).await.unwrap();
+    let mut events =
+        webhook::events(&fresh.db, &EventFilter { limit: 100, ..EventFilter::default() })
+            .await
+            .unwrap();
     events.reverse();
     events
 }
 
 async fn types(fresh: &Fresh) -> Vec<String> {
-    events(fresh).await.into_iter().map(|event| event.event_type.trim_start_matches("reservation.").to_owned()).collect()
+    events(fresh)
+        .await
+        .into_iter()
+        .map(|event| event.event_type.trim_start_matches("reservation.").to_owned())
+        .collect()
 }
 
 async fn every_settled_key_has_its_event(fresh: Fresh) {
@@ -42,51 +49,81 @@ async fn every_settled_key_has_its_event(fresh: Fresh) {
     // The other account's event belongs to its own webhook.
     let other = hook(&fresh, "other").await;
 
-    let request = serde_json::to_vec(&Details { client_reference: Some("order \"17\"".into()), ..details() }).unwrap();
+    let request =
+        serde_json::to_vec(&Details { client_reference: Some("order \"17\"".into()), ..details() })
+            .unwrap();
     let created = lease(keys, &NewKey { request, ..new_key("created") }).await;
     keys.renew(&created.lease, LONG_MS).await.unwrap();
     assert_eq!(types(&fresh).await, [""; 0]);
     let Effect::Create(mut new) = booked(&created) else { unreachable!() };
     new.details.client_reference = Some("order \"17\"".into());
     keys.finalize(&created.lease, &response("x"), &Effect::Create(new), LONG_MS).await.unwrap();
-    let reservation = entity::tables::reservation::find(&fresh.db, "local", &created.record.reservation_id).await.unwrap().unwrap();
+    let reservation =
+        entity::tables::reservation::find(&fresh.db, "local", &created.record.reservation_id)
+            .await
+            .unwrap()
+            .unwrap();
     let changed = lease(keys, &change_of(&reservation, "changed", to_version(1))).await;
     let mut after = reservation.clone();
     after.version = 2;
     let mut ok = (*response("x")).clone();
     ok.status = 200;
-    keys.finalize(&changed.lease, &ok.clone().into(), &Effect::Change { after, busy_for_ms: None }, LONG_MS).await.unwrap();
-    let cancelled = lease(keys, &change_of(&reservation, "cancelled", Precondition::Cancel { version: None })).await;
+    keys.finalize(
+        &changed.lease,
+        &ok.clone().into(),
+        &Effect::Change { after, busy_for_ms: None },
+        LONG_MS,
+    )
+    .await
+    .unwrap();
+    let cancelled =
+        lease(keys, &change_of(&reservation, "cancelled", Precondition::Cancel { version: None }))
+            .await;
     ok.status = 204;
     let cancel = Effect::Cancel { id: reservation.id.clone(), at_ms: 1 };
     keys.finalize(&cancelled.lease, &ok.clone().into(), &cancel, LONG_MS).await.unwrap();
     assert_eq!(types(&fresh).await, ["confirmed", "changed", "cancelled"]);
     let all = events(&fresh).await;
-    assert!(all.iter().all(|event| event.client_reference.as_deref() == Some("order \"17\"")), "{all:?}");
-    assert!(all.iter().all(|event| event.reservation_id == reservation.id && event.webhook_id != other), "{all:?}");
-    assert_eq!((&all[1].key_id, all[1].operation.as_str()), (&changed.record.reference, "changeReservation"));
+    assert!(
+        all.iter().all(|event| event.client_reference.as_deref() == Some("order \"17\"")),
+        "{all:?}"
+    );
+    assert!(
+        all.iter().all(|event| event.reservation_id == reservation.id && event.webhook_id != other),
+        "{all:?}"
+    );
+    assert_eq!(
+        (&all[1].key_id, all[1].operation.as_str()),
+        (&changed.record.reference, "changeReservation")
+    );
 
     let refused = lease(keys, &new_key("refused")).await;
     ok.status = 422;
     keys.finalize(&refused.lease, &ok.into(), &Effect::Refused, LONG_MS).await.unwrap();
-    // Unknown once, however often it is rechecked; then the release counts only after the final check.
+    // Unknown once, however often it is rechecked; then the release counts only after the final
+    // check.
     let unknown = lease(keys, &new_key("unknown")).await;
     keys.mark_unknown(&unknown.lease, None, Some(0)).await.unwrap();
     let again = keys.take_for_recheck("again", LONG_MS, 10).await.unwrap().remove(0);
     keys.mark_unknown(&again.lease, None, Some(0)).await.unwrap();
     assert_eq!(types(&fresh).await[3..], ["rejected", "outcome_unknown"]);
     let seen = record(&fresh, &unknown.record).await;
-    let said = OperatorAction { said: "not booked".into(), reason: "r".into(), operator: "o".into() };
+    let said =
+        OperatorAction { said: "not booked".into(), reason: "r".into(), operator: "o".into() };
     keys.resolve_not_booked(&seen, Some(0), LONG_MS, &said).await.unwrap();
     let released = keys.take_final_checks(LONG_MS, 10).await.unwrap().remove(0);
     assert_eq!(types(&fresh).await.len(), 5);
     keys.confirm_absence(&released, LONG_MS).await.unwrap();
-    keys.release(&lease(keys, &new_key("released")).await.lease, None, None, LONG_MS).await.unwrap();
+    keys.release(&lease(keys, &new_key("released")).await.lease, None, None, LONG_MS)
+        .await
+        .unwrap();
     assert_eq!(types(&fresh).await[5..], ["not_booked", "not_booked"]);
 
     // A lost lease settles nothing, so it says nothing.
     let lost = lease(keys, &new_key("lost")).await;
-    keys.finalize(&crate::support::stolen(&lost.lease), &response("x"), &booked(&lost), LONG_MS).await.unwrap();
+    keys.finalize(&crate::support::stolen(&lost.lease), &response("x"), &booked(&lost), LONG_MS)
+        .await
+        .unwrap();
     assert_eq!(types(&fresh).await.len(), 7);
 }
 
@@ -94,21 +131,30 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Fr
     let keys = &fresh.keys;
     let reservation = confirmed(&fresh).await;
     hook(&fresh, "local").await;
-    let is_stored = async |reference: &str| keys.find_by_reference(reference).await.unwrap().is_some();
+    let is_stored =
+        async |reference: &str| keys.find_by_reference(reference).await.unwrap().is_some();
     for precondition in [to_version(1), Precondition::Cancel { version: None }] {
         let change = lease(keys, &change_of(&reservation, "change", precondition)).await;
         assert_eq!(keys.unclaim(&change.lease).await.unwrap(), Transition::Applied);
     }
-    let request = serde_json::to_vec(&Details { client_reference: Some("order-17".into()), ..details() }).unwrap();
+    let request =
+        serde_json::to_vec(&Details { client_reference: Some("order-17".into()), ..details() })
+            .unwrap();
     let creation = lease(keys, &NewKey { request, ..new_key("creation") }).await;
-    assert_eq!(keys.unclaim(&crate::support::stolen(&creation.lease)).await.unwrap(), Transition::NotApplied);
+    assert_eq!(
+        keys.unclaim(&crate::support::stolen(&creation.lease)).await.unwrap(),
+        Transition::NotApplied
+    );
     assert!(is_stored(&creation.record.reference).await && events(&fresh).await.is_empty());
 
     assert_eq!(keys.unclaim(&creation.lease).await.unwrap(), Transition::Applied);
     assert!(!is_stored(&creation.record.reference).await);
     assert_eq!(types(&fresh).await, ["not_booked"]);
     let event = events(&fresh).await.remove(0);
-    assert_eq!((&event.reservation_id, event.client_reference.as_deref()), (&creation.record.reservation_id, Some("order-17")));
+    assert_eq!(
+        (&event.reservation_id, event.client_reference.as_deref()),
+        (&creation.record.reservation_id, Some("order-17"))
+    );
 
     // The worker still has its token, but the key is no longer its to undo.
     let unknown = lease(keys, &new_key("unknown")).await;
@@ -119,27 +165,42 @@ async fn an_unclaimed_creation_is_not_booked_and_a_change_says_nothing(fresh: Fr
 async fn an_account_without_a_webhook_has_no_events(fresh: Fresh) {
     let settle = async |name: &str| {
         let leased = lease(&fresh.keys, &new_key(name)).await;
-        fresh.keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
+        fresh
+            .keys
+            .finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS)
+            .await
+            .unwrap();
     };
     let other = hook(&fresh, "o'ther").await;
     settle("before").await;
     let id = hook(&fresh, "local").await;
     settle("during").await;
     assert_eq!(types(&fresh).await, ["confirmed"]);
-    assert!(webhook::delete(&fresh.db, id).await.unwrap() && !webhook::delete(&fresh.db, id).await.unwrap());
+    assert!(
+        webhook::delete(&fresh.db, id).await.unwrap()
+            && !webhook::delete(&fresh.db, id).await.unwrap()
+    );
     settle("after").await;
     assert_eq!(types(&fresh).await, [""; 0]);
     assert_eq!(webhook::all(&fresh.db).await.unwrap().len(), 1);
     webhook::delete(&fresh.db, other).await.unwrap();
-    assert!(hook(&fresh, "local").await > id, "a late answer to the deleted one would count for the new one");
+    assert!(
+        hook(&fresh, "local").await > id,
+        "a late answer to the deleted one would count for the new one"
+    );
 }
 
 #[tokio::test]
 async fn two_accounts_that_get_their_webhooks_at_once_both_have_events() {
     let fresh = Fresh::postgres().await;
-    fresh.raw.execute_unprepared("ALTER FUNCTION webhook_watch SET lock_timeout = '60s'").await.unwrap();
+    fresh
+        .raw
+        .execute_unprepared("ALTER FUNCTION webhook_watch SET lock_timeout = '60s'")
+        .await
+        .unwrap();
     let first = fresh.raw.begin().await.unwrap();
-    let insert = "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES ('local', '', '', 0, 0)";
+    let insert = "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES \
+         ('local', '', '', 0, 0)";
     first.execute_unprepared(insert).await.unwrap();
     let db = fresh.db.clone();
     let second = tokio::spawn(async move { webhook::create(&db, "other", "", "", false).await });
@@ -147,7 +208,8 @@ async fn two_accounts_that_get_their_webhooks_at_once_both_have_events() {
     first.commit().await.unwrap();
     second.await.unwrap().unwrap();
     for account in ["local", "other"] {
-        let leased = lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
+        let leased =
+            lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
         fresh.keys.release(&leased.lease, None, None, LONG_MS).await.unwrap();
     }
     assert_eq!(types(&fresh).await, ["not_booked", "not_booked"]);
@@ -157,7 +219,11 @@ async fn two_accounts_that_get_their_webhooks_at_once_both_have_events() {
 #[tokio::test]
 async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
     let fresh = Fresh::postgres().await;
-    fresh.raw.execute_unprepared("ALTER FUNCTION webhook_watch SET lock_timeout = '60s'").await.unwrap();
+    fresh
+        .raw
+        .execute_unprepared("ALTER FUNCTION webhook_watch SET lock_timeout = '60s'")
+        .await
+        .unwrap();
     let triggers = async || {
         let count = "SELECT 1 FROM pg_trigger WHERE tgrelid = 'idempotency_key'::regclass AND NOT tgisinternal";
         fresh.raw.execute_unprepared(count).await.unwrap().rows_affected()
@@ -166,36 +232,47 @@ async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
     let last = hook(&fresh, "other").await;
     assert_eq!(triggers().await, 1);
     let making = fresh.raw.begin().await.unwrap();
-    let insert = "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES ('local', '', '', 0, 0) RETURNING id";
+    let insert = "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES \
+         ('local', '', '', 0, 0) RETURNING id";
     making.execute_unprepared(insert).await.unwrap();
     let db = fresh.db.clone();
     let deleting = tokio::spawn(async move { webhook::delete(&db, last).await });
     until_one_waits(&fresh).await;
     making.commit().await.unwrap();
     assert!(deleting.await.unwrap().unwrap());
-    fresh.keys.release(&lease(&fresh.keys, &new_key("k")).await.lease, None, None, LONG_MS).await.unwrap();
+    fresh
+        .keys
+        .release(&lease(&fresh.keys, &new_key("k")).await.lease, None, None, LONG_MS)
+        .await
+        .unwrap();
     assert_eq!(types(&fresh).await, ["not_booked"]);
     let made = events(&fresh).await[0].webhook_id;
     assert!(webhook::delete(&fresh.db, made).await.unwrap());
     assert_eq!(triggers().await, 0);
 }
 
-/// The first webhook is from before the upgrade, and the second is made in the middle of it: its transaction may still run the function of before.
+/// The first webhook is from before the upgrade, and the second is made in the middle of it: its
+/// transaction may still run the function of before.
 #[tokio::test]
 async fn webhooks_go_on_after_an_upgrade() {
     const BEFORE: u32 = 14;
     let url = Fresh::postgres_database().await;
     let raw = sea_orm::Database::connect(&url).await.unwrap();
     migration::up_to(&raw, BEFORE).await.unwrap();
-    let insert =
-        |account| format!("INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES ('{account}', '', '', 0, 0)");
+    let insert = |account| {
+        format!(
+            "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES \
+             ('{account}', '', '', 0, 0)"
+        )
+    };
     raw.execute_unprepared(&insert("local")).await.unwrap();
     raw.execute_unprepared("ALTER FUNCTION webhook_watch SET lock_timeout = '60s'").await.unwrap();
     // The upgrade waits for this while it has its locks.
     let other = raw.begin().await.unwrap();
     other.execute_unprepared("ALTER FUNCTION webhook_event SET work_mem = '1MB'").await.unwrap();
     let until_so_many_wait = async |count| {
-        let waits = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND wait_event_type = 'Lock'";
+        let waits = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND \
+             wait_event_type = 'Lock'";
         while raw.execute_unprepared(waits).await.unwrap().rows_affected() < count {}
     };
     let (upgrade, maker) = (sea_orm::Database::connect(&url).await.unwrap(), raw.clone());
@@ -210,7 +287,8 @@ async fn webhooks_go_on_after_an_upgrade() {
 
     let fresh = Fresh::connect(url, None).await;
     for account in ["local", "other"] {
-        let leased = lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
+        let leased =
+            lease(&fresh.keys, &NewKey { account: account.into(), ..new_key(account) }).await;
         fresh.keys.release(&leased.lease, None, None, LONG_MS).await.unwrap();
     }
     assert_eq!(types(&fresh).await, ["not_booked", "not_booked"]);
@@ -221,14 +299,23 @@ async fn webhooks_go_on_after_an_upgrade() {
 async fn a_copy_of_the_database_goes_on_with_webhooks_and_events() {
     let fresh = Fresh::postgres().await;
     let replicated = "SET LOCAL session_replication_role = replica; \
-         INSERT INTO webhook (id, account, url, secret, allows_private, created_at_ms) OVERRIDING SYSTEM VALUE \
+         INSERT INTO webhook (id, account, url, secret, allows_private, created_at_ms) OVERRIDING \
+         SYSTEM VALUE \
          VALUES (1, 'local', '', '', 0, 0), (2, 'other', '', '', 0, 0)";
     fresh.raw.execute_unprepared(replicated).await.unwrap();
     for name in ["a", "b", "c", "d"] {
         let leased = lease(&fresh.keys, &new_key(name)).await;
-        fresh.keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
+        fresh
+            .keys
+            .finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS)
+            .await
+            .unwrap();
         if name == "c" {
-            fresh.raw.execute_unprepared("ALTER TABLE webhook_event ALTER COLUMN id RESTART").await.unwrap();
+            fresh
+                .raw
+                .execute_unprepared("ALTER TABLE webhook_event ALTER COLUMN id RESTART")
+                .await
+                .unwrap();
         }
     }
     assert_eq!(types(&fresh).await.len(), 4);
@@ -242,15 +329,24 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
     fresh.keys.mark_unknown(&first.lease, None, None).await.unwrap();
     fresh
         .raw
-        .execute_unprepared("UPDATE idempotency_key SET state = 'released', next_look_at_ms = NULL, expires_at_ms = 9000000000000000")
+        .execute_unprepared(
+            "UPDATE idempotency_key SET state = 'released', next_look_at_ms = NULL, expires_at_ms \
+             = 9000000000000000",
+        )
         .await
         .unwrap();
-    fresh.keys.release(&lease(&fresh.keys, &new_key("b")).await.lease, None, None, LONG_MS).await.unwrap();
+    fresh
+        .keys
+        .release(&lease(&fresh.keys, &new_key("b")).await.lease, None, None, LONG_MS)
+        .await
+        .unwrap();
 
     let take = async || webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap();
-    let answer =
-        async |event: &Event, text: &str, next| webhook::answered(&fresh.db, &[(event.clone(), text.to_owned(), next)]).await.unwrap();
-    let names = |events: &[Event]| events.iter().map(|event| event.event_type.clone()).collect::<Vec<_>>();
+    let answer = async |event: &Event, text: &str, next| {
+        webhook::answered(&fresh.db, &[(event.clone(), text.to_owned(), next)]).await.unwrap()
+    };
+    let names =
+        |events: &[Event]| events.iter().map(|event| event.event_type.clone()).collect::<Vec<_>>();
     let mut taken = take().await;
     taken.sort_by_key(|event| event.id);
     assert_eq!(names(&taken), ["reservation.outcome_unknown", "reservation.not_booked"]);
@@ -258,7 +354,11 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
     assert_eq!(take().await, [], "the others hold them");
     answer(&taken[0], "500", Next::Again { in_ms: 0 }).await;
     let again = take().await;
-    assert_eq!((again.len(), again[0].id, again[0].attempts), (1, taken[0].id, 2), "the next event waits for this one");
+    assert_eq!(
+        (again.len(), again[0].id, again[0].attempts),
+        (1, taken[0].id, 2),
+        "the next event waits for this one"
+    );
     assert_eq!(again[0].message_id(), taken[0].message_id());
     // The first attempt ends late. The second one counts.
     answer(&taken[0], "200", Next::Delivered).await;
@@ -273,7 +373,12 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
     assert_eq!(webhook::events(&fresh.db, &undelivered).await.unwrap().len(), 2);
     assert_eq!(webhook::send_again(&fresh.db, Again::One { id: next[0].id }).await.unwrap(), 1);
     assert_eq!(take().await.len(), 1);
-    assert_eq!(webhook::send_again(&fresh.db, Again::Since { webhook_id: id, ms_ago: LONG_MS }).await.unwrap(), 3);
+    assert_eq!(
+        webhook::send_again(&fresh.db, Again::Since { webhook_id: id, ms_ago: LONG_MS })
+            .await
+            .unwrap(),
+        3
+    );
     assert_eq!(take().await.len(), 2, "in order again");
     assert_eq!(webhook::delete_old(&fresh.db, LONG_MS, 10).await.unwrap(), 0);
     assert_eq!(webhook::delete_old(&fresh.db, -LONG_MS, 2).await.unwrap(), 2);
@@ -297,10 +402,19 @@ async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: Fresh) {
     settle("b").await;
     assert_eq!((due().await, webhook::oldest_waiting_ms(&fresh.db).await.unwrap()), (0, None));
     assert_eq!(webhook::count_disabled(&fresh.db).await.unwrap(), 1);
-    assert_eq!(webhook::send_again(&fresh.db, Again::Since { webhook_id: id, ms_ago: LONG_MS }).await.unwrap(), 0);
+    assert_eq!(
+        webhook::send_again(&fresh.db, Again::Since { webhook_id: id, ms_ago: LONG_MS })
+            .await
+            .unwrap(),
+        0
+    );
     assert!(webhook::enable(&fresh.db, id).await.unwrap());
     assert_eq!((due().await, webhook::count_disabled(&fresh.db).await.unwrap()), (1, 0));
-    assert_eq!(webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().len(), 2, "no event was lost while it was off");
+    assert_eq!(
+        webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().len(),
+        2,
+        "no event was lost while it was off"
+    );
 }
 
 /// The receiver answered the first of two events with a long `Retry-After`, and is repaired now.
@@ -309,11 +423,22 @@ async fn nothing_holds_back_an_event_that_is_sent_again(fresh: Fresh) {
     let reservation = confirmed(&fresh).await;
     let change = lease(&fresh.keys, &change_of(&reservation, "b", to_version(1))).await;
     fresh.keys.mark_unknown(&change.lease, None, None).await.unwrap();
-    fresh.raw.execute_unprepared("UPDATE webhook_event SET created_at_ms = 1 WHERE event_type = 'reservation.confirmed'").await.unwrap();
+    fresh
+        .raw
+        .execute_unprepared(
+            "UPDATE webhook_event SET created_at_ms = 1 WHERE event_type = 'reservation.confirmed'",
+        )
+        .await
+        .unwrap();
     let mut first = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().remove(0);
-    for again in [Again::One { id: events(&fresh).await[1].id }, Again::Since { webhook_id: id, ms_ago: LONG_MS }] {
+    for again in [
+        Again::One { id: events(&fresh).await[1].id },
+        Again::Since { webhook_id: id, ms_ago: LONG_MS },
+    ] {
         webhook::pause(&fresh.db, id, LONG_MS).await.unwrap();
-        webhook::answered(&fresh.db, &[(first, "429".into(), Next::Again { in_ms: LONG_MS })]).await.unwrap();
+        webhook::answered(&fresh.db, &[(first, "429".into(), Next::Again { in_ms: LONG_MS })])
+            .await
+            .unwrap();
         assert_eq!(webhook::send_again(&fresh.db, again).await.unwrap(), 2);
         assert_eq!(webhook::due(&fresh.db).await.unwrap().len(), 1, "the pause is over");
         first = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap().remove(0);
@@ -321,13 +446,20 @@ async fn nothing_holds_back_an_event_that_is_sent_again(fresh: Fresh) {
     }
 }
 
-/// An operator sends the event again, or a process of release 0.3.0 gives it up after a 410, while a call is under way.
+/// An operator sends the event again, or a process of release 0.3.0 gives it up after a 410, while
+/// a call is under way.
 async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh: Fresh) {
     let id = hook(&fresh, "local").await;
-    fresh.keys.release(&lease(&fresh.keys, &new_key("a")).await.lease, None, None, LONG_MS).await.unwrap();
+    fresh
+        .keys
+        .release(&lease(&fresh.keys, &new_key("a")).await.lease, None, None, LONG_MS)
+        .await
+        .unwrap();
     // The holds differ, because a test may take an event twice within a millisecond.
     let take = async |hold_ms| webhook::take(&fresh.db, id, 10, hold_ms).await.unwrap().remove(0);
-    let answer = async |event: &Event, next| webhook::answered(&fresh.db, &[(event.clone(), "x".into(), next)]).await.unwrap();
+    let answer = async |event: &Event, next| {
+        webhook::answered(&fresh.db, &[(event.clone(), "x".into(), next)]).await.unwrap()
+    };
     let state = async || events(&fresh).await[0].state();
     let first = take(LONG_MS).await;
     webhook::send_again(&fresh.db, Again::One { id: first.id }).await.unwrap();
@@ -335,36 +467,60 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
     assert_eq!((first.attempts, second.attempts), (1, 1));
     answer(&first, Next::Delivered).await;
     assert_eq!(state().await, "waiting", "the second call may fail");
-    fresh.raw.execute_unprepared("UPDATE webhook_event SET next_attempt_at_ms = NULL").await.unwrap();
+    fresh
+        .raw
+        .execute_unprepared("UPDATE webhook_event SET next_attempt_at_ms = NULL")
+        .await
+        .unwrap();
     answer(&second, Next::Again { in_ms: 0 }).await;
     assert_eq!(state().await, "given up");
     answer(&second, Next::Delivered).await;
     assert_eq!(state().await, "delivered");
 }
 
-/// Calls end in any order, and an operator may send all events again meanwhile. Each changes several rows.
+/// Calls end in any order, and an operator may send all events again meanwhile. Each changes
+/// several rows.
 #[tokio::test]
 async fn events_are_locked_in_the_order_of_their_ids() {
     let fresh = Fresh::postgres().await;
     let id = hook(&fresh, "local").await;
     for name in ["a", "b"] {
-        fresh.keys.release(&lease(&fresh.keys, &new_key(name)).await.lease, None, None, LONG_MS).await.unwrap();
+        fresh
+            .keys
+            .release(&lease(&fresh.keys, &new_key(name)).await.lease, None, None, LONG_MS)
+            .await
+            .unwrap();
     }
     let mut taken = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap();
     taken.sort_by_key(|event| event.id);
     let rows = [&taken[0], &taken[1]].map(|event| format!("webhook_event WHERE id = {}", event.id));
     let rows = rows.each_ref().map(String::as_str);
     // In the table, the first row now stands behind the second.
-    let later = format!("UPDATE webhook_event SET next_attempt_at_ms = next_attempt_at_ms + 1 WHERE id = {}", taken[0].id);
-    let answers: Vec<_> = taken.into_iter().rev().map(|event| (event, String::new(), Next::GiveUp)).collect();
+    let later = format!(
+        "UPDATE webhook_event SET next_attempt_at_ms = next_attempt_at_ms + 1 WHERE id = {}",
+        taken[0].id
+    );
+    let answers: Vec<_> =
+        taken.into_iter().rev().map(|event| (event, String::new(), Next::GiveUp)).collect();
 
     let db = fresh.db.clone();
     // It waits for a second at most, so it may fail.
-    let _ = locks_in_this_order(&fresh, rows, async move { webhook::answered(&db, &answers).await }).await;
+    let _ =
+        locks_in_this_order(&fresh, rows, async move { webhook::answered(&db, &answers).await })
+            .await;
     fresh.raw.execute_unprepared(&later).await.unwrap();
     let (db, again) = (fresh.db.clone(), Again::Since { webhook_id: id, ms_ago: LONG_MS });
-    assert_eq!(locks_in_this_order(&fresh, rows, async move { webhook::send_again(&db, again).await }).await.unwrap(), 2);
+    assert_eq!(
+        locks_in_this_order(&fresh, rows, async move { webhook::send_again(&db, again).await })
+            .await
+            .unwrap(),
+        2
+    );
     fresh.raw.execute_unprepared(&later).await.unwrap();
     let db = fresh.db.clone();
-    assert!(locks_in_this_order(&fresh, rows, async move { webhook::delete(&db, id).await }).await.unwrap());
+    assert!(
+        locks_in_this_order(&fresh, rows, async move { webhook::delete(&db, id).await })
+            .await
+            .unwrap()
+    );
 }

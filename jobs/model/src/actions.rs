@@ -10,7 +10,8 @@ use crate::state::{Kind, Stage, State};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Reply {
     Booked,
-    /// `copy_books`: a proxy sent our request twice. The first copy books, and this refusal answers the second.
+    /// `copy_books`: a proxy sent our request twice. The first copy books, and this refusal answers
+    /// the second.
     Refused {
         copy_books: bool,
     },
@@ -22,8 +23,8 @@ pub enum Reply {
     },
 }
 
-/// One step. `worker` and `send` are indexes into the lists of the state. `retries`: the worker of a request tries
-/// again, because `ANSWER_WITHIN` is not over.
+/// One step. `worker` and `send` are indexes into the lists of the state. `retries`: the worker of
+/// a request tries again, because `ANSWER_WITHIN` is not over.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Action {
     /// One tick passes.
@@ -124,18 +125,27 @@ fn tick_may_pass(settings: &Settings, state: &State) -> bool {
         && state.workers.iter().all(|w| match w.stage {
             Stage::LeaseChecked { age, .. } => age < settings.pause_before_send,
             Stage::Sent { left, .. } => left > 1,
-            Stage::LookingUp { .. } | Stage::LookupRead { .. } | Stage::ReadyToSend | Stage::Ending(_) => true,
+            Stage::LookingUp { .. }
+            | Stage::LookupRead { .. }
+            | Stage::ReadyToSend
+            | Stage::Ending(_) => true,
         })
 }
 
 /// The conditions of `entity/src/lifecycle/order.rs`.
 fn steps_of_order(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
-    if settings.mutation == Some(Mutation::ReservationCheckedBeforeClaim) && !state.has_reservation() && !state.found_no_reservation {
+    if settings.mutation == Some(Mutation::ReservationCheckedBeforeClaim)
+        && !state.has_reservation()
+        && !state.found_no_reservation
+    {
         actions.push(Action::FindNoReservation);
     }
     let gives_way = state.key.is_some_and(|key| match key.state {
         KeyState::Completed => key.response.is_some_and(|response| !response.booked),
-        KeyState::Released => key.next_check.is_none() || settings.mutation == Some(Mutation::GivesWayBeforeFinalCheck),
+        KeyState::Released => {
+            key.next_check.is_none()
+                || settings.mutation == Some(Mutation::GivesWayBeforeFinalCheck)
+        }
         KeyState::InProgress | KeyState::OutcomeUnknown => false,
     });
     match state.other_body {
@@ -164,8 +174,13 @@ fn new_workers(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     match key.state {
         KeyState::InProgress if lapsed => actions.push(Action::TakeOver),
         KeyState::OutcomeUnknown if lapsed && due => actions.push(Action::Recheck),
-        KeyState::Released if due && settings.capabilities.lookup => actions.push(Action::FinalCheck),
-        KeyState::InProgress | KeyState::OutcomeUnknown | KeyState::Released | KeyState::Completed => {}
+        KeyState::Released if due && settings.capabilities.lookup => {
+            actions.push(Action::FinalCheck)
+        }
+        KeyState::InProgress
+        | KeyState::OutcomeUnknown
+        | KeyState::Released
+        | KeyState::Completed => {}
     }
 }
 
@@ -184,7 +199,8 @@ fn steps_of_worker(settings: &Settings, state: &State, worker: usize, actions: &
         Stage::LookupRead { .. } => {
             actions.push(Action::LookupReturns { worker });
             if faults {
-                actions.extend(retries.iter().map(|&retries| Action::LookupFails { worker, retries }));
+                actions
+                    .extend(retries.iter().map(|&retries| Action::LookupFails { worker, retries }));
             }
         }
         Stage::ReadyToSend => actions.push(Action::CheckLease { worker }),
@@ -203,14 +219,25 @@ fn steps_of_worker(settings: &Settings, state: &State, worker: usize, actions: &
                 for reply in replies {
                     // With deduplication, a repeated send gets the existing booking and no refusal.
                     let is_refused = matches!(reply, Reply::Refused { .. });
-                    if is_refused && reference.bookings > 0 && crate::booking::deduplicates(settings, reference) {
+                    if is_refused
+                        && reference.bookings > 0
+                        && crate::booking::deduplicates(settings, reference)
+                    {
                         continue;
                     }
-                    // Assumption: a lookup shows what a copy did. Without lookups, there are no copies.
-                    if reply == (Reply::Refused { copy_books: true }) && !settings.capabilities.lookup && !settings.hidden_copies {
+                    // Assumption: a lookup shows what a copy did. Without lookups, there are no
+                    // copies.
+                    if reply == (Reply::Refused { copy_books: true })
+                        && !settings.capabilities.lookup
+                        && !settings.hidden_copies
+                    {
                         continue;
                     }
-                    actions.extend(retries.iter().map(|&retries| Action::SendReturns { worker, reply, retries }));
+                    actions.extend(retries.iter().map(|&retries| Action::SendReturns {
+                        worker,
+                        reply,
+                        retries,
+                    }));
                 }
             }
         }
@@ -224,7 +251,9 @@ fn steps_of_worker(settings: &Settings, state: &State, worker: usize, actions: &
     if w.kind != Kind::FinalCheck && !is_ending {
         let renewable = state.key.is_some_and(|k| !k.ended_by_worker && k.lease.is_some());
         if !w.has_token || !renewable {
-            actions.extend(fates.iter().map(|&takes_effect| Action::NoticeLostLease { worker, takes_effect }));
+            actions.extend(
+                fates.iter().map(|&takes_effect| Action::NoticeLostLease { worker, takes_effect }),
+            );
         } else if w.lease_left < crate::settings::LEASE {
             actions.push(Action::Renew { worker });
         }

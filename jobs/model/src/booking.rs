@@ -8,7 +8,8 @@ const MAX_BOOKINGS: u8 = 2;
 
 /// Whether the booking system recognises a second send under this reference.
 pub fn deduplicates(settings: &Settings, reference: &Reference) -> bool {
-    settings.capabilities.idempotent && settings.booking_key_retention.is_none_or(|ticks| reference.age < ticks)
+    settings.capabilities.idempotent
+        && settings.booking_key_retention.is_none_or(|ticks| reference.age < ticks)
 }
 
 /// A send takes effect: it books, unless it is recognised as a repetition.

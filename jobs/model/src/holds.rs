@@ -1,8 +1,9 @@
-//! A second, smaller model: a booking system that first holds and then waits for a confirmation. Its holds expire, and a late confirmation may
-//! revive one.
+//! A second, smaller model: a booking system that first holds and then waits for a confirmation.
+//! Its holds expire, and a late confirmation may revive one.
 //!
-//! One worker at a time has the lease. It may vanish between any two steps, and what it sent may take effect later. The production rules decide
-//! every step; the steps are written again here, after `jobs/src/engine/settle/create.rs`.
+//! One worker at a time has the lease. It may vanish between any two steps, and what it sent may
+//! take effect later. The production rules decide every step; the steps are written again here,
+//! after `jobs/src/engine/settle/create.rs`.
 
 use entity::lifecycle::Origin;
 use jobs::engine::settle::policy::{Capabilities, Situation, Step, Timing, Trigger};
@@ -13,7 +14,11 @@ const SETTLES: u8 = 2;
 /// Ages beyond this make no difference.
 const OLD: u8 = SETTLES + 1;
 const TICK_MS: i64 = 1000;
-const TIMING: Timing = Timing { booking_timeout_ms: TICK_MS, absent_after_ms: TICK_MS, booking_key_retention_ms: i64::MAX };
+const TIMING: Timing = Timing {
+    booking_timeout_ms: TICK_MS,
+    absent_after_ms: TICK_MS,
+    booking_key_retention_ms: i64::MAX,
+};
 const REFERENCES: usize = 3;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -87,21 +92,37 @@ enum Action {
 }
 
 struct Holds {
-    /// Leaves out the rule that a spent reference is replaced only once no confirmation can revive its hold.
+    /// Leaves out the rule that a spent reference is replaced only once no confirmation can revive
+    /// its hold.
     without_waiting: bool,
 }
 
 impl Holds {
     fn situation(state: &State) -> Situation {
         let capabilities = Capabilities { idempotent: state.reference == 0, lookup: true };
-        Situation::new(capabilities, &TIMING, 0, state.unknown_send_age.map(|age| i64::from(age) * TICK_MS))
+        Situation::new(
+            capabilities,
+            &TIMING,
+            0,
+            state.unknown_send_age.map(|age| i64::from(age) * TICK_MS),
+        )
     }
 
     fn after_spent(&self, situation: &Situation) -> Step {
-        if self.without_waiting { Step::NewReference } else { situation.after_spent(Trigger::Request, &TIMING) }
+        if self.without_waiting {
+            Step::NewReference
+        } else {
+            situation.after_spent(Trigger::Request, &TIMING)
+        }
     }
 
-    fn send(&self, state: &mut State, worker: Worker, request: Request, fate: Fate) -> Option<Step> {
+    fn send(
+        &self,
+        state: &mut State,
+        worker: Worker,
+        request: Request,
+        fate: Fate,
+    ) -> Option<Step> {
         let (before, reference) = (Self::situation(state), state.reference);
         if request == Request::Create && !before.may_send(worker.absent) {
             return None;
@@ -132,7 +153,9 @@ impl Holds {
         match worker.step {
             Step::Send => self.send(state, Worker { absent, ..*worker }, Request::Create, fate),
             Step::Confirm => self.send(state, *worker, Request::Confirm, fate),
-            Step::LookUp if fate != Fate::Answered => Some(before.after_inconclusive(Trigger::Request)),
+            Step::LookUp if fate != Fate::Answered => {
+                Some(before.after_inconclusive(Trigger::Request))
+            }
             Step::LookUp => match state.holds[state.reference] {
                 Hold::None => {
                     worker.absent = before.absence_is_certain(&TIMING);
@@ -190,7 +213,8 @@ impl Model for Holds {
         if state.under_way.iter().all(|sent| sent.ticks_left > 1) {
             actions.push(Action::Tick);
         }
-        actions.extend((0..REFERENCES).filter(|r| state.holds[*r] == Hold::Held).map(Action::Expire));
+        actions
+            .extend((0..REFERENCES).filter(|r| state.holds[*r] == Hold::Held).map(Action::Expire));
         actions.extend((0..state.under_way.len()).map(Action::TakeEffect));
         match state.worker {
             None if state.key == Key::Open => actions.push(Action::Start),
@@ -199,7 +223,9 @@ impl Model for Holds {
                 actions.push(Action::Work(Fate::Answered));
                 if state.faults_left > 0 {
                     let faults = [Action::Work(Fate::ResponseLost), Action::Work(Fate::Late)];
-                    actions.extend(faults.into_iter().chain([true, false].map(|sent| Action::Vanish { sent })));
+                    actions.extend(
+                        faults.into_iter().chain([true, false].map(|sent| Action::Vanish { sent })),
+                    );
                 }
             }
         }
@@ -224,12 +250,18 @@ impl Model for Holds {
             Action::Vanish { sent } => {
                 let worker = state.worker.take()?;
                 let request = match worker.step {
-                    Step::Send if Self::situation(&state).may_send(worker.absent) => Some(Request::Create),
+                    Step::Send if Self::situation(&state).may_send(worker.absent) => {
+                        Some(Request::Create)
+                    }
                     Step::Confirm => Some(Request::Confirm),
                     _ => None,
                 };
                 if let Some(request) = request.filter(|_| sent) {
-                    state.under_way.push(UnderWay { request, reference: state.reference, ticks_left: SETTLES });
+                    state.under_way.push(UnderWay {
+                        request,
+                        reference: state.reference,
+                        ticks_left: SETTLES,
+                    });
                 }
                 // A worker that vanished counts as having sent.
                 state.unknown_send_age = Some(0);
@@ -238,7 +270,8 @@ impl Model for Holds {
             Action::Work(fate) => {
                 let mut worker = state.worker?;
                 state.faults_left -= u8::from(fate != Fate::Answered);
-                state.worker = self.work(&mut state, &mut worker, fate).map(|step| Worker { step, ..worker });
+                state.worker =
+                    self.work(&mut state, &mut worker, fate).map(|step| Worker { step, ..worker });
             }
         }
         Some(state)
@@ -247,8 +280,12 @@ impl Model for Holds {
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
             Property::always("at most one booking", |_, state| bookings(state) <= 1),
-            Property::always("a booked key has its booking", |_, state: &State| state.key != Key::Booked || bookings(state) == 1),
-            Property::sometimes("a booking under a later reference", |_, state: &State| state.key == Key::Booked && state.reference > 0),
+            Property::always("a booked key has its booking", |_, state: &State| {
+                state.key != Key::Booked || bookings(state) == 1
+            }),
+            Property::sometimes("a booking under a later reference", |_, state: &State| {
+                state.key == Key::Booked && state.reference > 0
+            }),
         ]
     }
 }

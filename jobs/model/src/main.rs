@@ -81,12 +81,14 @@ impl Check {
                 true
             }
             Action::LookupReturns { worker } => {
-                state.workers[worker] = worker::lookup_returns(settings, state.workers[worker], state);
+                state.workers[worker] =
+                    worker::lookup_returns(settings, state.workers[worker], state);
                 true
             }
             Action::LookupFails { worker, retries } => {
                 state.budget.faults -= 1;
-                state.workers[worker] = worker::lookup_fails(settings, state.workers[worker], state, retries);
+                state.workers[worker] =
+                    worker::lookup_fails(settings, state.workers[worker], state, retries);
                 true
             }
             Action::CheckLease { worker } => {
@@ -101,7 +103,8 @@ impl Check {
                 if reply != actions::Reply::Booked {
                     state.budget.faults -= 1;
                 }
-                state.workers[worker] = worker::send_returns(settings, state.workers[worker], state, reply, retries);
+                state.workers[worker] =
+                    worker::send_returns(settings, state.workers[worker], state, reply, retries);
                 true
             }
             Action::TakeEffect { send } => {

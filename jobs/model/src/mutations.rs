@@ -1,4 +1,5 @@
-//! Broken rules, to show that the model check can fail. [`Rules`] calls the production rules and breaks at most one.
+//! Broken rules, to show that the model check can fail. [`Rules`] calls the production rules and
+//! breaks at most one.
 
 use entity::lifecycle::Origin;
 use jobs::engine::settle::policy::{Capabilities, Situation, Step, Timing, Trigger};
@@ -52,7 +53,11 @@ impl Rules {
     pub fn begin(&self, situation: &Situation, origin: Origin, trigger: Trigger) -> Step {
         match (self.mutation, origin, trigger) {
             (Some(Mutation::TakeoverSendsBlindly), Origin::TakeOver, _) => Step::Send,
-            (Some(Mutation::ReleaseWithoutLookup), Origin::TakeOver | Origin::Recheck, Trigger::Recovery { .. }) => Step::Release,
+            (
+                Some(Mutation::ReleaseWithoutLookup),
+                Origin::TakeOver | Origin::Recheck,
+                Trigger::Recovery { .. },
+            ) => Step::Release,
             _ => situation.begin(origin, trigger),
         }
     }
@@ -66,20 +71,26 @@ impl Rules {
     }
 
     pub fn may_send(&self, situation: &Situation, absent: bool) -> bool {
-        let checks = !matches!(self.mutation, Some(Mutation::TakeoverSendsBlindly | Mutation::DeduplicationNotRechecked));
+        let checks = !matches!(
+            self.mutation,
+            Some(Mutation::TakeoverSendsBlindly | Mutation::DeduplicationNotRechecked)
+        );
         !checks || self.as_believed(situation).may_send(absent)
     }
 
     /// A worker that believes absence at once acts as if nothing had ever been sent.
     fn as_believed(&self, situation: &Situation) -> Situation {
         match self.mutation {
-            Some(Mutation::AbsenceBelievedAtOnce) => Situation { unknown_send_age_ms: None, ..*situation },
+            Some(Mutation::AbsenceBelievedAtOnce) => {
+                Situation { unknown_send_age_ms: None, ..*situation }
+            }
             _ => *situation,
         }
     }
 
     pub fn refusal_is_trusted(&self, situation: &Situation) -> bool {
-        self.mutation == Some(Mutation::RefusalBelievedAtOnce) || situation.refusal_is_trusted(&self.timing)
+        self.mutation == Some(Mutation::RefusalBelievedAtOnce)
+            || situation.refusal_is_trusted(&self.timing)
     }
 
     pub fn looks_up_after_refusal(&self, capabilities: Capabilities) -> bool {

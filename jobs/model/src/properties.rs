@@ -1,7 +1,8 @@
 //! The promises of the contract (section 1) as properties of states.
 //!
-//! Promises 3 and 4 are about the future. So the checker removes the workers from each state and continues from there,
-//! once for each [`Future`]. The release job then runs once per tick, and nothing more goes wrong.
+//! Promises 3 and 4 are about the future. So the checker removes the workers from each state and
+//! continues from there, once for each [`Future`]. The release job then runs once per tick, and
+//! nothing more goes wrong.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -25,7 +26,8 @@ pub const NO_ORPHAN: &str = "no booking is orphaned";
 
 /// The duration of two runs of the release job, in ticks.
 const TWO_RUNS: u32 = 2;
-/// By then, time has settled everything that it can settle: sends under way, rechecks, final checks and the retention.
+/// By then, time has settled everything that it can settle: sends under way, rechecks, final checks
+/// and the retention.
 const MAX_TICKS: u32 = 100;
 
 pub fn all() -> Vec<Property<Check>> {
@@ -34,7 +36,11 @@ pub fn all() -> Vec<Property<Check>> {
             let each = state.references.iter().all(|r| r.bookings <= 1);
             // The promise for an order covers all lives of its key.
             let first = if check.settings.order { 0 } else { usize::from(state.life) };
-            each && state.references[first.min(state.references.len())..].iter().map(|r| r.bookings).sum::<u8>() <= 1
+            each && state.references[first.min(state.references.len())..]
+                .iter()
+                .map(|r| r.bookings)
+                .sum::<u8>()
+                <= 1
         }),
         Property::always(ONE_RESPONSE, |_, state: &State| !state.contradicted),
         Property::always(NOT_STUCK, |check: &Check, state: &State| check.verdict(state).not_stuck),
@@ -49,7 +55,8 @@ pub struct Verdict {
     pub no_orphan: bool,
 }
 
-/// The verdicts by state without workers. Many states differ only in their workers, so this saves most of the time.
+/// The verdicts by state without workers. Many states differ only in their workers, so this saves
+/// most of the time.
 pub type Verdicts = Mutex<HashMap<State, Verdict>>;
 
 /// Records the path, if someone is going to read it.
@@ -81,7 +88,13 @@ impl Future {
     fn choose(self, actions: &[Action]) -> Option<Action> {
         let of_worker = |action: &&Action| match action {
             Action::SendReturns { reply, retries, .. } => {
-                !retries && *reply == if self.accepts { Reply::Booked } else { Reply::Refused { copy_books: false } }
+                !retries
+                    && *reply
+                        == if self.accepts {
+                            Reply::Booked
+                        } else {
+                            Reply::Refused { copy_books: false }
+                        }
             }
             Action::ReadBooking { .. }
             | Action::LookupReturns { .. }
@@ -90,7 +103,8 @@ impl Future {
             | Action::StoreOutcome { .. } => true,
             _ => false,
         };
-        let booked = |action: &&Action| matches!(action, Action::SendReturns { reply: Reply::Booked, .. });
+        let booked =
+            |action: &&Action| matches!(action, Action::SendReturns { reply: Reply::Booked, .. });
         // A send cannot be refused if the booking exists and the booking system deduplicates.
         actions.iter().find(of_worker).or_else(|| actions.iter().find(booked)).copied()
     }
@@ -117,7 +131,8 @@ impl Check {
                 crate::booking::leave_under_way(&mut start, worker.reference, left);
             }
         }
-        // Refusals count as faults, so a future needs a budget for them. `Future::choose` never picks any other fault.
+        // Refusals count as faults, so a future needs a budget for them. `Future::choose` never
+        // picks any other fault.
         start.budget = Budget { requests: u8::MAX, crashes: 0, faults: u8::MAX };
         start.final_response = None;
         start.other_body = None;
@@ -127,13 +142,18 @@ impl Check {
 
     fn verdict(&self, state: &State) -> Verdict {
         let start = Self::without_workers(state);
-        if let Some(verdict) = self.verdicts.lock().unwrap_or_else(PoisonError::into_inner).get(&start) {
+        if let Some(verdict) =
+            self.verdicts.lock().unwrap_or_else(PoisonError::into_inner).get(&start)
+        {
             return *verdict;
         }
         let mut verdict = Verdict { not_stuck: true, no_orphan: true };
         for future in Future::ALL {
             let one = self.run_on(start.clone(), future, None);
-            verdict = Verdict { not_stuck: verdict.not_stuck && one.not_stuck, no_orphan: verdict.no_orphan && one.no_orphan };
+            verdict = Verdict {
+                not_stuck: verdict.not_stuck && one.not_stuck,
+                no_orphan: verdict.no_orphan && one.no_orphan,
+            };
         }
         self.verdicts.lock().unwrap_or_else(PoisonError::into_inner).insert(start, verdict);
         verdict
@@ -162,8 +182,10 @@ impl Check {
         }
         verdict.not_stuck &= is_settled(&state) || self.needs_operator(&state);
         verdict.no_orphan = state.references.iter().enumerate().all(|(i, reference)| {
-            let waits_for_operator = state.key.is_some_and(|k| usize::from(k.reference) == i) && self.needs_operator(&state);
-            (reference.bookings > 0) == reference.confirmed || (waits_for_operator && !reference.confirmed)
+            let waits_for_operator = state.key.is_some_and(|k| usize::from(k.reference) == i)
+                && self.needs_operator(&state);
+            (reference.bookings > 0) == reference.confirmed
+                || (waits_for_operator && !reference.confirmed)
         });
         if let Some(steps) = steps {
             steps.push((state, None));
@@ -178,8 +200,8 @@ impl Check {
         self.apply(state, action)
     }
 
-    /// One run of the release job and one retry of the client, with everything that their workers do before the next
-    /// tick.
+    /// One run of the release job and one retry of the client, with everything that their workers
+    /// do before the next tick.
     fn run_job(&self, state: &mut State, future: Future, steps: &mut Steps<'_>) {
         let mut actions = Vec::new();
         let mut retry = future.retries;
@@ -191,7 +213,11 @@ impl Check {
                 Action::TakeOver | Action::Recheck | Action::FinalCheck => true,
                 _ => false,
             };
-            let Some(action) = future.choose(&actions).or_else(|| actions.iter().find(starts_worker).copied()) else { return };
+            let Some(action) =
+                future.choose(&actions).or_else(|| actions.iter().find(starts_worker).copied())
+            else {
+                return;
+            };
             retry &= action != Action::Request;
             if !self.one_step(state, action, steps) {
                 return;
@@ -199,14 +225,14 @@ impl Check {
         }
     }
 
-    /// Whether only an operator can settle the key: there may be a booking, but the booking system offers no lookup and
-    /// does not deduplicate, or no longer does.
+    /// Whether only an operator can settle the key: there may be a booking, but the booking system
+    /// offers no lookup and does not deduplicate, or no longer does.
     fn needs_operator(&self, state: &State) -> bool {
         let Some(key) = &state.key else { return false };
         let reference = &state.references[usize::from(key.reference)];
         let capabilities = self.settings.capabilities;
-        let service_can_settle =
-            capabilities.lookup || (capabilities.idempotent && crate::booking::deduplicates(&self.settings, reference));
+        let service_can_settle = capabilities.lookup
+            || (capabilities.idempotent && crate::booking::deduplicates(&self.settings, reference));
         key.state == KeyState::OutcomeUnknown && key.next_check.is_none() && !service_can_settle
     }
 }

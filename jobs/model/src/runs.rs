@@ -19,19 +19,29 @@ const DEDUPLICATION: Settings = Settings::new(true, false);
 const LOOKUP: Settings = Settings::new(false, true);
 const NEITHER: Settings = Settings::new(false, false);
 
-/// The booking system forgets a key after this many ticks. That is late enough to send again once, and early enough for
-/// paths on which the key is forgotten.
-const FORGETS: Settings = Settings { booking_key_retention: Some(LEASE + TIMEOUT + ABSENT_AFTER), ..BOTH };
+/// The booking system forgets a key after this many ticks. That is late enough to send again once,
+/// and early enough for paths on which the key is forgotten.
+const FORGETS: Settings =
+    Settings { booking_key_retention: Some(LEASE + TIMEOUT + ABSENT_AFTER), ..BOTH };
 
 fn with_bounds(settings: Settings) -> Settings {
     let large = std::env::var_os("MODEL_BOUNDS").is_some_and(|bounds| bounds == "large");
-    if large { Settings { budget: Budget { requests: 3, crashes: 1, faults: 2 }, ..settings } } else { settings }
+    if large {
+        Settings { budget: Budget { requests: 3, crashes: 1, faults: 2 }, ..settings }
+    } else {
+        settings
+    }
 }
 
 /// Visits every state and checks every promise in it. Returns the events that never happened.
 fn assert_promises_hold(settings: Settings) -> Vec<Event> {
     let (settings, began) = (with_bounds(settings), Instant::now());
-    let checker = Check::new(settings).checker().threads(2).finish_when(HasDiscoveries::AnyFailures).spawn_bfs().join();
+    let checker = Check::new(settings)
+        .checker()
+        .threads(2)
+        .finish_when(HasDiscoveries::AnyFailures)
+        .spawn_bfs()
+        .join();
     println!(
         "{:<34} {:>9} states, {:>10} steps, depth {:>3}, {:>5.1} s",
         settings.name(),
@@ -40,13 +50,17 @@ fn assert_promises_hold(settings: Settings) -> Vec<Event> {
         checker.max_depth(),
         began.elapsed().as_secs_f64(),
     );
-    let broken: Vec<_> =
-        checker.discoveries().into_iter().map(|(name, path)| format!("{name}:\n{}", trace::of_path(path.into_vec()))).collect();
+    let broken: Vec<_> = checker
+        .discoveries()
+        .into_iter()
+        .map(|(name, path)| format!("{name}:\n{}", trace::of_path(path.into_vec())))
+        .collect();
     assert!(broken.is_empty(), "{} breaks a promise: {}", settings.name(), broken.join("\n"));
     checker.model().seen.missing()
 }
 
-/// Checks that there is a counter-example to `promise`, and prints it. `reason`: what is wrong in this run.
+/// Checks that there is a counter-example to `promise`, and prints it. `reason`: what is wrong in
+/// this run.
 fn assert_promise_breaks(settings: Settings, reason: &str, promise: &'static str) {
     let stop = HasDiscoveries::AnyOf(std::iter::once(promise).collect());
     // Some counter-examples need two faults.
@@ -55,15 +69,30 @@ fn assert_promise_breaks(settings: Settings, reason: &str, promise: &'static str
     let checker = Check::new(settings).checker().threads(1).finish_when(stop).spawn_bfs().join();
     let path = checker.assert_any_discovery(promise);
     let states = checker.unique_state_count();
-    let continuation = if promise == NO_ORPHAN { checker.model().path_to_breach(path.last_state()) } else { Vec::new() };
-    println!("{reason}, {}: breaks \"{promise}\" ({states} states)\n{}", settings.name(), trace::of_path(path.into_vec()));
+    let continuation = if promise == NO_ORPHAN {
+        checker.model().path_to_breach(path.last_state())
+    } else {
+        Vec::new()
+    };
+    println!(
+        "{reason}, {}: breaks \"{promise}\" ({states} states)\n{}",
+        settings.name(),
+        trace::of_path(path.into_vec())
+    );
     if !continuation.is_empty() {
-        println!("  If all workers vanish now, it continues like this:\n{}", trace::of_path(continuation));
+        println!(
+            "  If all workers vanish now, it continues like this:\n{}",
+            trace::of_path(continuation)
+        );
     }
 }
 
 fn assert_mutation_breaks(mutation: Mutation, settings: Settings, promise: &'static str) {
-    assert_promise_breaks(Settings { mutation: Some(mutation), ..settings }, &format!("{mutation:?}"), promise);
+    assert_promise_breaks(
+        Settings { mutation: Some(mutation), ..settings },
+        &format!("{mutation:?}"),
+        promise,
+    );
 }
 
 #[test]
@@ -128,7 +157,11 @@ fn every_broken_rule_breaks_a_promise() {
     assert_mutation_breaks(Mutation::VanishedWorkerNotCounted, LOOKUP, ONE_BOOKING);
     assert_mutation_breaks(Mutation::NoFinalCheck, BOTH, NO_ORPHAN);
     assert_mutation_breaks(Mutation::FinalCheckWithoutAttempt, BOTH, NO_ORPHAN);
-    assert_mutation_breaks(Mutation::ResolveUnderLease, Settings { operator: true, ..DEDUPLICATION }, NO_ORPHAN);
+    assert_mutation_breaks(
+        Mutation::ResolveUnderLease,
+        Settings { operator: true, ..DEDUPLICATION },
+        NO_ORPHAN,
+    );
     assert_mutation_breaks(Mutation::DeduplicationNotRechecked, FORGETS, ONE_BOOKING);
     assert_mutation_breaks(Mutation::RefusalStoredWithoutLookup, BOTH, NO_ORPHAN);
 }
@@ -136,11 +169,26 @@ fn every_broken_rule_breaks_a_promise() {
 #[test]
 fn every_broken_assumption_breaks_a_promise() {
     let paused = |settings| Settings { pause_before_send: i8::MAX, ..settings };
-    assert_promise_breaks(paused(LOOKUP), "a pause of any length between check and send", ONE_BOOKING);
-    assert_promise_breaks(paused(DEDUPLICATION), "a pause of any length between check and send", NO_ORPHAN);
-    let late = |settings: Settings| Settings { takes_effect_within: settings.takes_effect_within + 1, ..settings };
+    assert_promise_breaks(
+        paused(LOOKUP),
+        "a pause of any length between check and send",
+        ONE_BOOKING,
+    );
+    assert_promise_breaks(
+        paused(DEDUPLICATION),
+        "a pause of any length between check and send",
+        NO_ORPHAN,
+    );
+    let late = |settings: Settings| Settings {
+        takes_effect_within: settings.takes_effect_within + 1,
+        ..settings
+    };
     assert_promise_breaks(late(LOOKUP), "a send takes effect later than assumed", ONE_BOOKING);
     assert_promise_breaks(late(BOTH), "a send takes effect later than assumed", NO_ORPHAN);
     let copied = |settings| Settings { hidden_copies: true, ..settings };
-    assert_promise_breaks(copied(DEDUPLICATION), "one copy of a send books, and another is refused", NO_ORPHAN);
+    assert_promise_breaks(
+        copied(DEDUPLICATION),
+        "one copy of a send books, and another is refused",
+        NO_ORPHAN,
+    );
 }

@@ -29,7 +29,8 @@ pub const MAX_RECHECK_COUNT: u8 = 2;
 /// Limits what may go wrong on one path. The order and the duration of all steps are free.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Budget {
-    /// Requests that start a worker. Other requests only read the key, so the model leaves them out.
+    /// Requests that start a worker. Other requests only read the key, so the model leaves them
+    /// out.
     pub requests: u8,
     /// Workers that vanish, at any step.
     pub crashes: u8,
@@ -58,8 +59,8 @@ pub struct Settings {
     pub pause_before_send: i8,
     /// Assumption: a send takes effect less than this many ticks after that check, or never.
     pub takes_effect_within: i8,
-    /// Breaks an assumption: even without lookups, a proxy may send our request twice. One copy books, and the other is
-    /// refused.
+    /// Breaks an assumption: even without lookups, a proxy may send our request twice. One copy
+    /// books, and the other is refused.
     pub hidden_copies: bool,
     /// The rule that this run breaks.
     pub mutation: Option<Mutation>,
@@ -90,7 +91,9 @@ impl Settings {
         Timing {
             booking_timeout_ms: i64::from(TIMEOUT) * TICK_MS,
             absent_after_ms: i64::from(ABSENT_AFTER) * TICK_MS,
-            booking_key_retention_ms: self.booking_key_retention.map_or(i64::MAX, |ticks| i64::from(ticks) * TICK_MS),
+            booking_key_retention_ms: self
+                .booking_key_retention
+                .map_or(i64::MAX, |ticks| i64::from(ticks) * TICK_MS),
         }
     }
 

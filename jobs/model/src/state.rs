@@ -1,7 +1,7 @@
 //! The state of the model.
 //!
-//! All times are relative to now and stop counting where no rule can tell the difference. So the number of states is
-//! finite.
+//! All times are relative to now and stop counting where no rule can tell the difference. So the
+//! number of states is finite.
 
 use entity::key::KeyState;
 
@@ -23,8 +23,8 @@ pub struct FinalResponse {
 pub struct Key {
     pub state: KeyState,
     pub reference: Ref,
-    /// `lease_until_ms`, as the ticks that are left. The lease has lapsed at 0; below that, this counts the ticks
-    /// since.
+    /// `lease_until_ms`, as the ticks that are left. The lease has lapsed at 0; below that, this
+    /// counts the ticks since.
     pub lease: Option<i8>,
     /// Whether `lease_ended_at_ms` is set.
     pub ended_by_worker: bool,
@@ -34,8 +34,8 @@ pub struct Key {
     pub recheck_count: u8,
     /// Ticks until the next recheck or final check, which is due at 0.
     pub next_check: Option<i16>,
-    /// `expires_at_ms`, as the ticks that are left. The model deletes an expired key at once, because the service
-    /// treats it like no key.
+    /// `expires_at_ms`, as the ticks that are left. The model deletes an expired key at once,
+    /// because the service treats it like no key.
     pub expires: Option<i8>,
     pub response: Option<FinalResponse>,
 }
@@ -51,7 +51,8 @@ pub struct Reference {
     pub age: i8,
 }
 
-/// A send that takes effect although no worker waits for it any more. Sends that never take effect are not kept.
+/// A send that takes effect although no worker waits for it any more. Sends that never take effect
+/// are not kept.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct UnderWay {
     pub reference: Ref,
@@ -82,8 +83,9 @@ pub struct MaybeSent {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Worker {
     pub kind: Kind,
-    /// Whether the key still has this worker's lease token. A final check has no token and compares the attempt number
-    /// instead. Both change with every claim and takeover, and never return to an old value.
+    /// Whether the key still has this worker's lease token. A final check has no token and compares
+    /// the attempt number instead. Both change with every claim and takeover, and never return to
+    /// an old value.
     pub has_token: bool,
     /// Ticks left of the lease, by the worker's own clock.
     pub lease_left: i8,
@@ -104,8 +106,8 @@ pub enum Stage {
     LookupRead { found: bool, if_not_found: IfNotFound },
     /// The next step is the check of the lease.
     ReadyToSend,
-    /// The lease was good, but nothing is sent yet. The state of knowledge at the check decides what the response will
-    /// prove.
+    /// The lease was good, but nothing is sent yet. The state of knowledge at the check decides
+    /// what the response will prove.
     LeaseChecked { age: i8, believes_refusal: bool, may_unclaim: bool },
     /// The worker has sent the booking and waits for the response. `left` is as in [`UnderWay`].
     Sent { left: i8, believes_refusal: bool, may_unclaim: bool },
@@ -154,7 +156,8 @@ pub enum Outcome {
 pub struct State {
     pub key: Option<Key>,
     pub references: Vec<Reference>,
-    /// Index of the first reference in this life of the key. The retention of all earlier lives is over.
+    /// Index of the first reference in this life of the key. The retention of all earlier lives is
+    /// over.
     pub life: u8,
     pub workers: Vec<Worker>,
     pub under_way: Vec<UnderWay>,
@@ -162,9 +165,11 @@ pub struct State {
     pub final_response: Option<FinalResponse>,
     /// Two different final responses were stored in one life of the key.
     pub contradicted: bool,
-    /// A request with another body has read a key of the order that gives way. True while the key still has that reference and attempt.
+    /// A request with another body has read a key of the order that gives way. True while the key
+    /// still has that reference and attempt.
     pub other_body: Option<bool>,
-    /// Only with a mutation: a request has found no reservation for the order, and has not claimed its key yet.
+    /// Only with a mutation: a request has found no reservation for the order, and has not claimed
+    /// its key yet.
     pub found_no_reservation: bool,
     /// What may still go wrong.
     pub budget: Budget,

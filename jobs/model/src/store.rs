@@ -1,7 +1,7 @@
 //! The database.
 //!
-//! `entity::key::next` decides every transition. The conditions of the SQL statements in `entity/src/lifecycle` are
-//! written again here.
+//! `entity::key::next` decides every transition. The conditions of the SQL statements in
+//! `entity/src/lifecycle` are written again here.
 
 use std::sync::atomic::{AtomicU16, Ordering};
 
@@ -11,10 +11,14 @@ use strum::VariantArray as _;
 
 use crate::mutations::Mutation;
 use crate::settings::{ABSENT_AFTER, LEASE, RETENTION, Settings, TIMEOUT};
-use crate::state::{FinalResponse, IfNotFound, Key, Kind, MaybeSent, Outcome, Reference, Stage, State, Then, Worker, count_recheck, older};
+use crate::state::{
+    FinalResponse, IfNotFound, Key, Kind, MaybeSent, Outcome, Reference, Stage, State, Then,
+    Worker, count_recheck, older,
+};
 use crate::worker::{backoff_ticks, begin};
 
-/// Records which events have happened in a run, so that a test can notice a model in which too little happens.
+/// Records which events have happened in a run, so that a test can notice a model in which too
+/// little happens.
 #[derive(Debug, Default)]
 pub struct SeenEvents(AtomicU16);
 
@@ -37,8 +41,8 @@ pub struct Store<'a> {
 }
 
 impl Store<'_> {
-    /// Applies the event to the key. Returns false if the event is not possible in the key's state: the statement would
-    /// change no row.
+    /// Applies the event to the key. Returns false if the event is not possible in the key's state:
+    /// the statement would change no row.
     fn transition(&self, state: &mut State, event: Event) -> bool {
         let from = state.key.map(|k| k.state);
         let Ok(to) = next(from, event) else { return false };
@@ -98,7 +102,8 @@ impl Store<'_> {
             maybe_sent: None,
             recheck_count: 0,
             next_check: None,
-            expires: (self.settings.mutation == Some(Mutation::RetentionFromClaim)).then_some(RETENTION),
+            expires: (self.settings.mutation == Some(Mutation::RetentionFromClaim))
+                .then_some(RETENTION),
             response: None,
         });
         true
@@ -115,8 +120,8 @@ impl Store<'_> {
         true
     }
 
-    /// Like `NEW_ATTEMPT` in `lease.rs`: a worker that vanished may have sent until its lease was over, so it counts as
-    /// having done so.
+    /// Like `NEW_ATTEMPT` in `lease.rs`: a worker that vanished may have sent until its lease was
+    /// over, so it counts as having done so.
     fn new_attempt(&self, state: &mut State) {
         invalidate_tokens(state);
         let Some(key) = &mut state.key else { return };
@@ -147,8 +152,8 @@ impl Store<'_> {
         }
     }
 
-    /// Starts a final check (`take_final_checks`). Postponing the next one keeps other processes from making the same
-    /// check.
+    /// Starts a final check (`take_final_checks`). Postponing the next one keeps other processes
+    /// from making the same check.
     pub fn take_final_check(&self, state: &mut State) -> bool {
         let Some(key) = &mut state.key else { return false };
         key.next_check = Some(i16::from(LEASE));
@@ -161,14 +166,19 @@ impl Store<'_> {
             maybe_sent: None,
             absent: false,
             // A final check ignores `if_not_found`: only the lookup itself counts.
-            stage: Stage::LookingUp { if_not_found: IfNotFound { certain: true, then: Then::Stop } },
+            stage: Stage::LookingUp {
+                if_not_found: IfNotFound { certain: true, then: Then::Stop },
+            },
         });
         true
     }
 
     pub fn renew(&self, state: &mut State, worker: usize) -> bool {
         let w = state.workers[worker];
-        if !w.has_token || state.key.is_none_or(|k| k.ended_by_worker) || !self.transition(state, Event::Renew) {
+        if !w.has_token
+            || state.key.is_none_or(|k| k.ended_by_worker)
+            || !self.transition(state, Event::Renew)
+        {
             return false;
         }
         if let Some(key) = &mut state.key {
@@ -186,7 +196,10 @@ impl Store<'_> {
         match outcome {
             Outcome::Booked | Outcome::Rejected => {
                 if has_token || ignores_token {
-                    let response = FinalResponse { reference: worker.reference, booked: outcome == Outcome::Booked };
+                    let response = FinalResponse {
+                        reference: worker.reference,
+                        booked: outcome == Outcome::Booked,
+                    };
                     self.complete(state, Event::Finalize, response);
                 }
             }
@@ -222,13 +235,16 @@ impl Store<'_> {
                     key.maybe_sent = later_of(key.maybe_sent, own_sent);
                 }
             }
-            Outcome::FindLate | Outcome::ConfirmAbsence | Outcome::Postpone => self.end_final_check(state, worker, outcome),
+            Outcome::FindLate | Outcome::ConfirmAbsence | Outcome::Postpone => {
+                self.end_final_check(state, worker, outcome)
+            }
         }
     }
 
     /// Sets the columns of a key that was just released.
     fn released(&self, state: &mut State, own_sent: Option<i8>) {
-        let final_check = self.settings.capabilities.lookup && self.settings.mutation != Some(Mutation::NoFinalCheck);
+        let final_check = self.settings.capabilities.lookup
+            && self.settings.mutation != Some(Mutation::NoFinalCheck);
         if let Some(key) = &mut state.key {
             key.lease = None;
             key.ended_by_worker = false;
@@ -239,15 +255,19 @@ impl Store<'_> {
         }
     }
 
-    /// Stores the result of a final check (`final_check.rs`, `find_late`). The statements compare the state and the
-    /// attempt number.
+    /// Stores the result of a final check (`final_check.rs`, `find_late`). The statements compare
+    /// the state and the attempt number.
     fn end_final_check(&self, state: &mut State, worker: Worker, outcome: Outcome) {
         let Some(key) = state.key else { return };
         if !worker.has_token && self.settings.mutation != Some(Mutation::FinalCheckWithoutAttempt) {
             return;
         }
         if outcome == Outcome::FindLate {
-            self.complete(state, Event::FindLate, FinalResponse { reference: worker.reference, booked: true });
+            self.complete(
+                state,
+                Event::FindLate,
+                FinalResponse { reference: worker.reference, booked: true },
+            );
             return;
         }
         if key.expires.is_some() || !self.transition(state, Event::ConfirmAbsence) {
@@ -264,8 +284,8 @@ impl Store<'_> {
         }
     }
 
-    /// Stores the final response together with the reservation (`finalize.rs`). Every caller gets this response from
-    /// now on.
+    /// Stores the final response together with the reservation (`finalize.rs`). Every caller gets
+    /// this response from now on.
     fn complete(&self, state: &mut State, event: Event, response: FinalResponse) {
         if !self.transition(state, event) {
             return;
@@ -289,19 +309,28 @@ impl Store<'_> {
         state.final_response = Some(response);
     }
 
-    /// An operator resolves an unknown key and says what is true (`resolve.rs`). "Not booked" has to wait until no send
-    /// is under way.
+    /// An operator resolves an unknown key and says what is true (`resolve.rs`). "Not booked" has
+    /// to wait until no send is under way.
     pub fn resolve(&self, state: &mut State) -> bool {
         let Some(key) = state.key else { return false };
-        if key.lease.is_some_and(|left| left > 0) && self.settings.mutation != Some(Mutation::ResolveUnderLease) {
+        if key.lease.is_some_and(|left| left > 0)
+            && self.settings.mutation != Some(Mutation::ResolveUnderLease)
+        {
             return false;
         }
         if state.references[usize::from(key.reference)].bookings > 0 {
-            self.complete(state, Event::Finalize, FinalResponse { reference: key.reference, booked: true });
+            self.complete(
+                state,
+                Event::Finalize,
+                FinalResponse { reference: key.reference, booked: true },
+            );
             return true;
         }
         let under_way = state.under_way.iter().any(|s| s.reference == key.reference);
-        let waited_for = state.workers.iter().any(|w| w.reference == key.reference && matches!(w.stage, Stage::Sent { .. }));
+        let waited_for = state
+            .workers
+            .iter()
+            .any(|w| w.reference == key.reference && matches!(w.stage, Stage::Sent { .. }));
         if under_way || waited_for || !self.transition(state, Event::Release) {
             return false;
         }
@@ -322,7 +351,9 @@ impl Store<'_> {
         if key.expires.is_none_or(|left| left > 0) {
             return;
         }
-        if self.settings.mutation == Some(Mutation::RetentionFromClaim) && key.state != KeyState::Completed {
+        if self.settings.mutation == Some(Mutation::RetentionFromClaim)
+            && key.state != KeyState::Completed
+        {
             state.key = None;
             invalidate_tokens(state);
         } else {
@@ -330,16 +361,20 @@ impl Store<'_> {
         }
     }
 
-    /// Deletes the key of an order for another body, if it is still as that request read it (`order.rs`).
+    /// Deletes the key of an order for another body, if it is still as that request read it
+    /// (`order.rs`).
     pub fn give_way(&self, state: &mut State) {
-        if state.other_body.take() == Some(true) || self.settings.mutation == Some(Mutation::GivesWayWithoutAttempt) {
+        if state.other_body.take() == Some(true)
+            || self.settings.mutation == Some(Mutation::GivesWayWithoutAttempt)
+        {
             self.expire(state);
         }
     }
 
     fn expire(&self, state: &mut State) {
         if self.transition(state, Event::Expire) {
-            // The promises hold for as long as the key is stored. The next request begins a new life of the key.
+            // The promises hold for as long as the key is stored. The next request begins a new
+            // life of the key.
             state.life = u8::try_from(state.references.len()).unwrap_or(u8::MAX);
             state.final_response = None;
         }

@@ -26,7 +26,10 @@ fn key(state: &State) -> String {
         }
         Some(Key { state, .. }) => state.to_string(),
     };
-    format!("{name}; bookings {}", if bookings.is_empty() { String::from("0") } else { bookings.join(" + ") })
+    format!(
+        "{name}; bookings {}",
+        if bookings.is_empty() { String::from("0") } else { bookings.join(" + ") }
+    )
 }
 
 fn name(worker: &Worker) -> &'static str {
@@ -45,7 +48,9 @@ fn step(state: &State, action: Action) -> String {
     match action {
         Action::Tick => String::from("a tick passes"),
         Action::Request => match state.key {
-            Some(Key { state: KeyState::InProgress, .. }) => String::from("a request takes over the key"),
+            Some(Key { state: KeyState::InProgress, .. }) => {
+                String::from("a request takes over the key")
+            }
             _ => String::from("a request claims the key"),
         },
         Action::FindNoReservation => String::from("a request finds no reservation for its order"),
@@ -55,13 +60,18 @@ fn step(state: &State, action: Action) -> String {
         Action::Recheck => String::from("the release job rechecks the key"),
         Action::FinalCheck => String::from("the release job starts a final check"),
         Action::Resolve => String::from("an operator resolves the key"),
-        Action::Crash { worker, takes_effect: true } => by(worker, "vanishes; its send is under way"),
+        Action::Crash { worker, takes_effect: true } => {
+            by(worker, "vanishes; its send is under way")
+        }
         Action::Crash { worker, takes_effect: false } => by(worker, "vanishes"),
         Action::Renew { worker } => by(worker, "renews its lease"),
-        Action::NoticeLostLease { worker, .. } => by(worker, "finds that its lease is lost, and stops"),
+        Action::NoticeLostLease { worker, .. } => {
+            by(worker, "finds that its lease is lost, and stops")
+        }
         Action::ReadBooking { worker } => by(worker, "looks up; the booking system reads"),
         Action::LookupReturns { worker } => {
-            let found = matches!(state.workers[worker].stage, Stage::LookupRead { found: true, .. });
+            let found =
+                matches!(state.workers[worker].stage, Stage::LookupRead { found: true, .. });
             by(worker, if found { r#"gets "found""# } else { r#"gets "not found""# })
         }
         Action::LookupFails { worker, .. } => by(worker, "gets no response to its lookup"),

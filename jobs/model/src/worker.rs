@@ -1,7 +1,7 @@
 //! A worker that creates a reservation, and the final check of the release job, one step at a time.
 //!
-//! The production rules make every decision, through `crate::mutations`. The steps that carry the decisions out are
-//! written again here, after `jobs/src/engine/settle/attempt.rs` and `create.rs`.
+//! The production rules make every decision, through `crate::mutations`. The steps that carry the
+//! decisions out are written again here, after `jobs/src/engine/settle/attempt.rs` and `create.rs`.
 
 use entity::lifecycle::Origin;
 use jobs::engine::settle::policy::{Leave, Situation, Step, Trigger, backoff_ms};
@@ -19,7 +19,8 @@ pub fn backoff_ticks(recheck_count: u8) -> i16 {
 
 /// Rounds up.
 fn ticks(ms: i64) -> i16 {
-    i16::try_from(ms.div_euclid(TICK_MS) + i64::from(ms.rem_euclid(TICK_MS) > 0)).unwrap_or(i16::MAX)
+    i16::try_from(ms.div_euclid(TICK_MS) + i64::from(ms.rem_euclid(TICK_MS) > 0))
+        .unwrap_or(i16::MAX)
 }
 
 fn trigger(settings: &Settings, worker: &Worker) -> Trigger {
@@ -42,7 +43,11 @@ fn rules(settings: &Settings) -> Rules {
 
 /// Starts an attempt.
 pub fn begin(settings: &Settings, worker: Worker, origin: Origin, state: &State) -> Worker {
-    let step = rules(settings).begin(&situation(settings, &worker, state), origin, trigger(settings, &worker));
+    let step = rules(settings).begin(
+        &situation(settings, &worker, state),
+        origin,
+        trigger(settings, &worker),
+    );
     enter(settings, worker, step, state)
 }
 
@@ -53,7 +58,9 @@ fn enter(settings: &Settings, worker: Worker, step: Step, state: &State) -> Work
         Step::Send => Stage::ReadyToSend,
         Step::Release => Stage::Ending(Outcome::Release),
         Step::Stop => Stage::Ending(stop(settings, &worker, state)),
-        Step::Confirm | Step::NewReference => unreachable!("this booking system makes no holds: see holds.rs"),
+        Step::Confirm | Step::NewReference => {
+            unreachable!("this booking system makes no holds: see holds.rs")
+        }
     };
     Worker { stage, ..worker }
 }
@@ -72,9 +79,15 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
 /// Like `Attempt::stop`.
 fn stop(settings: &Settings, worker: &Worker, state: &State) -> Outcome {
     let situation = situation(settings, worker, state);
-    match situation.leave(trigger(settings, worker), worker.maybe_sent.is_some_and(|m| m.own), false) {
+    match situation.leave(
+        trigger(settings, worker),
+        worker.maybe_sent.is_some_and(|m| m.own),
+        false,
+    ) {
         Leave::MarkUnknown => {
-            let next_check = situation.next_check_in_ms(&settings.timing(), i64::from(worker.recheck_count)).map(ticks);
+            let next_check = situation
+                .next_check_in_ms(&settings.timing(), i64::from(worker.recheck_count))
+                .map(ticks);
             Outcome::MarkUnknown { next_check }
         }
         Leave::EndLease => Outcome::EndLease,
@@ -105,7 +118,9 @@ pub fn lookup_returns(settings: &Settings, worker: Worker, state: &State) -> Wor
                 Then::Send => Step::Send,
                 Then::Release => Step::Release,
                 Then::Stop => Step::Stop,
-                Then::Reject => return Worker { stage: Stage::Ending(Outcome::Rejected), ..worker },
+                Then::Reject => {
+                    return Worker { stage: Stage::Ending(Outcome::Rejected), ..worker };
+                }
             };
             return enter(settings, Worker { absent: if_not_found.certain, ..worker }, step, state);
         }
@@ -114,7 +129,10 @@ pub fn lookup_returns(settings: &Settings, worker: Worker, state: &State) -> Wor
 }
 
 pub fn lookup_fails(settings: &Settings, worker: Worker, state: &State, retries: bool) -> Worker {
-    let after_refusal = matches!(worker.stage, Stage::LookupRead { if_not_found: IfNotFound { then: Then::Reject, .. }, .. });
+    let after_refusal = matches!(
+        worker.stage,
+        Stage::LookupRead { if_not_found: IfNotFound { then: Then::Reject, .. }, .. }
+    );
     match worker.kind {
         Kind::FinalCheck => Worker { stage: Stage::Ending(Outcome::Postpone), ..worker },
         Kind::Request if after_refusal && retries => look_up_after_refusal(worker),
@@ -123,32 +141,49 @@ pub fn lookup_fails(settings: &Settings, worker: Worker, state: &State, retries:
     }
 }
 
-/// Checks the lease and whether a send is safe. What the worker knows now decides what it may conclude from the
-/// response.
+/// Checks the lease and whether a send is safe. What the worker knows now decides what it may
+/// conclude from the response.
 pub fn check_lease(settings: &Settings, worker: Worker, state: &State) -> Worker {
     let (rules, before) = (rules(settings), situation(settings, &worker, state));
     let has_lease = worker.lease_left > CONNECT || rules.sends_without_lease();
     if !has_lease || !rules.may_send(&before, worker.absent) {
         return enter(settings, worker, Step::Stop, state);
     }
-    let (believes_refusal, may_unclaim) = (rules.refusal_is_trusted(&before), rules.may_unclaim(&before));
-    Worker { absent: false, stage: Stage::LeaseChecked { age: 0, believes_refusal, may_unclaim }, ..worker }
+    let (believes_refusal, may_unclaim) =
+        (rules.refusal_is_trusted(&before), rules.may_unclaim(&before));
+    Worker {
+        absent: false,
+        stage: Stage::LeaseChecked { age: 0, believes_refusal, may_unclaim },
+        ..worker
+    }
 }
 
 pub fn send(settings: &Settings, worker: Worker) -> Worker {
-    let Stage::LeaseChecked { age, believes_refusal, may_unclaim } = worker.stage else { return worker };
-    // After a pause that is longer than assumed, the send still has one tick in which to take effect.
+    let Stage::LeaseChecked { age, believes_refusal, may_unclaim } = worker.stage else {
+        return worker;
+    };
+    // After a pause that is longer than assumed, the send still has one tick in which to take
+    // effect.
     let left = (settings.takes_effect_within - age).max(1);
     Worker { stage: Stage::Sent { left, believes_refusal, may_unclaim }, ..worker }
 }
 
 /// Like `Attempt::look_up_after_refusal`.
 fn look_up_after_refusal(worker: Worker) -> Worker {
-    Worker { stage: Stage::LookingUp { if_not_found: IfNotFound { certain: false, then: Then::Reject } }, ..worker }
+    Worker {
+        stage: Stage::LookingUp { if_not_found: IfNotFound { certain: false, then: Then::Reject } },
+        ..worker
+    }
 }
 
 /// The worker gets `reply` to its send. The send takes effect now, later or never.
-pub fn send_returns(settings: &Settings, worker: Worker, state: &mut State, reply: Reply, retries: bool) -> Worker {
+pub fn send_returns(
+    settings: &Settings,
+    worker: Worker,
+    state: &mut State,
+    reply: Reply,
+    retries: bool,
+) -> Worker {
     let Stage::Sent { left, believes_refusal, may_unclaim } = worker.stage else { return worker };
     let end = |outcome| Worker { stage: Stage::Ending(outcome), ..worker };
     let age = (settings.takes_effect_within - left).min(crate::settings::MAX_AGE);
@@ -162,12 +197,17 @@ pub fn send_returns(settings: &Settings, worker: Worker, state: &mut State, repl
             end(Outcome::Booked)
         }
         // `maybe_sent` matters only if the lookup is inconclusive.
-        Reply::Refused { .. } if believes_refusal && rules(settings).looks_up_after_refusal(settings.capabilities) => {
+        Reply::Refused { .. }
+            if believes_refusal
+                && rules(settings).looks_up_after_refusal(settings.capabilities) =>
+        {
             look_up_after_refusal(Worker { maybe_sent, ..worker })
         }
         Reply::Refused { .. } if believes_refusal => end(Outcome::Rejected),
         Reply::NoEffect if may_unclaim => end(Outcome::Unclaim),
-        Reply::Refused { .. } | Reply::NoEffect => after_inconclusive(settings, worker, state, retries),
+        Reply::Refused { .. } | Reply::NoEffect => {
+            after_inconclusive(settings, worker, state, retries)
+        }
         Reply::Unknown { takes_effect } => {
             if takes_effect {
                 booking::leave_under_way(state, worker.reference, left);
@@ -180,7 +220,8 @@ pub fn send_returns(settings: &Settings, worker: Worker, state: &mut State, repl
 pub fn tick(worker: &mut Worker) {
     worker.lease_left = (worker.lease_left - 1).max(0);
     match &mut worker.stage {
-        // The worker has already computed the age of its send for the statement that stores the outcome.
+        // The worker has already computed the age of its send for the statement that stores the
+        // outcome.
         Stage::Ending(_) => return,
         Stage::Sent { left, .. } => *left -= 1,
         Stage::LeaseChecked { age, .. } => *age = older(*age),

@@ -1,4 +1,5 @@
-//! `booking check`: tries the settings on the booking system, through any adapter. It fails if they claim more than the system does.
+//! `booking check`: tries the settings on the booking system, through any adapter. It fails if they
+//! claim more than the system does.
 
 use std::collections::BTreeSet;
 use std::fmt::Display;
@@ -10,13 +11,17 @@ use entity::timestamp::Timestamp;
 use program::StopSignal;
 use program::terminal::show;
 
-use super::{Booking, BookingSystem, Context, Created, LookupResult, NewBooking, NoEffect, Refusal, SendResult, Unknown, transcript};
+use super::{
+    Booking, BookingSystem, Context, Created, LookupResult, NewBooking, NoEffect, Refusal,
+    SendResult, Unknown, transcript,
+};
 use crate::engine::settle::SettleSettings;
 use crate::process::boot_clock::BootInstant;
 
 const HOUR_US: i64 = 3_600_000_000;
 
-/// Reads only, unless there is a request to `book`. `items` are requests to look up; without any, it looks up a bare reference. Prints its steps.
+/// Reads only, unless there is a request to `book`. `items` are requests to look up; without any,
+/// it looks up a bare reference. Prints its steps.
 /// After a signal it still cancels its bookings; a second one ends that, too.
 ///
 /// # Errors
@@ -30,20 +35,36 @@ pub(crate) async fn run(
     stop: &mut StopSignal,
 ) -> Result<(), Vec<String>> {
     let check = Check { system, settings, has_mapping };
-    let mut trials = book.map(|(details, extras)| [Trial::new(details, extras), Trial::new(details, extras)]);
+    let mut trials =
+        book.map(|(details, extras)| [Trial::new(details, extras), Trial::new(details, extras)]);
     let (mut wrong, doubts) = transcript::record(async {
         let steps = async {
             check.read(items).await?;
             let Some([first, second]) = &mut trials else { return Ok(()) };
             check.book_once(first).await?;
-            if settings.capabilities.idempotent { check.book_two_copies(second).await } else { Ok(()) }
+            if settings.capabilities.idempotent {
+                check.book_two_copies(second).await
+            } else {
+                Ok(())
+            }
         };
-        let mut wrong = Vec::from_iter(stop.unless("the booking system", steps).await.err().map(|error| error.to_string()));
+        let mut wrong = Vec::from_iter(
+            stop.unless("the booking system", steps).await.err().map(|error| error.to_string()),
+        );
         for trial in trials.iter().flatten().filter(|trial| trial.may_exist) {
-            if !matches!(stop.unless("the cancellation", async { Ok::<_, String>(check.clean_up(trial).await) }).await, Ok(true)) {
+            if !matches!(
+                stop.unless("the cancellation", async {
+                    Ok::<_, String>(check.clean_up(trial).await)
+                })
+                .await,
+                Ok(true)
+            ) {
                 let reference = system.form_of(&trial.reference);
                 let ids: String = trial.ids.iter().map(|id| format!(" (id {id})")).collect();
-                wrong.push(format!("a booking with the reference {reference}{ids} may be left; cancel it in the booking system"));
+                wrong.push(format!(
+                    "a booking with the reference {reference}{ids} may be left; cancel it in \
+                         the booking system"
+                ));
             }
         }
         wrong
@@ -131,10 +152,15 @@ impl Check<'_> {
         if !self.settings.capabilities.lookup {
             return Ok(());
         }
-        step(format_args!("Looking up an unused reference{}", details.map(|one| format!(" for {}", one.item_code)).unwrap_or_default()));
+        step(format_args!(
+            "Looking up an unused reference{}",
+            details.map(|one| format!(" for {}", one.item_code)).unwrap_or_default()
+        ));
         match self.system.look_up_with(&Context { details, ..Context::new(&new_key()) }).await {
             LookupResult::NotFound => Ok(()),
-            LookupResult::Unknown(why) => Err(format!("a lookup does not tell that an unused reference is absent: {why}")),
+            LookupResult::Unknown(why) => {
+                Err(format!("a lookup does not tell that an unused reference is absent: {why}"))
+            }
             _ => Err("a lookup finds a booking that was never made".into()),
         }
     }
@@ -160,7 +186,10 @@ impl Check<'_> {
             trial.note(&result);
             self.expect_booking(trial).await?;
             if !self.settings.capabilities.lookup && !matches!(result, SendResult::Done { .. }) {
-                return Err(format!("without a lookup, a repeated request must return its booking, but it gave {}", said(&result)));
+                return Err(format!(
+                    "without a lookup, a repeated request must return its booking, but it gave {}",
+                    said(&result)
+                ));
             }
         }
         let (booked, mut is_refused) = (trial.details.clone(), false);
@@ -168,19 +197,28 @@ impl Check<'_> {
             is_refused |= self.change(trial, member).await?;
         }
         if is_refused && self.has_mapping && trial.details == booked {
-            return Err("the system refused every change that [change] lists; check its address and its members".into());
+            return Err(
+                "the system refused every change that [change] lists; check its address and its \
+                 members"
+                    .into(),
+            );
         }
         self.cancel_twice(trial).await
     }
 
-    /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds nothing.
+    /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds
+    /// nothing.
     async fn book_two_copies(&self, trial: &mut Trial) -> Result<(), String> {
-        step(format_args!("Sending two copies at once under the reference {}", self.system.form_of(&trial.reference)));
+        step(format_args!(
+            "Sending two copies at once under the reference {}",
+            self.system.form_of(&trial.reference)
+        ));
         trial.may_exist = true;
         let copy = async || {
             let result = self.create(trial, true).await;
             let is_believed = matches!(result, SendResult::Refused(_))
-                && (!self.settings.capabilities.lookup || self.look_up(trial).await == LookupResult::NotFound);
+                && (!self.settings.capabilities.lookup
+                    || self.look_up(trial).await == LookupResult::NotFound);
             (result, is_believed)
         };
         let ((one, one_is_believed), (other, other_is_believed)) = tokio::join!(copy(), copy());
@@ -192,17 +230,30 @@ impl Check<'_> {
         }
         self.expect_booking(trial).await?;
         if one_is_believed || other_is_believed {
-            return Err("one copy counts as refused although the other booked; that response must count as undecided".into());
+            return Err(
+                "one copy counts as refused although the other booked; that response must count as \
+                 undecided".into()
+            );
         }
         Ok(())
     }
 
     async fn create(&self, trial: &Trial, used_before: bool) -> SendResult<Booking> {
         let (reference, details) = (&*trial.reference, &trial.details);
-        let new = NewBooking { reference, reservation_id: reference, details, used_before, lease_lasts: &|| true };
+        let new = NewBooking {
+            reference,
+            reservation_id: reference,
+            details,
+            used_before,
+            lease_lasts: &|| true,
+        };
         match self.system.create_with(&new, &trial.context()).await {
-            SendResult::Done { status, result: Created::Booked(result) } => SendResult::Done { status, result },
-            SendResult::Done { result: Created::Held, .. } => self.system.confirm_with(&new, &trial.context()).await,
+            SendResult::Done { status, result: Created::Booked(result) } => {
+                SendResult::Done { status, result }
+            }
+            SendResult::Done { result: Created::Held, .. } => {
+                self.system.confirm_with(&new, &trial.context()).await
+            }
             SendResult::Refused(refusal) => SendResult::Refused(refusal),
             SendResult::Spent => SendResult::Spent,
             SendResult::NoEffect(why) => SendResult::NoEffect(why),
@@ -219,16 +270,28 @@ impl Check<'_> {
         self.system.look_up_with(&Context { is_recent: false, ..trial.context() }).await
     }
 
-    /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in which the system may lag.
-    async fn look_up_until(&self, trial: &Trial, what: &str, wanted: impl Fn(&LookupResult) -> bool) -> LookupResult {
+    /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in
+    /// which the system may lag.
+    async fn look_up_until(
+        &self,
+        trial: &Trial,
+        what: &str,
+        wanted: impl Fn(&LookupResult) -> bool,
+    ) -> LookupResult {
         let (began, mut pause_ms) = (BootInstant::now(), 250);
         loop {
             let left_ms = self.settings.timing.absent_after_ms - began.elapsed_ms();
             let found = self.look_up(trial).await;
-            if wanted(&found) || left_ms <= 0 || matches!(&found, LookupResult::Unknown(why) if *why != Unknown::Undecided) {
+            if wanted(&found)
+                || left_ms <= 0
+                || matches!(&found, LookupResult::Unknown(why) if *why != Unknown::Undecided)
+            {
                 return found;
             }
-            step(format_args!("This does not show that {what}. The system may lag for {} s more; Ctrl-C gives up", (left_ms + 999) / 1000));
+            step(format_args!(
+                "This does not show that {what}. The system may lag for {} s more; Ctrl-C gives up",
+                (left_ms + 999) / 1000
+            ));
             tokio::time::sleep(Duration::from_millis(left_ms.min(pause_ms).unsigned_abs())).await;
             pause_ms *= 4;
         }
@@ -241,22 +304,36 @@ impl Check<'_> {
             let differences = |booking: &Booking| booking.shown.differences(&trial.details);
             // Only after a change can a system that lags show other values.
             let is_final = |booking: &Booking| !trial.was_found || differences(booking).is_empty();
-            let found =
-                self.look_up_until(trial, "it is booked as sent", |found| matches!(found, LookupResult::Found(one) if is_final(one))).await;
+            let found = self
+                .look_up_until(
+                    trial,
+                    "it is booked as sent",
+                    |found| matches!(found, LookupResult::Found(one) if is_final(one)),
+                )
+                .await;
             let booking = match found {
                 LookupResult::Found(booking) => booking,
                 LookupResult::NotFound => {
-                    let advice = self.of_mapping("; compare [find] with where [create] and [change] put the reference");
-                    return Err(format!("a lookup does not find the booking, so a lost response would book twice{advice}"));
+                    let advice = self.of_mapping(
+                        "; compare [find] with where [create] and [change] put the reference",
+                    );
+                    return Err(format!(
+                        "a lookup does not find the booking, so a lost response would book \
+                         twice{advice}"
+                    ));
                 }
-                LookupResult::Unknown(why) => return Err(format!("the lookup of the booking gave {why}")),
+                LookupResult::Unknown(why) => {
+                    return Err(format!("the lookup of the booking gave {why}"));
+                }
                 _ => return Err("a lookup shows the booking as not confirmed".into()),
             };
             let differences = differences(&booking).join(", ");
             trial.was_found = true;
             trial.ids.insert(booking.booking_id);
             if !differences.is_empty() {
-                return Err(format!("the booking shows other values than were sent: {differences}"));
+                return Err(format!(
+                    "the booking shows other values than were sent: {differences}"
+                ));
             }
         }
         match trial.ids.len() {
@@ -264,15 +341,21 @@ impl Check<'_> {
             1 => Ok(()),
             _ => {
                 let advice = self.of_mapping("; write `deduplicates = false`");
-                Err(format!("one reference has the bookings {:?}: the system does not deduplicate, or shows another id{advice}", trial.ids))
+                Err(format!(
+                    "one reference has the bookings {:?}: the system does not deduplicate, or \
+                     shows another id{advice}",
+                    trial.ids
+                ))
             }
         }
     }
 
-    /// The system may refuse a change. If it accepts it, the booking must show it, also after a repetition. Returns whether it refused.
+    /// The system may refuse a change. If it accepts it, the booking must show it, also after a
+    /// repetition. Returns whether it refused.
     async fn change(&self, trial: &mut Trial, member: &str) -> Result<bool, String> {
         let mut after = trial.details.clone();
-        let later = |time: Option<Timestamp>| Timestamp::from_micros(time?.micros() + 24 * HOUR_US).ok();
+        let later =
+            |time: Option<Timestamp>| Timestamp::from_micros(time?.micros() + 24 * HOUR_US).ok();
         match member {
             "note" => after.note = Some("Changed by a check of the connection".into()),
             "quantity" => after.quantity = if after.quantity > 1 { after.quantity - 1 } else { 2 },
@@ -304,7 +387,9 @@ impl Check<'_> {
         if !matches!(first, SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided)) {
             return Err(format!("the cancellation gave {}", said(&first)));
         }
-        if self.settings.capabilities.lookup && !has_ended(&self.look_up_until(trial, "it has ended", has_ended).await) {
+        if self.settings.capabilities.lookup
+            && !has_ended(&self.look_up_until(trial, "it has ended", has_ended).await)
+        {
             return Err("a lookup does not show that the booking is cancelled".into());
         }
         trial.ids.clear();
@@ -322,41 +407,57 @@ impl Check<'_> {
         let has_lookup = self.settings.capabilities.lookup;
         let mut ids: Vec<_> = trial.ids.iter().map(|id| Some(id.as_str())).collect();
         if ids.is_empty() {
-            // No response has named it, but it may exist. A lookup that has never found it proves little.
+            // No response has named it, but it may exist. A lookup that has never found it proves
+            // little.
             if has_lookup && has_ended(&self.look_up(trial).await) {
                 return trial.was_found || trial.was_declined;
             }
             ids.push(None);
         }
-        // A booking that no lookup shows any more, although nothing has cancelled it, gets no cancellation either.
+        // A booking that no lookup shows any more, although nothing has cancelled it, gets no
+        // cancellation either.
         if has_lookup && trial.was_found && self.look_up(trial).await == LookupResult::NotFound {
             return false;
         }
         let mut is_cancelled = true;
         for booking_id in ids {
-            let result = self.system.cancel_with(&Context { booking_id, ..trial.context() }, &new_key()).await;
+            let result = self
+                .system
+                .cancel_with(&Context { booking_id, ..trial.context() }, &new_key())
+                .await;
             is_cancelled &= matches!(result, SendResult::Done { .. });
         }
         if has_lookup {
-            return has_ended(&self.look_up_until(trial, "it has ended", has_ended).await) && (is_cancelled || trial.was_found);
+            return has_ended(&self.look_up_until(trial, "it has ended", has_ended).await)
+                && (is_cancelled || trial.was_found);
         }
         is_cancelled || trial.was_declined
     }
 }
 
 const fn has_ended(found: &LookupResult) -> bool {
-    matches!(found, LookupResult::NotFound | LookupResult::Refused(_) | LookupResult::HoldCancelled | LookupResult::Spent)
+    matches!(
+        found,
+        LookupResult::NotFound
+            | LookupResult::Refused(_)
+            | LookupResult::HoldCancelled
+            | LookupResult::Spent
+    )
 }
 
 fn said<T>(result: &SendResult<T>) -> String {
     match result {
         SendResult::Done { status, .. } => format!("status {status}"),
-        SendResult::Refused(refusal) => match refusal.detail.as_ref().or(refusal.reason_text.as_ref()) {
-            Some(text) => format!("a refusal: {text}"),
-            None => "a refusal".into(),
-        },
+        SendResult::Refused(refusal) => {
+            match refusal.detail.as_ref().or(refusal.reason_text.as_ref()) {
+                Some(text) => format!("a refusal: {text}"),
+                None => "a refusal".into(),
+            }
+        }
         SendResult::Spent => "an expired hold".into(),
-        SendResult::NoEffect(NoEffect::NoConnection) => "no connection, or no answer to the lookup before it".into(),
+        SendResult::NoEffect(NoEffect::NoConnection) => {
+            "no connection, or no answer to the lookup before it".into()
+        }
         SendResult::NoEffect(NoEffect::Misconfigured { .. }) => "\"misconfigured\"".into(),
         SendResult::NoEffect(NoEffect::Busy { .. }) => "\"busy\"".into(),
         SendResult::Unknown(why) => format!("an unknown outcome ({why})"),

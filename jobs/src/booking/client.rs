@@ -1,4 +1,5 @@
-//! The HTTP client that all adapters share. It limits time and size, decodes responses, and tells "not sent" from "nobody knows".
+//! The HTTP client that all adapters share. It limits time and size, decodes responses, and tells
+//! "not sent" from "nobody knows".
 
 use std::error::Error as _;
 use std::time::{Duration, SystemTime};
@@ -8,14 +9,16 @@ use reqwest::header::{self, HeaderMap};
 use reqwest::{Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
-use crate::booking::{NoEffect, SendResult, Unknown, content_coding, proxy, transcript, unreadable};
+use crate::booking::{
+    NoEffect, SendResult, Unknown, content_coding, proxy, transcript, unreadable,
+};
 use crate::gate;
 use crate::process::telemetry::{self, TRACE};
 
 /// A longer response is unreadable, both before and after decoding.
 const RESPONSE_LIMIT_BYTES: usize = 1 << 20;
-/// The other side may close an older idle connection at any moment, and the network may forget it. A request sent just then would be inconclusive
-/// without need.
+/// The other side may close an older idle connection at any moment, and the network may forget it.
+/// A request sent just then would be inconclusive without need.
 const POOL_IDLE: Duration = Duration::from_secs(5);
 
 #[derive(Debug, Clone)]
@@ -28,12 +31,14 @@ pub struct HttpSettings {
     pub timeout: Duration,
     /// For the connection, including TLS.
     pub connect_timeout: Duration,
-    /// Whether to reuse connections. A request may fail because the booking system has just closed its connection. Without deduplication and
-    /// lookup nobody could tell whether it had an effect, so there each call opens a new connection.
+    /// Whether to reuse connections. A request may fail because the booking system has just closed
+    /// its connection. Without deduplication and lookup nobody could tell whether it had an effect,
+    /// so there each call opens a new connection.
     pub keep_connections: bool,
 }
 
-/// The client. It follows no redirect, which could book at a second host, and uses no proxy but `BOOKING_PROXY`.
+/// The client. It follows no redirect, which could book at a second host, and uses no proxy but
+/// `BOOKING_PROXY`.
 #[derive(Debug, Clone)]
 pub(super) struct Client {
     client: reqwest::Client,
@@ -57,7 +62,10 @@ impl Client {
     /// [`SetUpError`].
     pub(super) fn new(settings: &HttpSettings) -> Result<Self, SetUpError> {
         let mut base = settings.url.clone();
-        if !matches!(base.scheme(), "http" | "https") || base.host_str().is_none() || base.path_segments_mut().is_err() {
+        if !matches!(base.scheme(), "http" | "https")
+            || base.host_str().is_none()
+            || base.path_segments_mut().is_err()
+        {
             return Err(SetUpError::Address);
         }
         base.set_query(None);
@@ -66,18 +74,22 @@ impl Client {
             .map_err(|_| SetUpError::Address)?
             .connect_timeout(settings.connect_timeout)
             .pool_max_idle_per_host(if settings.keep_connections { usize::MAX } else { 0 });
-        let client = builder.build().map_err(|error| SetUpError::Tls(error.source().unwrap_or(&error).to_string()))?;
+        let client = builder
+            .build()
+            .map_err(|error| SetUpError::Tls(error.source().unwrap_or(&error).to_string()))?;
         Ok(Self { client, base, token: settings.token.clone() })
     }
 
-    /// A request to the address below the base that these `segments` name. `trace` is a UUID: without a current trace, all requests with the same one
-    /// form one.
+    /// A request to the address below the base that these `segments` name. `trace` is a UUID:
+    /// without a current trace, all requests with the same one form one.
     pub(super) fn request(&self, method: Method, segments: &[&str], trace: &str) -> RequestBuilder {
         let mut url = self.base.clone();
         if let Ok(mut path) = url.path_segments_mut() {
             path.pop_if_empty().extend(segments);
         }
-        let own_trace = || format!("00-{}-{:016x}-01", trace.replace('-', ""), rand::random_range(1..=u64::MAX));
+        let own_trace = || {
+            format!("00-{}-{:016x}-01", trace.replace('-', ""), rand::random_range(1..=u64::MAX))
+        };
         let request = self
             .client
             .request(method, url)
@@ -90,10 +102,21 @@ impl Client {
         }
     }
 
-    /// Sends a request that belongs to a key. It has a crash point before it is sent and one after it is answered.
-    pub(super) async fn exchange(&self, name: &str, request: RequestBuilder) -> Result<Reply, Failed> {
+    /// Sends a request that belongs to a key. It has a crash point before it is sent and one after
+    /// it is answered.
+    pub(super) async fn exchange(
+        &self,
+        name: &str,
+        request: RequestBuilder,
+    ) -> Result<Reply, Failed> {
         crash_point::reach(name, Moment::Before);
-        let span = tracing::debug_span!(target: TRACE, "call", otel.name = name, otel.kind = "client", status = tracing::field::Empty);
+        let span = tracing::debug_span!(
+            target: TRACE,
+            "call",
+            otel.name = name,
+            otel.kind = "client",
+            status = tracing::field::Empty
+        );
         let reply = self.send(request, RESPONSE_LIMIT_BYTES).instrument(span.clone()).await;
         if let Ok(reply) = &reply {
             span.record("status", reply.status);
@@ -103,7 +126,11 @@ impl Client {
     }
 
     /// Sends any request. A response of more than `limit_bytes` is unreadable.
-    pub(super) async fn send(&self, request: RequestBuilder, limit_bytes: usize) -> Result<Reply, Failed> {
+    pub(super) async fn send(
+        &self,
+        request: RequestBuilder,
+        limit_bytes: usize,
+    ) -> Result<Reply, Failed> {
         let described = transcript::describe(&request);
         let reply = Self::send_and_read(request, limit_bytes).await;
         if let Some(request) = described {
@@ -116,14 +143,17 @@ impl Client {
         unreadable::forget();
         gate::note_request();
         let response = request.send().await.map_err(|e| failure(&e))?;
-        let (status, retry_after_s, json) = (response.status(), retry_after_s(response.headers()), is_json(response.headers()));
+        let (status, retry_after_s, json) =
+            (response.status(), retry_after_s(response.headers()), is_json(response.headers()));
         if status == 429 {
             gate::note_busy(retry_after_s);
         }
         let headers = response.headers().clone();
         let body = read_limited(response, limit_bytes).await.map_err(Failed::Unknown)?;
-        let mut body = content_coding::decode(&headers, body, limit_bytes).map_err(Failed::Unknown)?;
-        // Some systems begin their JSON with a byte order mark. RFC 8259, section 8.1, lets us ignore it, but serde_json does not.
+        let mut body =
+            content_coding::decode(&headers, body, limit_bytes).map_err(Failed::Unknown)?;
+        // Some systems begin their JSON with a byte order mark. RFC 8259, section 8.1, lets us
+        // ignore it, but serde_json does not.
         if body.starts_with("\u{feff}".as_bytes()) {
             body.drain(.."\u{feff}".len());
         }
@@ -133,7 +163,11 @@ impl Client {
 }
 
 /// What all our clients have in common.
-pub(crate) fn builder(url: &Url, timeout: Duration, proxy: Option<&Url>) -> reqwest::Result<reqwest::ClientBuilder> {
+pub(crate) fn builder(
+    url: &Url,
+    timeout: Duration,
+    proxy: Option<&Url>,
+) -> reqwest::Result<reqwest::ClientBuilder> {
     // Fails if it is installed already, which is fine.
     let _ = rustls::crypto::ring::default_provider().install_default();
     let mut builder = reqwest::Client::builder()
@@ -150,7 +184,8 @@ pub(crate) fn builder(url: &Url, timeout: Duration, proxy: Option<&Url>) -> reqw
     Ok(if is_plain { builder.tls_certs_only([]) } else { builder })
 }
 
-/// Sends a request to a webhook, with the same crash points as a call to the booking system. Nobody needs the body of the response.
+/// Sends a request to a webhook, with the same crash points as a call to the booking system. Nobody
+/// needs the body of the response.
 pub(crate) async fn call_webhook(request: RequestBuilder) -> reqwest::Result<Response> {
     crash_point::reach("call webhook", Moment::Before);
     let response = request.send().await;
@@ -196,13 +231,15 @@ pub(super) struct Reply {
 }
 
 impl Reply {
-    /// A 409 with `Retry-After` is no refusal: it says that an earlier copy of the request is still running, and may yet book.
+    /// A 409 with `Retry-After` is no refusal: it says that an earlier copy of the request is still
+    /// running, and may yet book.
     pub(super) fn asks_to_come_again(&self) -> bool {
         self.headers.contains_key(header::RETRY_AFTER)
     }
 }
 
-/// Classifies an error of the HTTP client. Only an error before the connection was made proves that nothing was sent.
+/// Classifies an error of the HTTP client. Only an error before the connection was made proves that
+/// nothing was sent.
 fn failure(error: &reqwest::Error) -> Failed {
     if error.is_connect() || error.is_builder() {
         Failed::NotSent
@@ -214,21 +251,27 @@ fn failure(error: &reqwest::Error) -> Failed {
 }
 
 fn is_json(headers: &HeaderMap) -> bool {
-    let media_type = headers.get(header::CONTENT_TYPE).and_then(|v| v.to_str().ok()).unwrap_or_default();
+    let media_type =
+        headers.get(header::CONTENT_TYPE).and_then(|v| v.to_str().ok()).unwrap_or_default();
     let essence = media_type.split(';').next().unwrap_or_default().trim().to_ascii_lowercase();
-    essence == "application/json" || (essence.starts_with("application/") && essence.ends_with("+json"))
+    essence == "application/json"
+        || (essence.starts_with("application/") && essence.ends_with("+json"))
 }
 
 /// `Retry-After` in seconds, from 1 to one day; 1 if the header is missing.
 pub(crate) fn retry_after_s(headers: &HeaderMap) -> u64 {
-    let value = headers.get(header::RETRY_AFTER).and_then(|v| v.to_str().ok()).unwrap_or_default().trim();
+    let value =
+        headers.get(header::RETRY_AFTER).and_then(|v| v.to_str().ok()).unwrap_or_default().trim();
     let digits = !value.is_empty() && value.bytes().all(|b| b.is_ascii_digit());
     let seconds = if digits {
         Some(value.parse().unwrap_or(u64::MAX))
     } else {
         let date = headers.get(header::DATE).and_then(|v| v.to_str().ok()).and_then(http_date);
-        // Their clock may differ from ours, so compare with their `Date` (RFC 9110, section 10.2.3).
-        http_date(value).map(|until| until.duration_since(date.unwrap_or_else(wall_clock)).map_or(0, |left| left.as_secs()))
+        // Their clock may differ from ours, so compare with their `Date` (RFC 9110, section
+        // 10.2.3).
+        http_date(value).map(|until| {
+            until.duration_since(date.unwrap_or_else(wall_clock)).map_or(0, |left| left.as_secs())
+        })
     };
     seconds.unwrap_or(1).clamp(1, 86_400)
 }
@@ -248,7 +291,9 @@ async fn read_limited(mut response: Response, limit_bytes: usize) -> Result<Vec<
     loop {
         match response.chunk().await {
             Ok(None) => return Ok(body),
-            Ok(Some(chunk)) if body.len() + chunk.len() > limit_bytes => return Err(unreadable::because("the body is too long")),
+            Ok(Some(chunk)) if body.len() + chunk.len() > limit_bytes => {
+                return Err(unreadable::because("the body is too long"));
+            }
             Ok(Some(chunk)) => body.extend_from_slice(&chunk),
             Err(error) if error.is_timeout() => return Err(Unknown::TimedOut),
             Err(_) => return Err(Unknown::Disconnected),
@@ -264,8 +309,12 @@ mod tests {
 
     #[test]
     fn json_has_many_media_types() {
-        let is_json = |text: &str| is_json(&HeaderMap::from_iter([(header::CONTENT_TYPE, text.parse().unwrap())]));
-        for text in ["application/json", "Application/JSON; charset=utf-8", "application/problem+json"] {
+        let is_json = |text: &str| {
+            is_json(&HeaderMap::from_iter([(header::CONTENT_TYPE, text.parse().unwrap())]))
+        };
+        for text in
+            ["application/json", "Application/JSON; charset=utf-8", "application/problem+json"]
+        {
             assert!(is_json(text), "{text}");
         }
         for text in ["", "text/html", "application/xml", "image/x+json"] {
@@ -292,7 +341,9 @@ mod tests {
         first.unwrap();
         tokio::time::sleep(POOL_IDLE + Duration::from_millis(500)).await;
         // On the old connection nobody answers.
-        let (second, ()) = tokio::join!(client.get(url).send(), async { answer(&mut listener.accept().await.unwrap().0).await });
+        let (second, ()) = tokio::join!(client.get(url).send(), async {
+            answer(&mut listener.accept().await.unwrap().0).await
+        });
         second.unwrap();
         drop(stream);
     }
@@ -303,13 +354,24 @@ mod tests {
         let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
         let url = format!("http://{}", listener.local_addr().unwrap()).parse().unwrap();
         let (timeout, connect_timeout) = (Duration::from_secs(30), Duration::from_secs(30));
-        let client = Client::new(&HttpSettings { url, token: None, timeout, connect_timeout, keep_connections: false }).unwrap();
-        let (reply, ()) = tokio::join!(client.send(client.request(Method::GET, &["bookings"], "trace"), 10), async {
-            let (mut stream, _) = listener.accept().await.unwrap();
-            assert!(stream.read(&mut [0; 1024]).await.unwrap() > 0);
-            let response = "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nContent-Length: 5\r\n\r\n\u{feff}{}";
-            stream.write_all(response.as_bytes()).await.unwrap();
-        });
+        let client = Client::new(&HttpSettings {
+            url,
+            token: None,
+            timeout,
+            connect_timeout,
+            keep_connections: false,
+        })
+        .unwrap();
+        let (reply, ()) = tokio::join!(
+            client.send(client.request(Method::GET, &["bookings"], "trace"), 10),
+            async {
+                let (mut stream, _) = listener.accept().await.unwrap();
+                assert!(stream.read(&mut [0; 1024]).await.unwrap() > 0);
+                let response = "HTTP/1.1 200 OK\r\nContent-Type: \
+                     application/json\r\nContent-Length: 5\r\n\r\n\u{feff}{}";
+                stream.write_all(response.as_bytes()).await.unwrap();
+            }
+        );
         let reply = reply.unwrap();
         assert_eq!((reply.json, &*reply.body), (true, &b"{}"[..]));
     }
@@ -325,18 +387,34 @@ mod tests {
     #[test]
     fn retry_after_is_read_in_seconds_or_as_a_date_by_either_clock() {
         let read = |headers: &[(header::HeaderName, String)]| {
-            retry_after_s(&headers.iter().map(|(name, value)| (name.clone(), value.parse().unwrap())).collect())
+            retry_after_s(
+                &headers
+                    .iter()
+                    .map(|(name, value)| (name.clone(), value.parse().unwrap()))
+                    .collect(),
+            )
         };
         let after = |value: &str| vec![(header::RETRY_AFTER, value.to_owned())];
-        let at = |s: i64| wall_clock() - Duration::from_secs(3600) + Duration::from_secs(u64::try_from(3600 + s).unwrap());
+        let at = |s: i64| {
+            wall_clock() - Duration::from_secs(3600)
+                + Duration::from_secs(u64::try_from(3600 + s).unwrap())
+        };
         let in_seconds = |s: i64| httpdate::fmt_http_date(at(s));
-        for (value, seconds) in [("7", 7), ("0", 1), ("soon", 1), ("-5", 1), ("+5", 1), ("99999999999999999999999999999", 86_400)] {
+        for (value, seconds) in [
+            ("7", 7),
+            ("0", 1),
+            ("soon", 1),
+            ("-5", 1),
+            ("+5", 1),
+            ("99999999999999999999999999999", 86_400),
+        ] {
             assert_eq!(read(&after(value)), seconds, "{value}");
         }
         assert_eq!(read(&[]), 1);
         assert!((15..=20).contains(&read(&after(&in_seconds(20)))), "by our clock");
         assert_eq!(read(&after(&in_seconds(-20))), 1);
-        let theirs = |s: i64| [after(&in_seconds(s)), vec![(header::DATE, in_seconds(3600))]].concat();
+        let theirs =
+            |s: i64| [after(&in_seconds(s)), vec![(header::DATE, in_seconds(3600))]].concat();
         assert!((19..=21).contains(&read(&theirs(3620))), "by their clock, which is an hour ahead");
     }
 }

@@ -14,11 +14,12 @@ const NAME_LIMIT: usize = 40;
 /// `Accept-Encoding` of our requests.
 pub(super) const ACCEPTED: &str = "gzip, deflate, br, zstd";
 
-/// Returns the decoded body. Decoding stops at the first byte beyond `limit`, so a body that decodes to gigabytes costs no memory.
+/// Returns the decoded body. Decoding stops at the first byte beyond `limit`, so a body that
+/// decodes to gigabytes costs no memory.
 ///
 /// # Errors
-/// [`Unknown::ContentCoding`] for a coding that is not in [`ACCEPTED`]. [`Unknown::Unreadable`] for a damaged body, or one that decodes to more
-/// than `limit` bytes.
+/// [`Unknown::ContentCoding`] for a coding that is not in [`ACCEPTED`]. [`Unknown::Unreadable`] for
+/// a damaged body, or one that decodes to more than `limit` bytes.
 pub(super) fn decode(headers: &HeaderMap, body: Vec<u8>, limit: usize) -> Result<Vec<u8>, Unknown> {
     let codings = codings(headers);
     if codings.is_empty() {
@@ -44,8 +45,12 @@ pub(super) fn decode(headers: &HeaderMap, body: Vec<u8>, limit: usize) -> Result
 
 /// The codings in the order in which they were applied. Several header lines form one list.
 fn codings(headers: &HeaderMap) -> Vec<String> {
-    let lines = headers.get_all(header::CONTENT_ENCODING).iter().map(|line| String::from_utf8_lossy(line.as_bytes()).to_ascii_lowercase());
-    let names = lines.flat_map(|line| line.split(',').map(|name| name.trim().to_owned()).collect::<Vec<_>>());
+    let lines = headers
+        .get_all(header::CONTENT_ENCODING)
+        .iter()
+        .map(|line| String::from_utf8_lossy(line.as_bytes()).to_ascii_lowercase());
+    let names = lines
+        .flat_map(|line| line.split(',').map(|name| name.trim().to_owned()).collect::<Vec<_>>());
     names.filter(|name| !name.is_empty() && name != "identity").collect()
 }
 
@@ -59,15 +64,21 @@ fn decoder(coding: &str, coded: Box<dyn BufRead>) -> Result<Box<dyn BufRead>, Un
             decoder.window_log_max(ZSTD_WINDOW_LOG).map_err(|_| Unknown::Unreadable)?;
             buffered(decoder)
         }
-        unknown => return Err(Unknown::ContentCoding(unknown.escape_default().take(NAME_LIMIT).collect())),
+        unknown => {
+            return Err(Unknown::ContentCoding(
+                unknown.escape_default().take(NAME_LIMIT).collect(),
+            ));
+        }
     })
 }
 
-/// `deflate` is the zlib format, but some send the bare stream (RFC 9110, section 8.4.1.2). Only zlib begins with a method of 8 and a
-/// check value.
+/// `deflate` is the zlib format, but some send the bare stream (RFC 9110, section 8.4.1.2). Only
+/// zlib begins with a method of 8 and a check value.
 fn inflate(mut coded: Box<dyn BufRead>) -> io::Result<Box<dyn BufRead>> {
     let zlib = match *coded.fill_buf()? {
-        [method, flags, ..] => method & 0x0f == 8 && u16::from_be_bytes([method, flags]).is_multiple_of(31),
+        [method, flags, ..] => {
+            method & 0x0f == 8 && u16::from_be_bytes([method, flags]).is_multiple_of(31)
+        }
         _ => true,
     };
     Ok(match zlib {
@@ -106,7 +117,8 @@ mod tests {
     }
 
     fn deflate(body: &[u8]) -> Vec<u8> {
-        let mut encoder = flate2::write::DeflateEncoder::new(Vec::new(), flate2::Compression::fast());
+        let mut encoder =
+            flate2::write::DeflateEncoder::new(Vec::new(), flate2::Compression::fast());
         encoder.write_all(body).unwrap();
         encoder.finish().unwrap()
     }
@@ -136,7 +148,10 @@ mod tests {
             assert_eq!(decode(&headers(lines), coded, LIMIT), Ok(body.clone()), "{lines:?}");
         }
         // Brotli keeps two bytes as they are.
-        assert_eq!(decode(&headers(&["br"]), vec![0x8b, 0x00, 0x80, b'{', b'}', 0x03], LIMIT), Ok(b"{}".to_vec()));
+        assert_eq!(
+            decode(&headers(&["br"]), vec![0x8b, 0x00, 0x80, b'{', b'}', 0x03], LIMIT),
+            Ok(b"{}".to_vec())
+        );
         for coding in ["gzip", "deflate", "br", "zstd"] {
             assert_eq!(decode(&headers(&[coding]), Vec::new(), LIMIT), Ok(Vec::new()), "{coding}");
         }
@@ -151,19 +166,37 @@ mod tests {
         assert_eq!(name("dcb"), "dcb");
         assert_eq!(name("gzip, compress"), "compress");
         assert_eq!(name(&"x".repeat(500)).len(), NAME_LIMIT);
-        for (line, body) in [("gzip", b"{}".to_vec()), ("br", vec![0xff; 9]), ("zstd", b"{}".to_vec()), ("deflate", vec![0xff; 9])] {
+        for (line, body) in [
+            ("gzip", b"{}".to_vec()),
+            ("br", vec![0xff; 9]),
+            ("zstd", b"{}".to_vec()),
+            ("deflate", vec![0xff; 9]),
+        ] {
             assert_eq!(decode(&headers(&[line]), body, LIMIT), Err(Unknown::Unreadable), "{line}");
         }
         let whole = gzip(&[b'x'; 4096]);
-        assert_eq!(decode(&headers(&["gzip"]), whole[..whole.len() - 9].to_vec(), LIMIT), Err(Unknown::Unreadable));
+        assert_eq!(
+            decode(&headers(&["gzip"]), whole[..whole.len() - 9].to_vec(), LIMIT),
+            Err(Unknown::Unreadable)
+        );
     }
 
     #[test]
     fn the_limit_counts_decoded_bytes() {
         let (fits, too_large) = (vec![0; LIMIT], vec![0; LIMIT + 1]);
-        for (line, code) in [("gzip", gzip as fn(&[u8]) -> Vec<u8>), ("deflate", zlib), ("zstd", zstd)] {
-            assert_eq!(decode(&headers(&[line]), code(&fits), LIMIT).map(|body| body.len()), Ok(LIMIT), "{line}");
-            assert_eq!(decode(&headers(&[line]), code(&too_large), LIMIT), Err(Unknown::Unreadable), "{line}");
+        for (line, code) in
+            [("gzip", gzip as fn(&[u8]) -> Vec<u8>), ("deflate", zlib), ("zstd", zstd)]
+        {
+            assert_eq!(
+                decode(&headers(&[line]), code(&fits), LIMIT).map(|body| body.len()),
+                Ok(LIMIT),
+                "{line}"
+            );
+            assert_eq!(
+                decode(&headers(&[line]), code(&too_large), LIMIT),
+                Err(Unknown::Unreadable),
+                "{line}"
+            );
         }
     }
 }

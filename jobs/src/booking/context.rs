@@ -11,7 +11,8 @@ use super::LeaseLasts;
 pub struct Context<'a> {
     /// As [`super::NewBooking::reference`].
     pub reference: &'a str,
-    /// These values were booked or asked for, before any change that is under way. `None`: an operator asks about a reference that we do not know.
+    /// These values were booked or asked for, before any change that is under way. `None`: an
+    /// operator asks about a reference that we do not know.
     pub details: Option<&'a Details>,
     /// All values after the change that is under way. The booking may show either.
     pub changed_to: Option<&'a Details>,
@@ -19,7 +20,8 @@ pub struct Context<'a> {
     pub extras: &'a Extras,
     /// `None` until the booking is confirmed.
     pub booking_id: Option<&'a str>,
-    /// The reservation was made or changed less than `BOOKING_TIMEOUT` + `ABSENT_AFTER` ago, so a search may not show its booking yet.
+    /// The reservation was made or changed less than `BOOKING_TIMEOUT` + `ABSENT_AFTER` ago, so a
+    /// search may not show its booking yet.
     pub is_recent: bool,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
@@ -30,16 +32,33 @@ impl<'a> Context<'a> {
     #[must_use]
     pub fn new(reference: &'a str) -> Self {
         static NO_EXTRAS: Extras = Extras::NONE;
-        Self { reference, details: None, changed_to: None, extras: &NO_EXTRAS, booking_id: None, is_recent: false, lease_lasts: &|| true }
+        Self {
+            reference,
+            details: None,
+            changed_to: None,
+            extras: &NO_EXTRAS,
+            booking_id: None,
+            is_recent: false,
+            lease_lasts: &|| true,
+        }
     }
 
-    /// `request` is what a key asks for: a new booking, or a change of the `reservation`. See also [`Context::or_extras`].
+    /// `request` is what a key asks for: a new booking, or a change of the `reservation`. See also
+    /// [`Context::or_extras`].
     #[must_use]
-    pub fn of(reference: &'a str, request: Option<&'a Details>, reservation: Option<&'a Reservation>) -> Self {
+    pub fn of(
+        reference: &'a str,
+        request: Option<&'a Details>,
+        reservation: Option<&'a Reservation>,
+    ) -> Self {
         match reservation {
-            Some(Reservation { details, extras, booking_id, .. }) => {
-                Self { details: Some(details), changed_to: request, extras, booking_id: Some(booking_id), ..Self::new(reference) }
-            }
+            Some(Reservation { details, extras, booking_id, .. }) => Self {
+                details: Some(details),
+                changed_to: request,
+                extras,
+                booking_id: Some(booking_id),
+                ..Self::new(reference)
+            },
             None => Self { details: request, ..Self::new(reference) },
         }
     }
@@ -51,10 +70,18 @@ impl<'a> Context<'a> {
     }
 }
 
-/// A request for a lookup that only tests the connection. It has a period, because some systems search by it.
+/// A request for a lookup that only tests the connection. It has a period, because some systems
+/// search by it.
 pub(crate) fn sample(item_code: &str) -> Option<Details> {
     let (starts_at, ends_at) = ("2040-01-02T10:00:00Z", "2040-01-02T11:00:00Z");
-    let request =
-        serde_json::json!({"item_code": item_code, "quantity": 1, "reserved_by": "-", "starts_at": starts_at, "ends_at": ends_at});
+    let request = serde_json::json!(
+        {
+            "item_code": item_code,
+            "quantity": 1,
+            "reserved_by": "-",
+            "starts_at": starts_at,
+            "ends_at": ends_at
+        }
+    );
     serde_json::from_value(request).ok()
 }

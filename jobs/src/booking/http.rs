@@ -1,4 +1,5 @@
-//! Our own protocol (contract, section 5). Every failure and every status becomes exactly one class.
+//! Our own protocol (contract, section 5). Every failure and every status becomes exactly one
+//! class.
 
 use async_trait::async_trait;
 use entity::extras::Extras;
@@ -11,8 +12,8 @@ use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::unreadable::because;
 use crate::booking::{
-    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Standing,
-    Unknown, is_booking_id,
+    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect,
+    Reason, Refusal, SendResult, Standing, Unknown, is_booking_id,
 };
 
 #[derive(Debug, Clone)]
@@ -54,7 +55,10 @@ impl HttpBookingSystem {
     }
 
     async fn get(&self, reference: &str) -> Result<Reply, Unknown> {
-        Ok(self.0.exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference)).await?)
+        Ok(self
+            .0
+            .exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference))
+            .await?)
     }
 }
 
@@ -65,35 +69,65 @@ impl BookingSystem for HttpBookingSystem {
     }
 
     /// The reference is also the idempotency key of the request.
-    async fn create_with(&self, new: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Created> {
-        let request = self.request(Method::POST, &["bookings"], new.reference).json(&body(new.reference, new.details, context.extras));
+    async fn create_with(
+        &self,
+        new: &NewBooking<'_>,
+        context: &Context<'_>,
+    ) -> SendResult<Created> {
+        let request = self.request(Method::POST, &["bookings"], new.reference).json(&body(
+            new.reference,
+            new.details,
+            context.extras,
+        ));
         match self.0.exchange("book", request).await {
             Err(failed) => failed.into(),
-            Ok(Reply { status: status @ (200 | 201), body, .. }) => match booking(&body, new.reference, false) {
-                Ok(_) if has_ended(&body) => SendResult::Refused(Refusal::with_status(status)),
-                Ok(booking) => SendResult::Done { status, result: Created::Booked(booking) },
-                Err(why) => SendResult::Unknown(why),
-            },
-            Ok(reply @ Reply { status: 404 | 405, .. }) => SendResult::NoEffect(NoEffect::Misconfigured { status: reply.status }),
+            Ok(Reply { status: status @ (200 | 201), body, .. }) => {
+                match booking(&body, new.reference, false) {
+                    Ok(_) if has_ended(&body) => SendResult::Refused(Refusal::with_status(status)),
+                    Ok(booking) => SendResult::Done { status, result: Created::Booked(booking) },
+                    Err(why) => SendResult::Unknown(why),
+                }
+            }
+            Ok(reply @ Reply { status: 404 | 405, .. }) => {
+                SendResult::NoEffect(NoEffect::Misconfigured { status: reply.status })
+            }
             Ok(reply) => class(&reply),
         }
     }
 
-    async fn change(&self, reference: &str, key: &str, details: &Details, _: LeaseLasts<'_>) -> SendResult {
+    async fn change(
+        &self,
+        reference: &str,
+        key: &str,
+        details: &Details,
+        _: LeaseLasts<'_>,
+    ) -> SendResult {
         self.change_with(&Context::new(reference), key, details).await
     }
 
     async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
         let (reference, before) = (context.reference, context.details.unwrap_or(details));
-        let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(reference, details, context.extras));
+        let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(
+            reference,
+            details,
+            context.extras,
+        ));
         match self.0.exchange("change", request).await {
             Err(failed) => failed.into(),
             Ok(reply @ Reply { status: 200 | 204, .. }) => match done(&reply, reference) {
-                SendResult::Done { status, .. } if has_ended(&reply.body) => SendResult::Refused(Refusal::with_status(status)),
-                SendResult::Done { .. } if Shown::read(&reply.body).contradicts(before, details) => SendResult::Unknown(Unknown::NotShown),
+                SendResult::Done { status, .. } if has_ended(&reply.body) => {
+                    SendResult::Refused(Refusal::with_status(status))
+                }
+                SendResult::Done { .. }
+                    if Shown::read(&reply.body).contradicts(before, details) =>
+                {
+                    SendResult::Unknown(Unknown::NotShown)
+                }
                 result => result,
             },
-            Ok(reply @ Reply { status: 404, json: true, .. }) => SendResult::Refused(refusal(&reply)),
+            Ok(reply @ Reply { status: 404, json: true, .. }) => {
+                SendResult::Refused(refusal(&reply))
+            }
             // A gateway's error page says nothing about the booking.
             Ok(Reply { status: 410, json: false, .. }) => SendResult::Unknown(Unknown::Status(410)),
             Ok(reply) => class(&reply),
@@ -102,10 +136,16 @@ impl BookingSystem for HttpBookingSystem {
 
     /// A booking that does not exist counts as cancelled.
     async fn cancel(&self, reference: &str, key: &str) -> SendResult {
-        match self.0.exchange("cancel", self.request(Method::DELETE, &["bookings", reference], key)).await {
+        match self
+            .0
+            .exchange("cancel", self.request(Method::DELETE, &["bookings", reference], key))
+            .await
+        {
             Err(failed) => failed.into(),
             Ok(reply @ Reply { status: 200 | 204, .. }) => done(&reply, reference),
-            Ok(Reply { status: status @ (404 | 410), json: true, .. }) => SendResult::Done { status, result: () },
+            Ok(Reply { status: status @ (404 | 410), json: true, .. }) => {
+                SendResult::Done { status, result: () }
+            }
             // A gateway's error page says nothing about the booking.
             Ok(Reply { status: 410, .. }) => SendResult::Unknown(Unknown::Status(410)),
             Ok(reply) => class(&reply),
@@ -113,15 +153,19 @@ impl BookingSystem for HttpBookingSystem {
     }
 
     async fn look_up(&self, reference: &str) -> LookupResult {
-        self.get(reference).await.map_or_else(LookupResult::Unknown, |reply| found(&reply, reference))
+        self.get(reference)
+            .await
+            .map_or_else(LookupResult::Unknown, |reply| found(&reply, reference))
     }
 
     async fn standing(&self, context: &Context<'_>) -> Standing {
         match self.get(context.reference).await {
-            Ok(Reply { status: 200 | 404, body, .. }) if has_ended(&body) => match booking(&body, context.reference, true) {
-                Ok(booking) => Standing::Ended { booking_id: booking.booking_id },
-                Err(why) => Standing::Unknown(why),
-            },
+            Ok(Reply { status: 200 | 404, body, .. }) if has_ended(&body) => {
+                match booking(&body, context.reference, true) {
+                    Ok(booking) => Standing::Ended { booking_id: booking.booking_id },
+                    Err(why) => Standing::Unknown(why),
+                }
+            }
             Ok(reply) => found(&reply, context.reference).into(),
             Err(why) => Standing::Unknown(why),
         }
@@ -147,17 +191,21 @@ fn found(reply: &Reply, reference: &str) -> LookupResult {
     }
 }
 
-/// Whether the optional `status` of a booking says that it no longer stands. Other words say nothing: a system may have had such a member all along.
+/// Whether the optional `status` of a booking says that it no longer stands. Other words say
+/// nothing: a system may have had such a member all along.
 fn has_ended(body: &[u8]) -> bool {
     #[derive(Deserialize)]
     struct State {
         status: String,
     }
-    let is_end = |status: &str| ["cancelled", "canceled", "expired"].iter().any(|end| status.eq_ignore_ascii_case(end));
+    let is_end = |status: &str| {
+        ["cancelled", "canceled", "expired"].iter().any(|end| status.eq_ignore_ascii_case(end))
+    };
     serde_json::from_slice(body).is_ok_and(|State { status }| is_end(&status))
 }
 
-/// A change or cancellation with a successful status. 200 comes with the booking: a gateway may answer 200 with a page of its own.
+/// A change or cancellation with a successful status. 200 comes with the booking: a gateway may
+/// answer 200 with a page of its own.
 fn done(reply: &Reply, reference: &str) -> SendResult {
     match booking(&reply.body, reference, true) {
         Err(why) if reply.status != 204 => SendResult::Unknown(why),
@@ -168,9 +216,13 @@ fn done(reply: &Reply, reference: &str) -> SendResult {
 /// Classifies a status that means the same for all methods.
 fn class<T>(reply: &Reply) -> SendResult<T> {
     match reply.status {
-        409 if reply.asks_to_come_again() && !has_code_of_refusal(reply) => SendResult::Unknown(Unknown::Status(409)),
+        409 if reply.asks_to_come_again() && !has_code_of_refusal(reply) => {
+            SendResult::Unknown(Unknown::Status(409))
+        }
         400 | 402 | 409 | 410 | 422 => SendResult::Refused(refusal(reply)),
-        status @ (401 | 403 | 405 | 407) => SendResult::NoEffect(NoEffect::Misconfigured { status }),
+        status @ (401 | 403 | 405 | 407) => {
+            SendResult::NoEffect(NoEffect::Misconfigured { status })
+        }
         429 => SendResult::NoEffect(NoEffect::Busy { retry_after_s: reply.retry_after_s }),
         status => SendResult::Unknown(Unknown::Status(status)),
     }
@@ -179,12 +231,18 @@ fn class<T>(reply: &Reply) -> SendResult<T> {
 /// Only the exact codes of the contract count: words in a text would be a guess.
 fn has_code_of_refusal(reply: &Reply) -> bool {
     let said: Value = serde_json::from_slice(&reply.body).unwrap_or_default();
-    [Reason::SoldOut, Reason::NotAvailable, Reason::TooMany].iter().any(|reason| said["code"] == reason.as_str())
+    [Reason::SoldOut, Reason::NotAvailable, Reason::TooMany]
+        .iter()
+        .any(|reason| said["code"] == reason.as_str())
 }
 
 /// A refusal may say why: with `code` and `message`, or as a problem document (RFC 9457).
 fn refusal(reply: &Reply) -> Refusal {
-    let said: Value = if reply.json { serde_json::from_slice(&reply.body).unwrap_or_default() } else { Value::Null };
+    let said: Value = if reply.json {
+        serde_json::from_slice(&reply.body).unwrap_or_default()
+    } else {
+        Value::Null
+    };
     let text = ["message", "detail", "title"].iter().find_map(|name| said[*name].as_str());
     Refusal::said(reply.status, said["code"].as_str(), text)
 }
@@ -209,7 +267,11 @@ fn booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Unk
         return Err(because("the body is not a JSON object"));
     }
     let response: BookingResponse = serde_json::from_slice(body).map_err(|error| {
-        because(if error.is_data() { "`booking_id` or `reference` occurs twice" } else { "the body is not valid JSON" })
+        because(if error.is_data() {
+            "`booking_id` or `reference` occurs twice"
+        } else {
+            "the body is not valid JSON"
+        })
     })?;
     match response.reference {
         // A UUID may come back in capitals (RFC 9562, section 4).
@@ -220,7 +282,9 @@ fn booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Unk
     }
     let booking_id = match response.booking_id {
         Value::String(id) if is_booking_id(&id) => id,
-        Value::String(_) => return Err(because("`booking_id` is blank, too long, or has a control character")),
+        Value::String(_) => {
+            return Err(because("`booking_id` is blank, too long, or has a control character"));
+        }
         // A negative number more likely reports a failure, and a fraction has no exact digits.
         Value::Number(id) if id.is_u64() => id.to_string(),
         Value::Null => return Err(because("`booking_id` is missing")),
@@ -235,9 +299,15 @@ mod tests {
 
     #[test]
     fn a_409_with_retry_after_is_a_refusal_only_with_a_code_of_refusal() {
-        for (body, is_refusal) in [(r#"{"code":"sold_out"}"#, true), (r#"{"code":"locked","message":"unavailable"}"#, false), ("", false)] {
-            let headers = [(reqwest::header::RETRY_AFTER, "5".parse().unwrap())].into_iter().collect();
-            let reply = Reply { status: 409, headers, retry_after_s: 5, json: true, body: body.into() };
+        for (body, is_refusal) in [
+            (r#"{"code":"sold_out"}"#, true),
+            (r#"{"code":"locked","message":"unavailable"}"#, false),
+            ("", false),
+        ] {
+            let headers =
+                [(reqwest::header::RETRY_AFTER, "5".parse().unwrap())].into_iter().collect();
+            let reply =
+                Reply { status: 409, headers, retry_after_s: 5, json: true, body: body.into() };
             assert_eq!(matches!(class::<()>(&reply), SendResult::Refused(_)), is_refusal, "{body}");
         }
     }
@@ -258,7 +328,11 @@ mod tests {
             (r#"["BK-1","ours"]"#, false, false),
         ];
         for (body, after_a_post, after_a_lookup) in cases {
-            assert_eq!((is_read(body, false), is_read(body, true)), (after_a_post, after_a_lookup), "{body}");
+            assert_eq!(
+                (is_read(body, false), is_read(body, true)),
+                (after_a_post, after_a_lookup),
+                "{body}"
+            );
         }
     }
 }

@@ -1,7 +1,8 @@
-//! The booking system: what an adapter does, and the classes of its results. `docs/adapters.md` shows how to write one.
+//! The booking system: what an adapter does, and the classes of its results. `docs/adapters.md`
+//! shows how to write one.
 //!
-//! Every response and every failure falls into exactly one class (contract, section 5). The engine in `settle` decides by the class alone, so
-//! it does not know which system it talks to.
+//! Every response and every failure falls into exactly one class (contract, section 5). The engine
+//! in `settle` decides by the class alone, so it does not know which system it talks to.
 
 pub(crate) mod check;
 pub(crate) mod client;
@@ -25,7 +26,8 @@ pub use context::Context;
 pub(crate) use context::sample;
 pub use refusal::{Reason, Refusal};
 
-/// One kind of booking system. An adapter keeps no state about bookings: every process must reach the same conclusions.
+/// One kind of booking system. An adapter keeps no state about bookings: every process must reach
+/// the same conclusions.
 #[async_trait]
 pub trait BookingSystem: std::fmt::Debug + Send + Sync {
     /// Checks the settings against the booking system before the service starts.
@@ -36,24 +38,40 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
     /// Asks for a booking, or for a hold that [`BookingSystem::confirm`] turns into one.
     async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created>;
 
-    /// As [`BookingSystem::create`], for an adapter that sends [`Context::extras`]. The service calls this one.
-    async fn create_with(&self, new: &NewBooking<'_>, _context: &Context<'_>) -> SendResult<Created> {
+    /// As [`BookingSystem::create`], for an adapter that sends [`Context::extras`]. The service
+    /// calls this one.
+    async fn create_with(
+        &self,
+        new: &NewBooking<'_>,
+        _context: &Context<'_>,
+    ) -> SendResult<Created> {
         self.create(new).await
     }
 
-    /// Turns the hold into a booking. Only systems whose `create` returns [`Created::Held`] need it.
+    /// Turns the hold into a booking. Only systems whose `create` returns [`Created::Held`] need
+    /// it.
     async fn confirm(&self, _held: &NewBooking<'_>) -> SendResult<Booking> {
         SendResult::Unknown(Unknown::Unreadable)
     }
 
     /// As [`BookingSystem::confirm`], with the context. The service calls this one.
-    async fn confirm_with(&self, held: &NewBooking<'_>, _context: &Context<'_>) -> SendResult<Booking> {
+    async fn confirm_with(
+        &self,
+        held: &NewBooking<'_>,
+        _context: &Context<'_>,
+    ) -> SendResult<Booking> {
         self.confirm(held).await
     }
 
-    /// Changes the booking of `reference` to these values. The change has a `key` of its own, and repeating it has no further effect. For `lease_lasts`
-    /// see [`NewBooking`].
-    async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult;
+    /// Changes the booking of `reference` to these values. The change has a `key` of its own, and
+    /// repeating it has no further effect. For `lease_lasts` see [`NewBooking`].
+    async fn change(
+        &self,
+        reference: &str,
+        key: &str,
+        details: &Details,
+        lease_lasts: LeaseLasts<'_>,
+    ) -> SendResult;
 
     /// Cancels the booking or the hold of `reference`. The cancellation has a `key` of its own.
     async fn cancel(&self, reference: &str, key: &str) -> SendResult;
@@ -61,12 +79,14 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
     /// Looks up the booking of `reference`. This has no effect.
     async fn look_up(&self, reference: &str) -> LookupResult;
 
-    /// As [`BookingSystem::look_up`], for an adapter that needs more than the reference. The service calls this one, as it does the next two.
+    /// As [`BookingSystem::look_up`], for an adapter that needs more than the reference. The
+    /// service calls this one, as it does the next two.
     async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
         self.look_up(context.reference).await
     }
 
-    /// As [`BookingSystem::change`]. The `context` has the values before the change, which tell whether a response shows the change.
+    /// As [`BookingSystem::change`]. The `context` has the values before the change, which tell
+    /// whether a response shows the change.
     async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
         self.change(context.reference, key, details, context.lease_lasts).await
     }
@@ -81,37 +101,41 @@ pub trait BookingSystem: std::fmt::Debug + Send + Sync {
         reference.to_owned()
     }
 
-    /// Looks up the booking of a confirmed reservation, for a refresh. The default never says [`Standing::Ended`], because [`LookupResult`] does not
-    /// tell a cancellation from other ends.
+    /// Looks up the booking of a confirmed reservation, for a refresh. The default never says
+    /// [`Standing::Ended`], because [`LookupResult`] does not tell a cancellation from other ends.
     async fn standing(&self, context: &Context<'_>) -> Standing {
         self.look_up_with(context).await.into()
     }
 
-    /// Reads all that the booking of `reference` says about its reservation, for an operator. `None` if it does not say enough.
+    /// Reads all that the booking of `reference` says about its reservation, for an operator.
+    /// `None` if it does not say enough.
     async fn describe(&self, _reference: &str) -> Option<Details> {
         None
     }
 
-    /// Whether the system first makes a hold. Then a reference can be [`SendResult::Spent`], the adapter asks for availability before it books, and a
-    /// change that was delayed may undo a later one.
+    /// Whether the system first makes a hold. Then a reference can be [`SendResult::Spent`], the
+    /// adapter asks for availability before it books, and a change that was delayed may undo a
+    /// later one.
     fn holds_first(&self) -> bool {
         false
     }
 }
 
-/// Whether the lease lasts long enough for another request. An adapter that first asks for availability calls this again
-/// before it books.
+/// Whether the lease lasts long enough for another request. An adapter that first asks for
+/// availability calls this again before it books.
 pub type LeaseLasts<'a> = &'a (dyn Fn() -> bool + Send + Sync);
 
 /// The booking that a key asks for.
 #[derive(Clone, Copy)]
 pub struct NewBooking<'a> {
-    /// A UUID under which the booking system knows the booking. It is the reservation's id until that is spent.
+    /// A UUID under which the booking system knows the booking. It is the reservation's id until
+    /// that is spent.
     pub reference: &'a str,
     /// A UUID that never changes.
     pub reservation_id: &'a str,
     pub details: &'a Details,
-    /// An earlier attempt may have used the reference. If the system refuses to use it again, the result is [`SendResult::Spent`].
+    /// An earlier attempt may have used the reference. If the system refuses to use it again, the
+    /// result is [`SendResult::Spent`].
     pub used_before: bool,
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -146,19 +170,24 @@ pub enum Created {
 /// Whether a text can be the id of a booking: a person must be able to read and repeat it.
 #[must_use]
 pub fn is_booking_id(text: &str) -> bool {
-    (1..=255).contains(&text.chars().count()) && !text.trim().is_empty() && !text.contains(char::is_control)
+    (1..=255).contains(&text.chars().count())
+        && !text.trim().is_empty()
+        && !text.contains(char::is_control)
 }
 
-/// Whether two ids are the same. A UUID is the same in capitals (RFC 9562, section 4); any other id is not.
+/// Whether two ids are the same. A UUID is the same in capitals (RFC 9562, section 4); any other id
+/// is not.
 #[must_use]
 pub fn is_same_id(one: &str, other: &str) -> bool {
     one == other || (one.eq_ignore_ascii_case(other) && uuid::Uuid::try_parse(one).is_ok())
 }
 
-/// The booking system certainly did nothing, provided that this was the first request under its reference.
+/// The booking system certainly did nothing, provided that this was the first request under its
+/// reference.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum NoEffect {
-    /// There was no connection, or a request that must come before the booking, such as a check of availability, got no response.
+    /// There was no connection, or a request that must come before the booking, such as a check of
+    /// availability, got no response.
     NoConnection,
     /// 401, 403, 404, 405 or 407: our token, our address or the password of our proxy is wrong.
     Misconfigured { status: u16 },
@@ -206,7 +235,8 @@ pub enum LookupResult {
 #[non_exhaustive]
 pub enum Standing {
     Booked(Booking),
-    /// The booking system shows the booking with this id as cancelled or expired. Its absence is never enough: a wrong address looks the same.
+    /// The booking system shows the booking with this id as cancelled or expired. Its absence is
+    /// never enough: a wrong address looks the same.
     Ended {
         booking_id: String,
     },
@@ -259,7 +289,9 @@ impl std::fmt::Display for Unknown {
             Self::Unreadable => f.write_str("an unreadable response"),
             Self::Undecided => f.write_str("no decision yet"),
             Self::NotShown => f.write_str("a change that the booking does not show"),
-            Self::ContentCoding(name) => write!(f, "a response with the unknown content coding {name}"),
+            Self::ContentCoding(name) => {
+                write!(f, "a response with the unknown content coding {name}")
+            }
         }
     }
 }
@@ -272,7 +304,10 @@ mod tests {
     fn a_uuid_is_the_same_in_capitals() {
         let uuid = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";
         assert!(is_same_id(uuid, &uuid.to_uppercase()) && is_same_id("tour", "tour"));
-        assert!(!is_same_id("tour", "TOUR") && !is_same_id(uuid, "01a2844c-c415-72ff-ac79-3d3a552dd1e3"));
+        assert!(
+            !is_same_id("tour", "TOUR")
+                && !is_same_id(uuid, "01a2844c-c415-72ff-ac79-3d3a552dd1e3")
+        );
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! The proxies through which this process leaves its network.
 //!
-//! They belong to the process and not to an adapter, so every adapter uses them without knowing of them.
+//! They belong to the process and not to an adapter, so every adapter uses them without knowing of
+//! them.
 
 use std::sync::OnceLock;
 

@@ -43,7 +43,8 @@ impl Refusal {
         Self { status: None, detail: Some(detail), reason: Some(reason), reason_text: None }
     }
 
-    /// The booking system accepted a change, and still shows the old values after the time in which it could have made it.
+    /// The booking system accepted a change, and still shows the old values after the time in which
+    /// it could have made it.
     #[must_use]
     pub fn not_made() -> Self {
         let detail = Some("The booking system accepted this change, but did not make it.".into());
@@ -55,7 +56,8 @@ impl Refusal {
     pub fn said(status: u16, code: Option<&str>, text: Option<&str>) -> Self {
         let reason_text = text.and_then(shown_text);
         let known = [code, reason_text.as_deref()].into_iter().flatten().find_map(Reason::read);
-        let reason = known.or_else(|| (code.is_some() || reason_text.is_some()).then_some(Reason::Other));
+        let reason =
+            known.or_else(|| (code.is_some() || reason_text.is_some()).then_some(Reason::Other));
         Self { status: Some(status), detail: None, reason, reason_text }
     }
 }
@@ -72,7 +74,8 @@ impl Reason {
         }
     }
 
-    /// Finds the reason in a code such as `SOLD_OUT`, or in the words of a text: many systems have no code of their own for it.
+    /// Finds the reason in a code such as `SOLD_OUT`, or in the words of a text: many systems have
+    /// no code of their own for it.
     fn read(said: &str) -> Option<Self> {
         const WORDS: [(&str, Reason); 9] = [
             ("sold out", Reason::SoldOut),
@@ -90,13 +93,22 @@ impl Reason {
     }
 }
 
-/// A text of another system that callers may show to people: on one line, at most 200 characters, without characters that control a terminal or
-/// the direction of the text. `None` if nothing is left.
+/// A text of another system that callers may show to people: on one line, at most 200 characters,
+/// without characters that control a terminal or the direction of the text. `None` if nothing is
+/// left.
 fn shown_text(text: &str) -> Option<String> {
     let is_control = |c: char| {
-        c.is_control() || matches!(c, '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}')
+        c.is_control()
+            || matches!(
+                c,
+                '\u{61c}' | '\u{200b}'..='\u{200f}' | '\u{2028}'..='\u{202e}' | '\u{2060}'..='\u{206f}' | '\u{feff}'
+            )
     };
-    let spaced: String = text.chars().map(|c| if c.is_whitespace() { ' ' } else { c }).filter(|c| !is_control(*c)).collect();
+    let spaced: String = text
+        .chars()
+        .map(|c| if c.is_whitespace() { ' ' } else { c })
+        .filter(|c| !is_control(*c))
+        .collect();
     let line = spaced.split_whitespace().collect::<Vec<_>>().join(" ");
     let cut: String = line.chars().take(TEXT_LIMIT).collect();
     Some(cut.trim_end().to_owned()).filter(|text| !text.is_empty())
@@ -114,7 +126,11 @@ mod tests {
             (Some("not_available"), None, Some(Reason::NotAvailable)),
             (Some("INVALID_AVAILABILITY_ID"), None, Some(Reason::NotAvailable)),
             (Some("too_many"), None, Some(Reason::TooMany)),
-            (Some("UNPROCESSABLE_ENTITY"), Some("There is no availability left"), Some(Reason::SoldOut)),
+            (
+                Some("UNPROCESSABLE_ENTITY"),
+                Some("There is no availability left"),
+                Some(Reason::SoldOut),
+            ),
             (Some("cutoff_elapsed"), Some("Ask us by phone"), Some(Reason::Other)),
             (None, Some("Ask us by phone"), Some(Reason::Other)),
             (None, Some(" \u{200b}\n"), None),
@@ -130,7 +146,10 @@ mod tests {
     #[test]
     fn a_text_of_another_system_is_short_and_controls_nothing() {
         let shown = |text: &str| Refusal::said(409, None, Some(text)).reason_text;
-        assert_eq!(shown(" Sold\r\n\tout:\u{1b}[2J \u{202e}予約\u{2066} ").as_deref(), Some("Sold out:[2J 予約"));
+        assert_eq!(
+            shown(" Sold\r\n\tout:\u{1b}[2J \u{202e}予約\u{2066} ").as_deref(),
+            Some("Sold out:[2J 予約")
+        );
         assert_eq!(shown(&"ü".repeat(300)), Some("ü".repeat(200)));
     }
 }

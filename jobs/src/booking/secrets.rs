@@ -21,7 +21,9 @@ impl Secrets {
             Value::Object(members) => members.values().for_each(|one| self.add(one)),
             Value::String(text) => {
                 self.add_text(text);
-                self.add_text(SCHEMES.iter().find_map(|scheme| text.strip_prefix(scheme)).unwrap_or_default());
+                self.add_text(
+                    SCHEMES.iter().find_map(|scheme| text.strip_prefix(scheme)).unwrap_or_default(),
+                );
             }
             Value::Null | Value::Bool(_) | Value::Number(_) => {}
         }
@@ -31,9 +33,17 @@ impl Secrets {
         if text.is_empty() {
             return;
         }
-        let (quoted, form) = (Value::from(text).to_string(), form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>());
+        let (quoted, form) = (
+            Value::from(text).to_string(),
+            form_urlencoded::byte_serialize(text.as_bytes()).collect::<String>(),
+        );
         let json = &quoted[1..quoted.len() - 1];
-        self.0.extend([text.to_owned(), json.to_owned(), json.replace('/', "\\/"), form.replace('+', "%20")]);
+        self.0.extend([
+            text.to_owned(),
+            json.to_owned(),
+            json.replace('/', "\\/"),
+            form.replace('+', "%20"),
+        ]);
     }
 
     pub(super) fn hidden_in(&self, text: &str) -> String {
@@ -49,7 +59,8 @@ fn hide(text: &str, secret: &str) -> String {
     for (at, _) in text.match_indices(secret) {
         let end = at + secret.len();
         if secret.len() >= UNMISTAKABLE_LENGTH
-            || !(text[..at].ends_with(char::is_alphanumeric) || text[end..].starts_with(char::is_alphanumeric))
+            || !(text[..at].ends_with(char::is_alphanumeric)
+                || text[end..].starts_with(char::is_alphanumeric))
         {
             shown.extend([&text[from..at], "***"]);
             from = end;

@@ -4,7 +4,8 @@ use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde_json::{Map, Value};
 
-/// The members that a change can change, as the booking system shows them. A missing or unreadable member says nothing.
+/// The members that a change can change, as the booking system shows them. A missing or unreadable
+/// member says nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Shown {
     quantity: Option<i64>,
@@ -13,7 +14,8 @@ pub struct Shown {
     note: Option<Option<String>>,
 }
 
-/// A time as the booking system shows it, cut or rounded. It stands for every time from `from_us` to before `until_us`, in microseconds.
+/// A time as the booking system shows it, cut or rounded. It stands for every time from `from_us`
+/// to before `until_us`, in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ShownTime {
     from_us: i64,
@@ -31,14 +33,20 @@ pub enum Change {
 
 impl Shown {
     /// A booking without `ends_at`.
-    pub(super) const fn new(quantity: Option<i64>, starts_at: Option<Option<ShownTime>>, note: Option<Option<String>>) -> Self {
+    pub(super) const fn new(
+        quantity: Option<i64>,
+        starts_at: Option<Option<ShownTime>>,
+        note: Option<Option<String>>,
+    ) -> Self {
         Self { quantity, starts_at, ends_at: None, note }
     }
 
     /// Reads the members from the JSON of a booking. Anything else has none.
     #[must_use]
     pub fn read(body: &[u8]) -> Self {
-        let Ok(members) = serde_json::from_slice::<Map<String, Value>>(body) else { return Self::default() };
+        let Ok(members) = serde_json::from_slice::<Map<String, Value>>(body) else {
+            return Self::default();
+        };
         let time = |name| match members.get(name)? {
             Value::Null => Some(None),
             Value::String(text) => ShownTime::read(text).map(Some),
@@ -56,17 +64,26 @@ impl Shown {
         }
     }
 
-    /// Whether the booking shows another value than the change asked for. Only the members that it changes count. Booking systems shorten texts, so a
-    /// note counts only if the change has nothing else and the old one is still shown.
+    /// Whether the booking shows another value than the change asked for. Only the members that it
+    /// changes count. Booking systems shorten texts, so a note counts only if the change has
+    /// nothing else and the old one is still shown.
     #[must_use]
     pub fn contradicts(&self, before: &Details, after: &Details) -> bool {
-        let differs = |shown: Option<Option<ShownTime>>, old, new| old != new && shown.is_some_and(|shown| !ShownTime::is(shown, new));
-        let shows_note =
-            |details: &Details| self.note.as_ref().is_some_and(|shown| is_same_text(shown.as_deref(), details.note.as_deref()));
-        if (before.quantity, before.starts_at, before.ends_at) == (after.quantity, after.starts_at, after.ends_at) {
+        let differs = |shown: Option<Option<ShownTime>>, old, new| {
+            old != new && shown.is_some_and(|shown| !ShownTime::is(shown, new))
+        };
+        let shows_note = |details: &Details| {
+            self.note
+                .as_ref()
+                .is_some_and(|shown| is_same_text(shown.as_deref(), details.note.as_deref()))
+        };
+        if (before.quantity, before.starts_at, before.ends_at)
+            == (after.quantity, after.starts_at, after.ends_at)
+        {
             return shows_note(before) && !shows_note(after);
         }
-        (before.quantity != after.quantity && self.quantity.is_some_and(|shown| shown != i64::from(after.quantity)))
+        (before.quantity != after.quantity
+            && self.quantity.is_some_and(|shown| shown != i64::from(after.quantity)))
             || differs(self.starts_at, before.starts_at, after.starts_at)
             || differs(self.ends_at, before.ends_at, after.ends_at)
     }
@@ -76,38 +93,71 @@ impl Shown {
         let members = [
             ("quantity", self.quantity.map(|shown| shown == i64::from(details.quantity))),
             // A system may choose the time if the request has none.
-            ("starts_at", details.starts_at.and(self.starts_at).map(|shown| ShownTime::is(shown, details.starts_at))),
-            ("ends_at", details.ends_at.and(self.ends_at).map(|shown| ShownTime::is(shown, details.ends_at))),
-            ("note", self.note.as_ref().map(|shown| is_same_text(shown.as_deref(), details.note.as_deref()))),
+            (
+                "starts_at",
+                details
+                    .starts_at
+                    .and(self.starts_at)
+                    .map(|shown| ShownTime::is(shown, details.starts_at)),
+            ),
+            (
+                "ends_at",
+                details
+                    .ends_at
+                    .and(self.ends_at)
+                    .map(|shown| ShownTime::is(shown, details.ends_at)),
+            ),
+            (
+                "note",
+                self.note
+                    .as_ref()
+                    .map(|shown| is_same_text(shown.as_deref(), details.note.as_deref())),
+            ),
         ];
-        members.into_iter().filter(|(_, is_same)| *is_same == Some(false)).map(|(name, _)| name).collect()
+        members
+            .into_iter()
+            .filter(|(_, is_same)| *is_same == Some(false))
+            .map(|(name, _)| name)
+            .collect()
     }
 
-    /// Whether a change from `before` to `after` took effect. Only the members that it changes count, and only if the shown value matches
-    /// exactly one of the two. The note counts if nothing else decides: booking systems shorten texts. A change that changes nothing counts as not
-    /// applied.
+    /// Whether a change from `before` to `after` took effect. Only the members that it changes
+    /// count, and only if the shown value matches exactly one of the two. The note counts if
+    /// nothing else decides: booking systems shorten texts. A change that changes nothing counts as
+    /// not applied.
     #[must_use]
     pub fn compare(&self, before: &Details, after: &Details) -> Change {
-        let quantity = |details: &Details| self.quantity.map(|shown| shown == i64::from(details.quantity));
-        let starts_at = |details: &Details| self.starts_at.map(|shown| ShownTime::is(shown, details.starts_at));
-        let ends_at = |details: &Details| self.ends_at.map(|shown| ShownTime::is(shown, details.ends_at));
+        let quantity =
+            |details: &Details| self.quantity.map(|shown| shown == i64::from(details.quantity));
+        let starts_at =
+            |details: &Details| self.starts_at.map(|shown| ShownTime::is(shown, details.starts_at));
+        let ends_at =
+            |details: &Details| self.ends_at.map(|shown| ShownTime::is(shown, details.ends_at));
         let mut booked = vec![
             (before.quantity != after.quantity, quantity(before), quantity(after)),
             (before.starts_at != after.starts_at, starts_at(before), starts_at(after)),
             (before.ends_at != after.ends_at, ends_at(before), ends_at(after)),
         ];
         booked.retain(|(changes, ..)| *changes);
-        let shows_note =
-            |details: &Details| self.note.as_ref().is_some_and(|shown| is_same_text(shown.as_deref(), details.note.as_deref()));
+        let shows_note = |details: &Details| {
+            self.note
+                .as_ref()
+                .is_some_and(|shown| is_same_text(shown.as_deref(), details.note.as_deref()))
+        };
         if booked.is_empty() {
-            return if before.note != after.note && shows_note(after) { Change::Applied } else { Change::NotApplied };
+            return if before.note != after.note && shows_note(after) {
+                Change::Applied
+            } else {
+                Change::NotApplied
+            };
         }
         let (mut applied, mut not_applied) = (false, false);
         for (_, old, new) in booked {
             match (old, new) {
                 (Some(false), Some(true)) => applied = true,
                 (Some(true), Some(false)) => not_applied = true,
-                // A third value: somebody else changed it, or the booking system stores it in another form.
+                // A third value: somebody else changed it, or the booking system stores it in
+                // another form.
                 (Some(false), Some(false)) => return Change::Undecidable,
                 // Not shown, or not precise enough.
                 _ => {}
@@ -137,7 +187,9 @@ impl ShownTime {
 
     pub(super) fn read(text: &str) -> Option<Self> {
         let at = Timestamp::parse(text).ok()?.micros();
-        let digits = text.split_once('.').map_or(0, |(_, after)| after.bytes().take_while(u8::is_ascii_digit).count());
+        let digits = text
+            .split_once('.')
+            .map_or(0, |(_, after)| after.bytes().take_while(u8::is_ascii_digit).count());
         let step = 10_i64.pow(6 - u32::try_from(digits.min(6)).unwrap_or(6));
         Some(Self { from_us: at - step / 2, until_us: at + step })
     }
@@ -145,7 +197,9 @@ impl ShownTime {
     fn is(shown: Option<Self>, time: Option<Timestamp>) -> bool {
         match (shown, time) {
             (None, None) => true,
-            (Some(Self { from_us, until_us }), Some(time)) => (from_us..until_us).contains(&time.micros()),
+            (Some(Self { from_us, until_us }), Some(time)) => {
+                (from_us..until_us).contains(&time.micros())
+            }
             (Some(_), None) | (None, Some(_)) => false,
         }
     }
@@ -165,7 +219,16 @@ mod tests {
     use serde_json::json;
 
     fn details(members: &Value) -> Details {
-        let mut all = json!({"item_code": "A", "reserved_by": "B", "quantity": 1, "starts_at": null, "ends_at": null, "note": null});
+        let mut all = json!(
+            {
+                "item_code": "A",
+                "reserved_by": "B",
+                "quantity": 1,
+                "starts_at": null,
+                "ends_at": null,
+                "note": null
+            }
+        );
         for (name, value) in members.as_object().unwrap() {
             all[name] = value.clone();
         }
@@ -184,9 +247,17 @@ mod tests {
             (json!({"quantity": 5}), json!({"quantity": 2}), true),
             (json!({"quantity": 5}), json!({"quantity": 3}), true),
             (json!({"quantity": 5}), json!({}), false),
-            (json!({"quantity": 5, "note": "aisle"}), json!({"quantity": 5, "starts_at": eleven, "note": "window"}), false),
+            (
+                json!({"quantity": 5, "note": "aisle"}),
+                json!({"quantity": 5, "starts_at": eleven, "note": "window"}),
+                false,
+            ),
             (json!({"starts_at": eleven}), json!({"starts_at": ten}), true),
-            (json!({"starts_at": eleven}), json!({"starts_at": "2031-05-06T20:00:00+09:00", "quantity": 9}), false),
+            (
+                json!({"starts_at": eleven}),
+                json!({"starts_at": "2031-05-06T20:00:00+09:00", "quantity": 9}),
+                false,
+            ),
             (json!({"ends_at": eleven}), json!({"ends_at": null}), true),
             (json!({"note": "aisle"}), json!({"note": "window"}), true),
             (json!({"note": "aisle"}), json!({"note": "ais"}), false),
@@ -194,13 +265,18 @@ mod tests {
         ] {
             let mut after = serde_json::to_value(&before).unwrap();
             after.as_object_mut().unwrap().extend(change.as_object().unwrap().clone());
-            assert_eq!(Shown::read(shown.to_string().as_bytes()).contradicts(&before, &details(&after)), contradicts, "{change} {shown}");
+            assert_eq!(
+                Shown::read(shown.to_string().as_bytes()).contradicts(&before, &details(&after)),
+                contradicts,
+                "{change} {shown}"
+            );
         }
     }
 
     #[test]
     fn only_an_old_or_a_new_value_decides() {
-        let (before, after) = (json!({"quantity": 2, "note": "window"}), json!({"quantity": 7, "note": null}));
+        let (before, after) =
+            (json!({"quantity": 2, "note": "window"}), json!({"quantity": 7, "note": null}));
         for (shown, expected) in [
             (json!({"quantity": 7, "note": null}), Change::Applied),
             (json!({"quantity": 7}), Change::Applied),
@@ -219,10 +295,15 @@ mod tests {
             assert_eq!(effect(&shown, &before, &after), expected, "{shown}");
         }
         assert_eq!(effect(&json!([]), &before, &after), Change::Undecidable);
-        assert_eq!(effect(&json!({}), &before, &before), Change::NotApplied, "a change that changes nothing");
+        assert_eq!(
+            effect(&json!({}), &before, &before),
+            Change::NotApplied,
+            "a change that changes nothing"
+        );
     }
 
-    /// Otherwise a key would wait forever for a text that the booking system shows in another form, or not at all.
+    /// Otherwise a key would wait forever for a text that the booking system shows in another form,
+    /// or not at all.
     #[test]
     fn a_note_is_compared_without_its_spaces_and_always_decides() {
         let (before, after) = (json!({"note": "window"}), json!({"note": " aisle\n seat "}));
@@ -239,7 +320,10 @@ mod tests {
 
     #[test]
     fn times_are_compared_in_the_shown_precision() {
-        let (before, after) = (json!({"starts_at": "2031-05-06T10:00:00.25Z"}), json!({"starts_at": "2031-05-06T11:00:00.75Z"}));
+        let (before, after) = (
+            json!({"starts_at": "2031-05-06T10:00:00.25Z"}),
+            json!({"starts_at": "2031-05-06T11:00:00.75Z"}),
+        );
         for (shown, expected) in [
             ("2031-05-06T11:00:00.75Z", Change::Applied),
             ("2031-05-06T20:00:00.750+09:00", Change::Applied),
@@ -257,15 +341,23 @@ mod tests {
             assert_eq!(effect(&json!({"starts_at": shown}), &before, &after), expected, "{shown}");
         }
         // Not precise enough.
-        let (before, after) = (json!({"ends_at": "2031-05-06T10:00:00.1Z"}), json!({"ends_at": "2031-05-06T10:00:00.2Z"}));
-        assert_eq!(effect(&json!({"ends_at": "2031-05-06T10:00:00Z"}), &before, &after), Change::Undecidable);
+        let (before, after) = (
+            json!({"ends_at": "2031-05-06T10:00:00.1Z"}),
+            json!({"ends_at": "2031-05-06T10:00:00.2Z"}),
+        );
+        assert_eq!(
+            effect(&json!({"ends_at": "2031-05-06T10:00:00Z"}), &before, &after),
+            Change::Undecidable
+        );
         assert_eq!(effect(&json!({"ends_at": null}), &before, &after), Change::Undecidable);
         assert_eq!(effect(&json!({"ends_at": null}), &before, &json!({})), Change::Applied);
     }
 
     #[test]
     fn a_quantity_is_read_as_booking_systems_write_it() {
-        let read = |quantity: &str| Shown::read(format!(r#"{{"quantity":{quantity}}}"#).as_bytes()).quantity;
+        let read = |quantity: &str| {
+            Shown::read(format!(r#"{{"quantity":{quantity}}}"#).as_bytes()).quantity
+        };
         assert_eq!(["2", "2.0", r#""2""#, r#""2.00""#].map(read), [Some(2); 4]);
         assert_eq!(["2.5", r#""two""#, "null", "[2]"].map(read), [None; 4]);
     }

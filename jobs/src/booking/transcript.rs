@@ -1,4 +1,5 @@
-//! Prints the calls of `booking check`. Outside that command, these functions do nothing: a log must contain no body.
+//! Prints the calls of `booking check`. Outside that command, these functions do nothing: a log
+//! must contain no body.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -27,7 +28,9 @@ tokio::task_local! {
 
 /// Prints the calls of `work`. Returns its result and the doubts of the adapter.
 pub(crate) async fn record<T>(work: impl Future<Output = T>) -> (T, BTreeSet<String>) {
-    TRANSCRIPT.scope(RefCell::default(), async { (work.await, TRANSCRIPT.with(RefCell::take).doubts) }).await
+    TRANSCRIPT
+        .scope(RefCell::default(), async { (work.await, TRANSCRIPT.with(RefCell::take).doubts) })
+        .await
 }
 
 pub(super) async fn without_response_body<T>(work: impl Future<Output = T>) -> T {
@@ -41,16 +44,21 @@ pub(super) fn hide(value: &Value) {
 
 /// Prints a line below the call.
 pub(super) fn note(line: impl Display) {
-    let _ = TRANSCRIPT.try_with(|transcript| show(&format!("    {}", transcript.borrow().shown(&line.to_string()))));
+    let _ = TRANSCRIPT.try_with(|transcript| {
+        show(&format!("    {}", transcript.borrow().shown(&line.to_string())))
+    });
 }
 
 /// Notes something that makes the check fail. Returns false if no check runs.
 pub(super) fn doubt(line: impl Display) -> bool {
     note(&line);
-    TRANSCRIPT.try_with(|transcript| transcript.borrow_mut().doubts.insert(line.to_string())).is_ok()
+    TRANSCRIPT
+        .try_with(|transcript| transcript.borrow_mut().doubts.insert(line.to_string()))
+        .is_ok()
 }
 
-/// Describes a request before it is sent. Its headers are left out, because they carry the credentials.
+/// Describes a request before it is sent. Its headers are left out, because they carry the
+/// credentials.
 pub(super) fn describe(request: &RequestBuilder) -> Option<String> {
     TRANSCRIPT.try_with(|_| ()).ok()?;
     let request = request.try_clone()?.build().ok()?;
@@ -62,13 +70,20 @@ pub(super) fn describe(request: &RequestBuilder) -> Option<String> {
 pub(super) fn exchanged(request: &str, reply: &Result<Reply, Failed>) {
     note(request);
     match reply {
-        Ok(reply) if RESPONSE_IS_SECRET.try_with(|()| ()).is_ok() => note(format_args!("< {}", reply.status)),
+        Ok(reply) if RESPONSE_IS_SECRET.try_with(|()| ()).is_ok() => {
+            note(format_args!("< {}", reply.status))
+        }
         // The id may be in a header.
         Ok(reply) if reply.body.is_empty() => {
-            let headers = reply.headers.iter().filter(|(name, _)| *name == "location" || name.as_str().starts_with("x-"));
+            let headers = reply
+                .headers
+                .iter()
+                .filter(|(name, _)| *name == "location" || name.as_str().starts_with("x-"));
             note(format_args!("< {} {:?}", reply.status, headers.collect::<Vec<_>>()));
         }
-        Ok(reply) => note(format_args!("< {} {}", reply.status, String::from_utf8_lossy(&reply.body))),
+        Ok(reply) => {
+            note(format_args!("< {} {}", reply.status, String::from_utf8_lossy(&reply.body)))
+        }
         Err(Failed::NotSent) => note("< no connection"),
         Err(Failed::Unknown(why)) => note(format_args!("< {why}")),
     }

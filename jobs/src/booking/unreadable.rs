@@ -1,6 +1,7 @@
 //! Why a response is [`Unknown::Unreadable`], for the log and the journal.
 //!
-//! Adapters of other authors match that variant, so it cannot gain a field. The cause travels beside it, in the task of the attempt.
+//! Adapters of other authors match that variant, so it cannot gain a field. The cause travels
+//! beside it, in the task of the attempt.
 
 use std::cell::Cell;
 

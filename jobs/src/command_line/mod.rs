@@ -1,4 +1,5 @@
-//! The programs `jobs` and `reservation-ctl`. They accept the same arguments, and differ in their help.
+//! The programs `jobs` and `reservation-ctl`. They accept the same arguments, and differ in their
+//! help.
 
 mod once;
 mod run_jobs;
@@ -14,7 +15,8 @@ use program::terminal::print_error;
 use crate::config::{BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
 use crate::operator::cli::{self, Command};
 
-/// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and delivers webhooks
+/// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and
+/// delivers webhooks
 #[derive(Parser)]
 #[command(version)]
 struct Arguments {
@@ -55,8 +57,10 @@ pub fn jobs() -> ExitCode {
 /// Runs the program `reservation-ctl`.
 #[must_use]
 pub fn reservation_ctl() -> ExitCode {
-    // Without arguments it runs the scheduler, as `jobs` does. That needs a booking system; without one, the list of commands helps more.
-    let lists_commands = std::env::args_os().len() == 1 && std::env::var_os("BOOKING_URL").is_none();
+    // Without arguments it runs the scheduler, as `jobs` does. That needs a booking system; without
+    // one, the list of commands helps more.
+    let lists_commands =
+        std::env::args_os().len() == 1 && std::env::var_os("BOOKING_URL").is_none();
     let command = Arguments::command()
         .name("reservation-ctl")
         .about("The tool for operators of the Reservation API")
@@ -95,7 +99,11 @@ async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error>> {
     booking.use_proxies();
     match command {
         None => run_jobs::run(arguments).await,
-        Some(_) if *once => Err("--once runs the scheduled jobs, so it cannot be used with a command".into()),
-        Some(command) => command.run(cli::Settings { database, booking, keys }).await.map(|()| ExitCode::SUCCESS),
+        Some(_) if *once => {
+            Err("--once runs the scheduled jobs, so it cannot be used with a command".into())
+        }
+        Some(command) => {
+            command.run(cli::Settings { database, booking, keys }).await.map(|()| ExitCode::SUCCESS)
+        }
     }
 }

@@ -21,7 +21,10 @@ pub(super) async fn run(jobs: &[ScheduledJob], db: &Database) -> bool {
         let mut run = pin!(job.run_and_tell());
         let told = loop {
             match job.name() {
-                CLEANUP => show_progress(&format!("{CLEANUP}: {} deleted so far", db.statistics().deleted_keys.get())),
+                CLEANUP => show_progress(&format!(
+                    "{CLEANUP}: {} deleted so far",
+                    db.statistics().deleted_keys.get()
+                )),
                 name => show_progress(&format!("{name}: running")),
             }
             if let Ok(told) = tokio::time::timeout(PROGRESS_EVERY, &mut run).await {
@@ -39,8 +42,8 @@ pub(super) async fn run(jobs: &[ScheduledJob], db: &Database) -> bool {
     succeeded
 }
 
-/// Waits for the end of the runs. After a signal they take no more keys and have the grace to finish; the exit status then says that not everything
-/// was done.
+/// Waits for the end of the runs. After a signal they take no more keys and have the grace to
+/// finish; the exit status then says that not everything was done.
 pub(super) async fn until_stopped(
     runs: impl Future<Output = bool>,
     stop: &CancellationToken,
@@ -49,7 +52,9 @@ pub(super) async fn until_stopped(
 ) -> Result<ExitCode, Box<dyn Error>> {
     let mut runs = pin!(runs);
     tokio::select! {
-        succeeded = &mut runs => return Ok(if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE }),
+        succeeded = &mut runs => return Ok(
+            if succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+        ),
         () = stop_signal.requested() => stop.cancel(),
     }
     tokio::select! {

@@ -1,4 +1,5 @@
-//! The work under a lease: [`settle`] finds the outcome of a key, and [`representation`] turns it into the response that is stored.
+//! The work under a lease: [`settle`] finds the outcome of a key, and [`representation`] turns it
+//! into the response that is stored.
 
 pub mod representation;
 pub(crate) mod retry;

@@ -1,7 +1,8 @@
 //! Turns reservations and refusals into the bytes of a response. Nothing else does.
 //!
-//! A response depends only on the record of the claim and on the booking's id. So a recovery stores exactly the response that the first caller
-//! would have got. Only the reason of a refusal is in the words of the booking system, and there the first stored response counts.
+//! A response depends only on the record of the claim and on the booking's id. So a recovery stores
+//! exactly the response that the first caller would have got. Only the reason of a refusal is in
+//! the words of the booking system, and there the first stored response counts.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -36,7 +37,8 @@ pub enum ShownStatus {
     Cancelled,
 }
 
-// The document shows the doc comments. The order of the members is part of the bytes, and so of every entity tag.
+// The document shows the doc comments. The order of the members is part of the bytes, and so of
+// every entity tag.
 /// A reservation.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Object)]
 #[oai(rename = "Reservation")]
@@ -103,7 +105,8 @@ pub struct ReservationListBody {
     pub next_cursor: Option<String>,
 }
 
-/// A problem document (RFC 9457). The API sends its other problems in this form too, with more members at the end.
+/// A problem document (RFC 9457). The API sends its other problems in this form too, with more
+/// members at the end.
 #[derive(Debug, Clone, PartialEq, Eq, Default, Serialize)]
 pub struct Problem {
     pub r#type: String,
@@ -148,15 +151,20 @@ pub struct UnreadableRequest(#[source] serde_json::Error);
 /// # Errors
 /// [`UnreadableRequest`]: this release did not write the record.
 pub fn stored_details(record: &Record) -> Result<Details, UnreadableRequest> {
-    serde_json::from_slice(record.change_to.as_deref().unwrap_or(&record.request)).map_err(UnreadableRequest)
+    serde_json::from_slice(record.change_to.as_deref().unwrap_or(&record.request))
+        .map_err(UnreadableRequest)
 }
 
-/// As [`stored_details`], with the extras. The key of a change has none: they are those of its reservation.
+/// As [`stored_details`], with the extras. The key of a change has none: they are those of its
+/// reservation.
 ///
 /// # Errors
 /// This release did not write the record.
 pub fn stored_creation(record: &Record) -> Result<(Details, Extras), UnreadableRequest> {
-    Ok((stored_details(record)?, serde_json::from_slice(&record.request).map_err(UnreadableRequest)?))
+    Ok((
+        stored_details(record)?,
+        serde_json::from_slice(&record.request).map_err(UnreadableRequest)?,
+    ))
 }
 
 #[must_use]
@@ -186,7 +194,13 @@ impl From<&Reservation> for ReservationBody {
         Self {
             booking_id: Some(reservation.booking_id.clone()),
             updated_at: Timestamp::from_millis(reservation.updated_at_ms).into(),
-            ..Self::unbooked(&reservation.id, status, reservation.details.clone(), reservation.extras.clone(), reservation.created_at_ms)
+            ..Self::unbooked(
+                &reservation.id,
+                status,
+                reservation.details.clone(),
+                reservation.extras.clone(),
+                reservation.created_at_ms,
+            )
         }
     }
 }
@@ -207,8 +221,22 @@ impl TryFrom<&Record> for ReservationBody {
 }
 
 impl ReservationBody {
-    fn unbooked(id: &str, status: ShownStatus, details: Details, extras: Extras, created_at_ms: i64) -> Self {
-        let Details { client_reference, ends_at, item_code, note, quantity, reserved_by, starts_at } = details;
+    fn unbooked(
+        id: &str,
+        status: ShownStatus,
+        details: Details,
+        extras: Extras,
+        created_at_ms: i64,
+    ) -> Self {
+        let Details {
+            client_reference,
+            ends_at,
+            item_code,
+            note,
+            quantity,
+            reserved_by,
+            starts_at,
+        } = details;
         // Names every field, so that the compiler asks how to show a new one.
         let Extras { contact, metadata } = extras;
         let created_at = Timestamp::from_millis(created_at_ms).into();
@@ -234,7 +262,10 @@ impl ReservationBody {
 impl ReservationListBody {
     #[must_use]
     pub fn new(reservations: &[Reservation], next_cursor: Option<&str>) -> Self {
-        Self { items: reservations.iter().map(Into::into).collect(), next_cursor: next_cursor.map(str::to_owned) }
+        Self {
+            items: reservations.iter().map(Into::into).collect(),
+            next_cursor: next_cursor.map(str::to_owned),
+        }
     }
 }
 
@@ -267,13 +298,20 @@ pub fn changed(reservation: &Reservation) -> Arc<StoredResponse> {
 /// 204: the reservation is cancelled.
 #[must_use]
 pub fn cancelled() -> Arc<StoredResponse> {
-    Arc::new(StoredResponse { status: 204, content_type: None, location: None, etag: None, body: Vec::new() })
+    Arc::new(StoredResponse {
+        status: 204,
+        content_type: None,
+        location: None,
+        etag: None,
+        body: Vec::new(),
+    })
 }
 
 /// 422 `booking-rejected`: the booking system refused, and may have said why.
 #[must_use]
 pub fn rejected(public_base: &str, reservation_id: &str, refusal: &Refusal) -> Arc<StoredResponse> {
-    let detail = refusal.detail.as_deref().unwrap_or("The booking system refused this request for good.");
+    let detail =
+        refusal.detail.as_deref().unwrap_or("The booking system refused this request for good.");
     let problem = Problem {
         r#type: format!("{public_base}/problems/booking-rejected"),
         title: "Booking rejected",
@@ -285,7 +323,13 @@ pub fn rejected(public_base: &str, reservation_id: &str, refusal: &Refusal) -> A
         reason: refusal.reason,
         reason_text: refusal.reason_text.clone(),
     };
-    Arc::new(StoredResponse { status: 422, content_type: Some(PROBLEM_JSON.into()), location: None, etag: None, body: json(&problem) })
+    Arc::new(StoredResponse {
+        status: 422,
+        content_type: Some(PROBLEM_JSON.into()),
+        location: None,
+        etag: None,
+        body: json(&problem),
+    })
 }
 
 /// The reason that a stored refusal names.
@@ -298,7 +342,8 @@ pub fn reason(response: &StoredResponse) -> Option<Reason> {
     (response.status == 422).then(|| serde_json::from_slice::<Stored>(&response.body).ok())??.reason
 }
 
-/// 410: the stored response held data of a person who was erased. It is replayed in place of the original.
+/// 410: the stored response held data of a person who was erased. It is replayed in place of the
+/// original.
 #[must_use]
 pub fn erased(public_base: &str) -> StoredResponse {
     let problem = Problem {
@@ -310,7 +355,13 @@ pub fn erased(public_base: &str) -> StoredResponse {
         retry: "never",
         ..Problem::default()
     };
-    StoredResponse { status: 410, content_type: Some(PROBLEM_JSON.into()), location: None, etag: None, body: json(&problem) }
+    StoredResponse {
+        status: 410,
+        content_type: Some(PROBLEM_JSON.into()),
+        location: None,
+        etag: None,
+        body: json(&problem),
+    }
 }
 
 /// The address of a reservation as callers see it.
@@ -334,11 +385,23 @@ mod tests {
     fn a_reservation_has_the_bytes_and_the_tag_of_earlier_releases() {
         let details = r#"{"item_code":"A","quantity":2,"reserved_by":"山田 \"Y\"","client_reference":"order-17",
             "starts_at":"0000-01-01T00:00:00Z","ends_at":"9999-12-31T23:59:59.999999Z"}"#;
-        let reservation = Reservation::new("1".into(), "local".into(), serde_json::from_str(details).unwrap(), "BK-1".into(), 1_500);
+        let reservation = Reservation::new(
+            "1".into(),
+            "local".into(),
+            serde_json::from_str(details).unwrap(),
+            "BK-1".into(),
+            1_500,
+        );
         let earlier = r#"{"id":"1","status":"confirmed","item_code":"A","quantity":2,"reserved_by":"山田 \"Y\"","starts_at":"0000-01-01T00:00:00Z","ends_at":"9999-12-31T23:59:59.999999Z","note":null,"client_reference":"order-17","booking_id":"BK-1","created_at":"1970-01-01T00:00:01.500Z","updated_at":"1970-01-01T00:00:01.500Z"}"#;
         let Representation { body, etag } = represent(&reservation);
-        assert_eq!((str::from_utf8(&body), &*etag), (Ok(earlier), "\"dd898b3a4ad3494d4bd0f3487d5e2e7d\""));
-        assert_eq!(page(&[reservation], None).body, format!(r#"{{"items":[{earlier}],"next_cursor":null}}"#).as_bytes());
+        assert_eq!(
+            (str::from_utf8(&body), &*etag),
+            (Ok(earlier), "\"dd898b3a4ad3494d4bd0f3487d5e2e7d\"")
+        );
+        assert_eq!(
+            page(&[reservation], None).body,
+            format!(r#"{{"items":[{earlier}],"next_cursor":null}}"#).as_bytes()
+        );
     }
 
     /// Clients and stored responses of earlier releases know no reason.
@@ -349,6 +412,9 @@ mod tests {
         assert_eq!((str::from_utf8(&stored.body), reason(&stored)), (Ok(earlier), None));
         let stored = rejected("", "1", &Refusal::said(409, Some("sold_out"), Some("Sorry")));
         let now = earlier.replace('}', r#","reason":"sold_out","reason_text":"Sorry"}"#);
-        assert_eq!((str::from_utf8(&stored.body), reason(&stored)), (Ok(&*now), Some(Reason::SoldOut)));
+        assert_eq!(
+            (str::from_utf8(&stored.body), reason(&stored)),
+            (Ok(&*now), Some(Reason::SoldOut))
+        );
     }
 }

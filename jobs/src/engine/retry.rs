@@ -1,6 +1,8 @@
-//! Random pauses: keys that got stuck together, because the booking system was down, are not rechecked together.
+//! Random pauses: keys that got stuck together, because the booking system was down, are not
+//! rechecked together.
 
-/// Adds up to a quarter. A pause is never shortened: if only time settles the key, an earlier recheck would be useless.
+/// Adds up to a quarter. A pause is never shortened: if only time settles the key, an earlier
+/// recheck would be useless.
 pub(crate) fn add_jitter_ms(pause_ms: i64) -> i64 {
     pause_ms.saturating_add(rand::random_range(0..=pause_ms.max(0) / 4))
 }
@@ -13,7 +15,8 @@ mod tests {
     fn jitter_never_shortens_a_pause() {
         let pauses: Vec<i64> = (0..1000).map(|_| add_jitter_ms(300_000)).collect();
         assert!(pauses.iter().all(|pause| (300_000..=375_000).contains(pause)));
-        let different: std::collections::BTreeSet<_> = pauses.iter().map(|pause| pause / 7_500).collect();
+        let different: std::collections::BTreeSet<_> =
+            pauses.iter().map(|pause| pause / 7_500).collect();
         assert!(different.len() >= 10, "{different:?}");
         assert_eq!((add_jitter_ms(0), add_jitter_ms(1)), (0, 1));
     }

@@ -1,6 +1,8 @@
-//! An adapter behind the gate, for calls without a lease: those of operators, of final checks and of refreshes.
+//! An adapter behind the gate, for calls without a lease: those of operators, of final checks and
+//! of refreshes.
 //!
-//! A worker must not use it. It takes its turn first and checks its lease afterwards (`engine/settle/calls.rs`).
+//! A worker must not use it. It takes its turn first and checks its lease afterwards
+//! (`engine/settle/calls.rs`).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +12,8 @@ use entity::tables::reservation::Details;
 
 use super::{CallResult, Gate, Lane, Priority};
 use crate::booking::{
-    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, SendResult, Standing, Unknown,
+    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking,
+    NoEffect, SendResult, Standing, Unknown,
 };
 
 #[derive(Debug)]
@@ -22,9 +25,15 @@ struct Gated {
 }
 
 impl Gate {
-    /// Makes each call of `booking` wait for its turn. A call without a turn `within` that time is not made, and is inconclusive.
+    /// Makes each call of `booking` wait for its turn. A call without a turn `within` that time is
+    /// not made, and is inconclusive.
     #[must_use]
-    pub fn before(&self, booking: Arc<dyn BookingSystem>, priority: Priority, within: Duration) -> Arc<dyn BookingSystem> {
+    pub fn before(
+        &self,
+        booking: Arc<dyn BookingSystem>,
+        priority: Priority,
+        within: Duration,
+    ) -> Arc<dyn BookingSystem> {
         Arc::new(Gated { booking, gate: self.clone(), priority, within })
     }
 }
@@ -33,11 +42,19 @@ impl Gated {
     /// `None`: there was no turn.
     async fn call<R: CallResult>(&self, call: impl Future<Output = R>) -> Option<R> {
         // No account has an empty name.
-        Some(self.gate.turn(Lane::new("", "", R::KIND), self.priority, self.within).await?.call(call).await)
+        Some(
+            self.gate
+                .turn(Lane::new("", "", R::KIND), self.priority, self.within)
+                .await?
+                .call(call)
+                .await,
+        )
     }
 
     async fn send<T>(&self, call: impl Future<Output = SendResult<T>>) -> SendResult<T> {
-        self.call(call).await.unwrap_or_else(|| SendResult::NoEffect(NoEffect::Busy { retry_after_s: self.gate.retry_after_s() }))
+        self.call(call).await.unwrap_or_else(|| {
+            SendResult::NoEffect(NoEffect::Busy { retry_after_s: self.gate.retry_after_s() })
+        })
     }
 }
 
@@ -54,7 +71,11 @@ impl BookingSystem for Gated {
         self.send(self.booking.create(new)).await
     }
 
-    async fn create_with(&self, new: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Created> {
+    async fn create_with(
+        &self,
+        new: &NewBooking<'_>,
+        context: &Context<'_>,
+    ) -> SendResult<Created> {
         self.send(self.booking.create_with(new, context)).await
     }
 
@@ -62,11 +83,21 @@ impl BookingSystem for Gated {
         self.send(self.booking.confirm(held)).await
     }
 
-    async fn confirm_with(&self, held: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Booking> {
+    async fn confirm_with(
+        &self,
+        held: &NewBooking<'_>,
+        context: &Context<'_>,
+    ) -> SendResult<Booking> {
         self.send(self.booking.confirm_with(held, context)).await
     }
 
-    async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
+    async fn change(
+        &self,
+        reference: &str,
+        key: &str,
+        details: &Details,
+        lease_lasts: LeaseLasts<'_>,
+    ) -> SendResult {
         self.send(self.booking.change(reference, key, details, lease_lasts)).await
     }
 
@@ -75,11 +106,15 @@ impl BookingSystem for Gated {
     }
 
     async fn look_up(&self, reference: &str) -> LookupResult {
-        self.call(self.booking.look_up(reference)).await.unwrap_or(LookupResult::Unknown(Unknown::TimedOut))
+        self.call(self.booking.look_up(reference))
+            .await
+            .unwrap_or(LookupResult::Unknown(Unknown::TimedOut))
     }
 
     async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
-        self.call(self.booking.look_up_with(context)).await.unwrap_or(LookupResult::Unknown(Unknown::TimedOut))
+        self.call(self.booking.look_up_with(context))
+            .await
+            .unwrap_or(LookupResult::Unknown(Unknown::TimedOut))
     }
 
     async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
@@ -95,7 +130,9 @@ impl BookingSystem for Gated {
     }
 
     async fn standing(&self, context: &Context<'_>) -> Standing {
-        self.call(self.booking.standing(context)).await.unwrap_or(Standing::Unknown(Unknown::TimedOut))
+        self.call(self.booking.standing(context))
+            .await
+            .unwrap_or(Standing::Unknown(Unknown::TimedOut))
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {

@@ -1,7 +1,8 @@
 //! Finds how many calls the booking system can serve at once. It uses no clock and no network.
 //!
-//! A system that has spare workers answers as fast as ever. A full one queues our calls, so they take longer. The limit is judged once per
-//! *round*, about one call per turn, by the time within which three quarters of the round ended:
+//! A system that has spare workers answers as fast as ever. A full one queues our calls, so they
+//! take longer. The limit is judged once per *round*, about one call per turn, by the time within
+//! which three quarters of the round ended:
 //!
 //! | the round | the limit |
 //! |---|---|
@@ -9,15 +10,17 @@
 //! | took longer | stays, but tries more now and then |
 //! | came close to the timeout, or more than a tenth of it failed | shrinks |
 //!
-//! Processes that share a system have the same timeout, so they shrink together. If each shrank by its own usual time, the one with the
-//! shortest would starve, take the queue of the others for usual, and push them down in turn, until all calls time out.
+//! Processes that share a system have the same timeout, so they shrink together. If each shrank by
+//! its own usual time, the one with the shortest would starve, take the queue of the others for
+//! usual, and push them down in turn, until all calls time out.
 
 use std::time::Duration;
 
 use super::{Kind, Signal};
 
 const FIRST: usize = 8;
-/// Failures take no more turns than these from a system that answers other calls quickly: it loses some calls, but has no queue.
+/// Failures take no more turns than these from a system that answers other calls quickly: it loses
+/// some calls, but has no queue.
 const FLOOR: usize = 4;
 const MOST: usize = 10_000;
 /// So few calls make no queue worth measuring: their duration is the usual one.
@@ -32,13 +35,15 @@ pub(super) struct Limit {
     usual: [Option<f64>; 2],
     /// No queue was seen yet, so the limit grows fast, as in the slow start of TCP.
     searching: bool,
-    /// The last call that was answered was so quick that `FLOOR` of them fit into half of the timeout.
+    /// The last call that was answered was so quick that `FLOOR` of them fit into half of the
+    /// timeout.
     is_quick: bool,
     /// For how many rounds calls have taken longer than usual.
     held: u64,
     /// The limit and the duration before the last trial.
     before_trial: (usize, f64),
-    /// The first round after the last decrease. Earlier calls were the reason for it, and must not count again.
+    /// The first round after the last decrease. Earlier calls were the reason for it, and must not
+    /// count again.
     shrunk_in: u64,
     round: Round,
 }
@@ -52,7 +57,12 @@ struct Round {
     failures: usize,
 }
 
-#[expect(clippy::cast_precision_loss, clippy::cast_possible_truncation, clippy::cast_sign_loss, reason = "a limit is at most `MOST`")]
+#[expect(
+    clippy::cast_precision_loss,
+    clippy::cast_possible_truncation,
+    clippy::cast_sign_loss,
+    reason = "a limit is at most `MOST`"
+)]
 impl Limit {
     pub(super) fn new(timeout: Duration) -> Self {
         let timeout = timeout.as_secs_f64();
@@ -82,7 +92,9 @@ impl Limit {
     /// Learns from a call that began in `round`. `running` calls are still under way.
     pub(super) fn ended(&mut self, round: u64, kind: Kind, signal: Signal, running: usize) {
         match signal {
-            Signal::Answered(took) if round >= self.shrunk_in => self.round.seconds[kind as usize].push(took.as_secs_f64()),
+            Signal::Answered(took) if round >= self.shrunk_in => {
+                self.round.seconds[kind as usize].push(took.as_secs_f64())
+            }
             Signal::Failed | Signal::Busy(_) if round >= self.shrunk_in => self.round.failures += 1,
             Signal::Answered(_) | Signal::Failed | Signal::Busy(_) | Signal::None => return,
         }
@@ -106,15 +118,21 @@ impl Limit {
         if factor < 1.0 {
             self.shrunk_in = self.round.number;
         }
-        self.value = (if factor < 1.0 { scaled.floor() } else { scaled.ceil() } as usize).clamp(1, MOST);
+        self.value =
+            (if factor < 1.0 { scaled.floor() } else { scaled.ceil() } as usize).clamp(1, MOST);
     }
 
     /// The factor by which the limit changes after a complete round.
     fn judge(&mut self, kind: Kind) -> f64 {
         let seconds = &mut self.round.seconds[kind as usize];
         seconds.sort_by(f64::total_cmp);
-        let (quick, took, slowest) = (seconds[seconds.len() / 4], seconds[seconds.len() * 3 / 4], seconds[seconds.len() - 1]);
-        let made_no_queue = self.round.peak <= FEW && (self.round.peak < self.value || self.value == 1);
+        let (quick, took, slowest) = (
+            seconds[seconds.len() / 4],
+            seconds[seconds.len() * 3 / 4],
+            seconds[seconds.len() - 1],
+        );
+        let made_no_queue =
+            self.round.peak <= FEW && (self.round.peak < self.value || self.value == 1);
         let usual = match self.usual[kind as usize] {
             Some(usual) if !made_no_queue && took > usual * 0.8 => usual,
             // The first calls begin at once, so the later ones may have waited already.
@@ -122,7 +140,8 @@ impl Limit {
             Some(_) => took,
         };
         self.usual[kind as usize] = Some(usual);
-        // Each process that joins a rush adds this margin to the queue, so it must not grow with the queue.
+        // Each process that joins a rush adds this margin to the queue, so it must not grow with
+        // the queue.
         let no_queue = usual + (usual / 4.0).min(self.timeout / 25.0) + self.timeout / 100.0;
         let ceiling = (usual * 1.25).max(self.timeout * 0.6);
         if took > ceiling {
@@ -134,28 +153,38 @@ impl Limit {
         }
         if took > no_queue {
             // The last step of the search went too far.
-            let step_back = (usual / took).max(1.0 / 3.0).max(FIRST as f64 / self.value as f64).min(1.0);
-            return if std::mem::take(&mut self.searching) { step_back } else { self.hold(kind, took) };
+            let step_back =
+                (usual / took).max(1.0 / 3.0).max(FIRST as f64 / self.value as f64).min(1.0);
+            return if std::mem::take(&mut self.searching) {
+                step_back
+            } else {
+                self.hold(kind, took)
+            };
         }
         self.held = 0;
-        // If the system is full already, calls take longer by the same factor, and must still end in time. Calls that all take about
-        // equally long show no queue, so they may grow a little in any case.
-        let in_time = (0.8 * self.timeout / slowest).max(if slowest <= quick * 1.5 { 1.25 } else { 1.0 });
+        // If the system is full already, calls take longer by the same factor, and must still end
+        // in time. Calls that all take about equally long show no queue, so they may grow a little
+        // in any case.
+        let in_time =
+            (0.8 * self.timeout / slowest).max(if slowest <= quick * 1.5 { 1.25 } else { 1.0 });
         (if self.searching { 3.0 } else { no_queue / took }).min(3.0).min(in_time)
     }
 
-    /// Calls take longer than usual: there is a queue, or the system has become slower. A trial every ten rounds tells which, because only a
-    /// queue grows with the limit.
+    /// Calls take longer than usual: there is a queue, or the system has become slower. A trial
+    /// every ten rounds tells which, because only a queue grows with the limit.
     fn hold(&mut self, kind: Kind, took: f64) -> f64 {
         self.held += 1;
         match self.held % 10 {
-            // The queue may be that of other processes, and then our part of it is too small to see. So trials end far below the timeout.
+            // The queue may be that of other processes, and then our part of it is too small to
+            // see. So trials end far below the timeout.
             2 if took > self.timeout / 4.0 => self.held = 0,
             2 => {
                 self.before_trial = (self.value, took);
                 return 1.5;
             }
-            4 if took < self.before_trial.1 * 1.1 => (self.usual[kind as usize], self.held) = (Some(took), 0),
+            4 if took < self.before_trial.1 * 1.1 => {
+                (self.usual[kind as usize], self.held) = (Some(took), 0)
+            }
             4 => return self.before_trial.0 as f64 / self.value as f64,
             _ => {}
         }

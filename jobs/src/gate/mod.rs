@@ -1,10 +1,13 @@
-//! The gate: every call of this process to the booking system first waits here for its turn (`docs/rush.md`).
+//! The gate: every call of this process to the booking system first waits here for its turn
+//! (`docs/rush.md`).
 //!
-//! A call that waits here has no effect, and its caller can be told so. A call that waits in the booking system's queue may time out, and then
-//! nobody knows whether it booked.
+//! A call that waits here has no effect, and its caller can be told so. A call that waits in the
+//! booking system's queue may time out, and then nobody knows whether it booked.
 //!
-//! `queue` says who goes next, `limit` how many go at once, and `pace` when. All three are pure; this file adds the clock and the waiting.
-//! No crate fits: those that adapt a limit are layers around a call, but a worker needs its turn *before* it claims a key and checks its lease.
+//! `queue` says who goes next, `limit` how many go at once, and `pace` when. All three are pure;
+//! this file adds the clock and the waiting.
+//! No crate fits: those that adapt a limit are layers around a call, but a worker needs its turn
+//! *before* it claims a key and checks its lease.
 
 mod gated;
 mod limit;
@@ -86,7 +89,11 @@ struct State {
 impl Gate {
     #[must_use]
     pub fn new(settings: &GateSettings) -> Self {
-        let state = Mutex::new(State { schedule: Schedule::new(settings), wakes_at: None, is_closed: false });
+        let state = Mutex::new(State {
+            schedule: Schedule::new(settings),
+            wakes_at: None,
+            is_closed: false,
+        });
         Self(Arc::new(Inner { started: Instant::now(), waited: Seconds.new_metric(), state }))
     }
 
@@ -95,7 +102,14 @@ impl Gate {
     pub fn line_up(&self, lane: Lane, priority: Priority) -> Ticket {
         let (sender, receiver) = oneshot::channel();
         let place = self.change(|state, _| state.schedule.queue.push(lane, priority, sender));
-        Ticket { gate: self.clone(), place, since: Instant::now(), receiver, grant: None, call: None }
+        Ticket {
+            gate: self.clone(),
+            place,
+            since: Instant::now(),
+            receiver,
+            grant: None,
+            call: None,
+        }
     }
 
     /// Waits for a turn. `None`: there was none in time, or the process stops.
@@ -103,34 +117,59 @@ impl Gate {
         tokio::time::timeout(within, self.line_up(lane, priority).turn()).await.ok()?
     }
 
-    /// The process stops: from now on only calls that settle something wait for their turn, and they do not wait for the end of a pause.
+    /// The process stops: from now on only calls that settle something wait for their turn, and
+    /// they do not wait for the end of a pause.
     pub fn close(&self) {
         self.change(|state, _| state.is_closed = true);
     }
 
-    /// When a caller who got no turn should come back. Callers spread over a quarter of the time that the queue needs: most of
-    /// it may be about to give up too, and then the booking system would stand idle.
+    /// When a caller who got no turn should come back. Callers spread over a quarter of the time
+    /// that the queue needs: most of it may be about to give up too, and then the booking system
+    /// would stand idle.
     #[must_use]
     pub fn retry_after_s(&self) -> u64 {
         let (closed_for, needs) = self.lock().schedule.backlog(self.0.started.elapsed());
         let earliest = (closed_for.as_secs() + 1).min(RETRY_WITHIN_S / 2);
-        rand::random_range(earliest..=earliest.saturating_add((needs.as_secs() / 4).max(1)).min(RETRY_WITHIN_S))
+        rand::random_range(
+            earliest..=earliest.saturating_add((needs.as_secs() / 4).max(1)).min(RETRY_WITHIN_S),
+        )
     }
 
     pub(crate) fn register(&self, registry: &mut Registry) {
         let state = self.lock();
         let Schedule { queue, pace, .. } = &state.schedule;
         for (name, help, value) in [
-            ("limit", "Calls to the booking system that may be under way; absent without a limit", state.schedule.limit()),
+            (
+                "limit",
+                "Calls to the booking system that may be under way; absent without a limit",
+                state.schedule.limit(),
+            ),
             ("running", "Calls to the booking system that have their turn", Some(queue.running())),
-            ("waiting", "Calls to the booking system that wait for their turn", Some(queue.waiting())),
-            ("paused", "1 while a 429 holds calls back", Some(pace.is_paused(self.0.started.elapsed()).into())),
+            (
+                "waiting",
+                "Calls to the booking system that wait for their turn",
+                Some(queue.waiting()),
+            ),
+            (
+                "paused",
+                "1 while a 429 holds calls back",
+                Some(pace.is_paused(self.0.started.elapsed()).into()),
+            ),
         ] {
             if let Some(value) = value {
-                registry.register(format!("booking_gate_{name}"), help, gauge(i64::try_from(value).unwrap_or(i64::MAX)));
+                registry.register(
+                    format!("booking_gate_{name}"),
+                    help,
+                    gauge(i64::try_from(value).unwrap_or(i64::MAX)),
+                );
             }
         }
-        registry.register_with_unit("booking_gate_wait", "How long calls waited for their turn", Unit::Seconds, self.0.waited.clone());
+        registry.register_with_unit(
+            "booking_gate_wait",
+            "How long calls waited for their turn",
+            Unit::Seconds,
+            self.0.waited.clone(),
+        );
     }
 
     fn lock(&self) -> MutexGuard<'_, State> {
@@ -159,7 +198,10 @@ impl Gate {
             }
         }
         let opens_at = state.schedule.pace.opens_at();
-        if state.schedule.queue.waiting() > 0 && now < opens_at && state.wakes_at.is_none_or(|at| at <= now || opens_at < at) {
+        if state.schedule.queue.waiting() > 0
+            && now < opens_at
+            && state.wakes_at.is_none_or(|at| at <= now || opens_at < at)
+        {
             state.wakes_at = Some(opens_at);
             let gate = self.clone();
             tokio::spawn(async move {
@@ -184,11 +226,13 @@ pub struct Ticket {
 
 impl Ticket {
     pub fn has_turn(&mut self) -> bool {
-        self.grant = self.grant.or_else(|| Some((self.receiver.try_recv().ok()?, self.since.elapsed())));
+        self.grant =
+            self.grant.or_else(|| Some((self.receiver.try_recv().ok()?, self.since.elapsed())));
         self.grant.is_some()
     }
 
-    /// Waits for the turn, and returns false if the process stops first. A caller that stops waiting keeps the place.
+    /// Waits for the turn, and returns false if the process stops first. A caller that stops
+    /// waiting keeps the place.
     pub async fn wait(&mut self) -> bool {
         if !self.has_turn() && !self.receiver.is_terminated() {
             self.grant = (&mut self.receiver).await.ok().map(|grant| (grant, self.since.elapsed()));
@@ -234,7 +278,8 @@ impl Turn {
         ticket.call = Some(Call { kind: R::KIND, signal: Signal::None, requests: 1 });
         let began = Instant::now();
         let (result, traffic) = signal::with_traffic(call).await;
-        let signal = traffic.retry_after.map_or_else(|| result.signal(began.elapsed()), Signal::Busy);
+        let signal =
+            traffic.retry_after.map_or_else(|| result.signal(began.elapsed()), Signal::Busy);
         ticket.call = Some(Call { kind: R::KIND, signal, requests: traffic.requests });
         result
     }

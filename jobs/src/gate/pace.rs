@@ -1,4 +1,5 @@
-//! Says when the next call may begin: by `BOOKING_RATE`, and after a 429. It uses no clock; times count from the start of the process.
+//! Says when the next call may begin: by `BOOKING_RATE`, and after a 429. It uses no clock; times
+//! count from the start of the process.
 
 use std::time::Duration;
 
@@ -27,7 +28,8 @@ struct Pause {
 impl Pace {
     pub(super) fn new(rate: Option<Rate>, first_probe: Duration) -> Self {
         let (interval, burst) = rate.map_or_else(Default::default, |Rate { count, period }| {
-            // A burst and the calls that follow it fit into one period. Two percent are left for calls that reach the system late.
+            // A burst and the calls that follow it fit into one period. Two percent are left for
+            // calls that reach the system late.
             let ahead = count.get() / 20;
             let interval = period.mul_f64(1.02) / (count.get() - ahead);
             (interval, interval * ahead)
@@ -45,7 +47,9 @@ impl Pace {
 
     /// No call may begin before this time.
     pub(super) fn opens_at(&self) -> Duration {
-        self.paid_at.saturating_sub(self.burst).max(self.pause.map_or(Duration::ZERO, |pause| pause.until.min(pause.probe_at)))
+        self.paid_at
+            .saturating_sub(self.burst)
+            .max(self.pause.map_or(Duration::ZERO, |pause| pause.until.min(pause.probe_at)))
     }
 
     /// Counts a call. Returns whether it is a probe.
@@ -73,7 +77,11 @@ impl Pace {
 
     /// The booking system answered 429.
     pub(super) fn busy(&mut self, retry_after: Duration, now: Duration) {
-        let new = Pause { until: now, probe_at: now + self.first_probe, between_probes: self.first_probe };
+        let new = Pause {
+            until: now,
+            probe_at: now + self.first_probe,
+            between_probes: self.first_probe,
+        };
         let pause = self.pause.filter(|pause| now < pause.until).unwrap_or(new);
         self.pause = Some(Pause { until: pause.until.max(now + retry_after), ..pause });
     }

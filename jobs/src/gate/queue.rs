@@ -1,7 +1,8 @@
 //! Chooses who gets the next turn. It uses no clock and no network.
 //!
-//! Calls wait in *lanes*, one per account, item and kind of call. The account with the fewest calls under way goes first, and within it the lane with the
-//! fewest. So a rush takes only the turns that nobody else wants.
+//! Calls wait in *lanes*, one per account, item and kind of call. The account with the fewest calls
+//! under way goes first, and within it the lane with the fewest. So a rush takes only the turns
+//! that nobody else wants.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
@@ -66,14 +67,25 @@ pub(super) struct Place {
 pub(super) enum Room {
     Unlimited,
     Exactly(usize),
-    /// If a few lanes have taken them all, their calls may hang. Then other lanes get one more each, up to half of the limit.
+    /// If a few lanes have taken them all, their calls may hang. Then other lanes get one more
+    /// each, up to half of the limit.
     About(usize),
 }
 
 impl<W> Queue<W> {
     pub(super) fn new() -> Self {
         let (lanes, accounts, failed) = Default::default();
-        Self { lanes, accounts, failed, counter: 0, waiting: 0, running: 0, running_lanes: 0, suspects: 0, settling_in_a_row: 0 }
+        Self {
+            lanes,
+            accounts,
+            failed,
+            counter: 0,
+            waiting: 0,
+            running: 0,
+            running_lanes: 0,
+            suspects: 0,
+            settling_in_a_row: 0,
+        }
     }
 
     pub(super) const fn waiting(&self) -> usize {
@@ -90,7 +102,11 @@ impl<W> Queue<W> {
         let share = Share { running: 0, since: self.counter };
         let state = self.lanes.entry(lane).or_insert_with(|| {
             self.accounts.entry(lane.account).or_insert(Account { share, lanes: 0 }).lanes += 1;
-            let failed = self.failed.iter().position(|failed| *failed == lane).and_then(|at| self.failed.remove(at));
+            let failed = self
+                .failed
+                .iter()
+                .position(|failed| *failed == lane)
+                .and_then(|at| self.failed.remove(at));
             LaneState { share, waiting: Default::default(), is_failing: failed.is_some() }
         });
         state.waiting[priority as usize].insert(self.counter, waiter);
@@ -99,7 +115,8 @@ impl<W> Queue<W> {
 
     /// `None` if it does not wait any more.
     pub(super) fn remove(&mut self, place: Place) -> Option<W> {
-        let waiter = self.lanes.get_mut(&place.lane)?.waiting[place.priority as usize].remove(&place.number)?;
+        let waiter = self.lanes.get_mut(&place.lane)?.waiting[place.priority as usize]
+            .remove(&place.number)?;
         self.waiting -= 1;
         self.forget_if_idle(place.lane);
         Some(waiter)
@@ -108,12 +125,16 @@ impl<W> Queue<W> {
     /// Removes all who wait with this priority.
     pub(super) fn dismiss(&mut self, priority: Priority) {
         for lane in self.lanes.keys().copied().collect::<Vec<_>>() {
-            self.waiting -= self.lanes.get_mut(&lane).map_or(0, |state| std::mem::take(&mut state.waiting[priority as usize]).len());
+            self.waiting -= self
+                .lanes
+                .get_mut(&lane)
+                .map_or(0, |state| std::mem::take(&mut state.waiting[priority as usize]).len());
             self.forget_if_idle(lane);
         }
     }
 
-    /// Gives the next turn, if there is room. Returns its owner, its lane, and whether that lane is failing.
+    /// Gives the next turn, if there is room. Returns its owner, its lane, and whether that lane is
+    /// failing.
     pub(super) fn pop(&mut self, room: Room) -> Option<(W, Lane, bool)> {
         let (limit, has_spare) = match room {
             Room::Unlimited => (usize::MAX, false),
@@ -126,26 +147,38 @@ impl<W> Queue<W> {
         }
         // A failing lane gets one turn at a time, and all of them together half of the turns.
         let may_go = |state: &LaneState<W>| match state.is_failing {
-            true if limit < usize::MAX => !is_full && state.share.running == 0 && self.suspects < (limit / 2).max(1),
+            true if limit < usize::MAX => {
+                !is_full && state.share.running == 0 && self.suspects < (limit / 2).max(1)
+            }
             _ => !is_full || state.share.running == 0,
         };
         let first_of = |priority: Priority| {
-            let candidates = self.lanes.iter().filter(|(_, state)| !state.waiting[priority as usize].is_empty() && may_go(state));
-            let first = candidates.min_by_key(|(lane, state)| (self.accounts.get(&lane.account).map(|account| account.share), state.share));
+            let candidates = self
+                .lanes
+                .iter()
+                .filter(|(_, state)| !state.waiting[priority as usize].is_empty() && may_go(state));
+            let first = candidates.min_by_key(|(lane, state)| {
+                (self.accounts.get(&lane.account).map(|account| account.share), state.share)
+            });
             first.map(|(lane, _)| (*lane, priority))
         };
         let order = match self.settling_in_a_row < SETTLING_IN_A_ROW {
             true => [Priority::Settling, Priority::New],
             false => [Priority::New, Priority::Settling],
         };
-        // The turns beyond the limit are for callers who would otherwise wait behind calls that hang.
+        // The turns beyond the limit are for callers who would otherwise wait behind calls that
+        // hang.
         let last = (!is_full).then_some(Priority::Background);
         let (lane, priority) = order.into_iter().chain(last).find_map(first_of)?;
 
         let (state, account) = (self.lanes.get_mut(&lane)?, self.accounts.get_mut(&lane.account)?);
         let (_, waiter) = state.waiting[priority as usize].pop_first()?;
         let is_suspect = state.is_failing;
-        self.settling_in_a_row = if priority == Priority::Settling { self.settling_in_a_row.saturating_add(1) } else { 0 };
+        self.settling_in_a_row = if priority == Priority::Settling {
+            self.settling_in_a_row.saturating_add(1)
+        } else {
+            0
+        };
         self.counter += 1;
         self.waiting -= 1;
         self.running += 1;
@@ -159,7 +192,11 @@ impl<W> Queue<W> {
 
     /// Ends a turn that [`Queue::pop`] gave.
     pub(super) fn ended(&mut self, lane: Lane, was_suspect: bool, signal: Signal) {
-        let (Some(state), Some(account)) = (self.lanes.get_mut(&lane), self.accounts.get_mut(&lane.account)) else { return };
+        let (Some(state), Some(account)) =
+            (self.lanes.get_mut(&lane), self.accounts.get_mut(&lane.account))
+        else {
+            return;
+        };
         match signal {
             Signal::Answered(_) => state.is_failing = false,
             Signal::Failed => state.is_failing = true,
@@ -175,7 +212,9 @@ impl<W> Queue<W> {
 
     /// Callers choose the items, so only lanes in use may take memory.
     fn forget_if_idle(&mut self, lane: Lane) {
-        if self.lanes.get(&lane).is_some_and(|state| state.share.running == 0 && state.waiting.iter().all(BTreeMap::is_empty)) {
+        if self.lanes.get(&lane).is_some_and(|state| {
+            state.share.running == 0 && state.waiting.iter().all(BTreeMap::is_empty)
+        }) {
             if self.lanes.remove(&lane).is_some_and(|state| state.is_failing) {
                 self.failed.push_back(lane);
                 self.failed.drain(..self.failed.len().saturating_sub(REMEMBERED));
@@ -191,6 +230,8 @@ impl<W> Queue<W> {
 
     #[cfg(test)]
     pub(super) fn is_empty(&self) -> bool {
-        self.lanes.is_empty() && self.accounts.is_empty() && self.waiting + self.running + self.running_lanes + self.suspects == 0
+        self.lanes.is_empty()
+            && self.accounts.is_empty()
+            && self.waiting + self.running + self.running_lanes + self.suspects == 0
     }
 }

@@ -1,4 +1,5 @@
-//! Gives turns by the queue, the limit and the pace together. It uses no clock, so the tests run minutes of a rush in a moment.
+//! Gives turns by the queue, the limit and the pace together. It uses no clock, so the tests run
+//! minutes of a rush in a moment.
 
 use std::time::Duration;
 
@@ -68,7 +69,15 @@ impl<W> Schedule<W> {
             return None;
         }
         let (waiter, lane, is_suspect) = self.queue.pop(self.room())?;
-        Some((waiter, Grant { lane, round: self.limit.began(self.queue.running()), is_probe: self.pace.began(now), is_suspect }))
+        Some((
+            waiter,
+            Grant {
+                lane,
+                round: self.limit.began(self.queue.running()),
+                is_probe: self.pace.began(now),
+                is_suspect,
+            },
+        ))
     }
 
     /// Ends a turn. `None`: it made no call.
@@ -92,7 +101,8 @@ impl<W> Schedule<W> {
             Signal::Failed | Signal::None => {}
         }
         // One item that keeps failing says nothing about the capacity for the others.
-        if self.concurrency == Concurrency::Auto && !(grant.is_suspect && signal == Signal::Failed) {
+        if self.concurrency == Concurrency::Auto && !(grant.is_suspect && signal == Signal::Failed)
+        {
             self.limit.ended(grant.round, kind, signal, self.queue.running());
         }
     }
@@ -100,7 +110,13 @@ impl<W> Schedule<W> {
     /// How long nobody gets a turn, and how long those who wait now need after that.
     pub(super) fn backlog(&self, now: Duration) -> (Duration, Duration) {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
-        let per_call = self.limit().map_or(Duration::ZERO, |limit| self.call_takes / count(limit)).max(self.pace.interval());
-        (self.pace.opens_at().saturating_sub(now), per_call.saturating_mul(count(self.queue.waiting())))
+        let per_call = self
+            .limit()
+            .map_or(Duration::ZERO, |limit| self.call_takes / count(limit))
+            .max(self.pace.interval());
+        (
+            self.pace.opens_at().saturating_sub(now),
+            per_call.saturating_mul(count(self.queue.waiting())),
+        )
     }
 }

@@ -27,7 +27,9 @@ impl FromStr for Concurrency {
         match text {
             "auto" => Ok(Self::Auto),
             "off" => Ok(Self::Off),
-            number => number.parse().map(Self::Fixed).map_err(|_| "must be auto, off, or a number from 1"),
+            number => {
+                number.parse().map(Self::Fixed).map_err(|_| "must be auto, off, or a number from 1")
+            }
         }
     }
 }
@@ -55,6 +57,9 @@ impl FromStr for RateOrOff {
             Some((count, "h")) => (count, 3600),
             _ => return Err(EXPECTED),
         };
-        Ok(Self(Some(Rate { count: count.parse().map_err(|_| EXPECTED)?, period: Duration::from_secs(period_s) })))
+        Ok(Self(Some(Rate {
+            count: count.parse().map_err(|_| EXPECTED)?,
+            period: Duration::from_secs(period_s),
+        })))
     }
 }

@@ -40,7 +40,9 @@ impl<T> CallResult for SendResult<T> {
             // The adapter refused by itself.
             Self::Refused(refusal) if refusal.status.is_none() => Signal::None,
             Self::Done { .. } | Self::Refused(_) | Self::Spent => Signal::Answered(took),
-            Self::NoEffect(NoEffect::Busy { retry_after_s }) => Signal::Busy(Duration::from_secs(*retry_after_s)),
+            Self::NoEffect(NoEffect::Busy { retry_after_s }) => {
+                Signal::Busy(Duration::from_secs(*retry_after_s))
+            }
             Self::NoEffect(NoEffect::NoConnection | NoEffect::Misconfigured { .. }) => Signal::None,
             Self::Unknown(why) => inconclusive(why),
         }
@@ -79,7 +81,8 @@ fn inconclusive(why: &Unknown) -> Signal {
     }
 }
 
-/// What our HTTP client saw during one call. The result does not tell it: an adapter may need several requests, and a lookup has no class for 429.
+/// What our HTTP client saw during one call. The result does not tell it: an adapter may need
+/// several requests, and a lookup has no class for 429.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Traffic {
     pub(super) requests: u32,
@@ -96,10 +99,16 @@ pub(super) async fn with_traffic<R>(call: impl Future<Output = R>) -> (R, Traffi
 
 /// Tells the gate that the current call sends a request.
 pub(crate) fn note_request() {
-    let _ = TRAFFIC.try_with(|traffic| traffic.update(|seen| Traffic { requests: seen.requests + 1, ..seen }));
+    let _ = TRAFFIC
+        .try_with(|traffic| traffic.update(|seen| Traffic { requests: seen.requests + 1, ..seen }));
 }
 
 /// Tells the gate that a request of the current call got 429.
 pub(crate) fn note_busy(retry_after_s: u64) {
-    let _ = TRAFFIC.try_with(|traffic| traffic.update(|seen| Traffic { retry_after: Some(Duration::from_secs(retry_after_s)), ..seen }));
+    let _ = TRAFFIC.try_with(|traffic| {
+        traffic.update(|seen| Traffic {
+            retry_after: Some(Duration::from_secs(retry_after_s)),
+            ..seen
+        })
+    });
 }

@@ -14,7 +14,11 @@ const fn ms(ms: u64) -> Duration {
 }
 
 fn settings(concurrency: &str, rate: &str) -> GateSettings {
-    GateSettings { concurrency: concurrency.parse().unwrap(), rate: rate.parse::<RateOrOff>().unwrap().0, timeout: TIMEOUT }
+    GateSettings {
+        concurrency: concurrency.parse().unwrap(),
+        rate: rate.parse::<RateOrOff>().unwrap().0,
+        timeout: TIMEOUT,
+    }
 }
 
 fn lane(item: &str) -> Lane {
@@ -25,7 +29,8 @@ const fn send(signal: Signal) -> Option<Call> {
     Some(Call { kind: Kind::Send, signal, requests: 1 })
 }
 
-/// Processes whose queues never empty, and a system that serves its queue even if the sender has gone.
+/// Processes whose queues never empty, and a system that serves its queue even if the sender has
+/// gone.
 struct Rush {
     processes: Vec<Schedule<()>>,
     /// When each worker is free.
@@ -44,7 +49,13 @@ struct Seen {
 
 impl Rush {
     fn new(processes: usize, workers: usize) -> Self {
-        let mut rush = Self { processes: vec![], workers: vec![ms(0); workers], under_way: BTreeMap::new(), now: ms(0), calls: 0 };
+        let mut rush = Self {
+            processes: vec![],
+            workers: vec![ms(0); workers],
+            under_way: BTreeMap::new(),
+            now: ms(0),
+            calls: 0,
+        };
         (0..processes).for_each(|_| rush.join());
         rush
     }
@@ -66,8 +77,10 @@ impl Rush {
                     let worker = self.workers.iter_mut().min().unwrap();
                     *worker = self.now.max(*worker) + takes(self.calls);
                     let took = *worker - self.now;
-                    let signal = if took > TIMEOUT { Signal::Failed } else { Signal::Answered(took) };
-                    self.under_way.insert((self.now + took.min(TIMEOUT), self.calls), (index, grant, signal));
+                    let signal =
+                        if took > TIMEOUT { Signal::Failed } else { Signal::Answered(took) };
+                    self.under_way
+                        .insert((self.now + took.min(TIMEOUT), self.calls), (index, grant, signal));
                 }
             }
             let Some(next) = self.under_way.first_entry().filter(|next| next.key().0 <= end) else {
@@ -78,7 +91,9 @@ impl Rush {
             self.now = at;
             self.processes[index].ended(grant, send(signal), at);
             match signal {
-                Signal::Answered(took) => (seen.answered, seen.slowest) = (seen.answered + 1, seen.slowest.max(took)),
+                Signal::Answered(took) => {
+                    (seen.answered, seen.slowest) = (seen.answered + 1, seen.slowest.max(took))
+                }
                 _ => seen.timed_out += 1,
             }
         }
@@ -87,18 +102,26 @@ impl Rush {
 
 /// From half of `mean_ms` to one and a half of it.
 fn varying(mean_ms: u64) -> impl Fn(u64) -> Duration {
-    move |call| ms(mean_ms / 2 + BuildHasherDefault::<DefaultHasher>::default().hash_one(call) % mean_ms)
+    move |call| {
+        ms(mean_ms / 2 + BuildHasherDefault::<DefaultHasher>::default().hash_one(call) % mean_ms)
+    }
 }
 
 #[test]
 fn a_rush_keeps_the_system_busy_and_its_queue_short() {
-    for (processes, workers, call_ms) in [(1, 4, 200), (3, 4, 200), (8, 16, 200), (1, 1, 800), (3, 50, 1000), (1, 20, 50)] {
+    for (processes, workers, call_ms) in
+        [(1, 4, 200), (3, 4, 200), (8, 16, 200), (1, 1, 800), (3, 50, 1000), (1, 20, 50)]
+    {
         let mut rush = Rush::new(processes, workers);
         let start = rush.run(30, varying(call_ms));
         let later = rush.run(120, varying(call_ms));
         let possible = 120_000 * workers as u64 / call_ms;
-        let case = format!("{processes} processes, {workers} workers, {call_ms} ms: {start:?} {later:?}");
-        assert!(start.timed_out + later.timed_out == 0 && later.answered * 100 >= possible * 95, "{case}");
+        let case =
+            format!("{processes} processes, {workers} workers, {call_ms} ms: {start:?} {later:?}");
+        assert!(
+            start.timed_out + later.timed_out == 0 && later.answered * 100 >= possible * 95,
+            "{case}"
+        );
         assert!(later.slowest < ms(3000 + call_ms * 6), "{case}");
     }
 }
@@ -187,7 +210,9 @@ fn failures_halve_the_limit_once_and_only_a_used_limit_grows() {
 fn failures_leave_four_turns_to_a_system_that_answers_other_calls_quickly() {
     for (answered_in, limit) in [(ms(100), 4), (ms(3000), 1)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        for (item, signal) in [Signal::Answered(answered_in)].into_iter().chain([Signal::Failed; 5]).enumerate() {
+        for (item, signal) in
+            [Signal::Answered(answered_in)].into_iter().chain([Signal::Failed; 5]).enumerate()
+        {
             schedule.queue.push(lane(&item.to_string()), Priority::New, ());
             let ((), grant) = schedule.next(ms(0)).unwrap();
             schedule.ended(grant, send(signal), ms(0));
@@ -220,7 +245,11 @@ fn settling_goes_first_but_cannot_starve_new_requests() {
 
 #[test]
 fn background_calls_get_only_the_turns_that_nobody_else_wants() {
-    let waiting = [vec![("b", "b", Priority::Background); 2], vec![("a", "n", Priority::New); 2], vec![("a", "s", Priority::Settling); 4]];
+    let waiting = [
+        vec![("b", "b", Priority::Background); 2],
+        vec![("a", "n", Priority::New); 2],
+        vec![("a", "s", Priority::Settling); 4],
+    ];
     assert_eq!(order(&waiting.concat()), "sssnsnbb");
 
     let mut schedule = Schedule::new(&settings("auto", "off"));
@@ -236,7 +265,11 @@ fn background_calls_get_only_the_turns_that_nobody_else_wants() {
 
 #[test]
 fn accounts_share_the_turns_and_so_do_the_items_of_an_account() {
-    let waiting = [vec![("rush", "x", Priority::New); 3], vec![("rush", "y", Priority::New); 2], vec![("other", "o", Priority::New); 2]];
+    let waiting = [
+        vec![("rush", "x", Priority::New); 3],
+        vec![("rush", "y", Priority::New); 2],
+        vec![("other", "o", Priority::New); 2],
+    ];
     assert_eq!(order(&waiting.concat()), "xoyoxyx");
 }
 
@@ -254,10 +287,20 @@ fn an_item_that_hangs_leaves_turns_to_the_others() {
     schedule.ended(grant, send(Signal::Answered(ms(1))), ms(0));
 
     hanging.into_iter().for_each(|(_, grant)| schedule.ended(grant, send(Signal::Failed), TIMEOUT));
-    (0..2).for_each(|_| _ = schedule.queue.push(Lane::new("shop", "hangs", Kind::Lookup), Priority::Settling, "lookup"));
+    (0..2).for_each(|_| {
+        _ = schedule.queue.push(
+            Lane::new("shop", "hangs", Kind::Lookup),
+            Priority::Settling,
+            "lookup",
+        )
+    });
     for (item, grant) in [schedule.next(TIMEOUT).unwrap(), schedule.next(TIMEOUT).unwrap()] {
         assert_eq!(item, "lookup");
-        schedule.ended(grant, Some(Call { kind: Kind::Lookup, signal: Signal::Answered(ms(1)), requests: 1 }), TIMEOUT);
+        schedule.ended(
+            grant,
+            Some(Call { kind: Kind::Lookup, signal: Signal::Answered(ms(1)), requests: 1 }),
+            TIMEOUT,
+        );
     }
     for call in [send(Signal::Failed), send(Signal::Failed), send(Signal::Answered(ms(1)))] {
         let (_, grant) = schedule.next(TIMEOUT).unwrap();
@@ -278,7 +321,10 @@ fn several_items_that_hang_leave_a_turn_too() {
     for item in ["x", "y", "z"] {
         schedule.queue.push(lane(item), Priority::New, item);
     }
-    assert_eq!(std::iter::from_fn(|| schedule.next(ms(0))).map(|(item, _)| item).collect::<String>(), "xy");
+    assert_eq!(
+        std::iter::from_fn(|| schedule.next(ms(0))).map(|(item, _)| item).collect::<String>(),
+        "xy"
+    );
 }
 
 #[test]
@@ -303,7 +349,11 @@ fn all_failing_items_together_get_half_of_the_turns() {
 }
 
 /// When calls begin in the first `seconds`, if somebody always waits. `respond` gets that time.
-fn beginnings(rate: &str, seconds: u64, respond: impl Fn(Duration) -> Option<Call>) -> Vec<Duration> {
+fn beginnings(
+    rate: &str,
+    seconds: u64,
+    respond: impl Fn(Duration) -> Option<Call>,
+) -> Vec<Duration> {
     let mut schedule = Schedule::new(&settings("off", rate));
     let mut began = Vec::new();
     schedule.queue.push(lane("seat"), Priority::New, ());
@@ -319,10 +369,17 @@ fn beginnings(rate: &str, seconds: u64, respond: impl Fn(Duration) -> Option<Cal
 
 #[test]
 fn no_period_has_more_requests_than_the_rate() {
-    for (rate, count, period_s, requests) in [("120/m", 120, 60, 1), ("120/m", 120, 60, 2), ("2/s", 2, 1, 1), ("1/m", 1, 60, 1)] {
-        let began = beginnings(rate, period_s * 10, |_| Some(Call { kind: Kind::Send, signal: Signal::Answered(ms(1)), requests }));
+    for (rate, count, period_s, requests) in
+        [("120/m", 120, 60, 1), ("120/m", 120, 60, 2), ("2/s", 2, 1, 1), ("1/m", 1, 60, 1)]
+    {
+        let began = beginnings(rate, period_s * 10, |_| {
+            Some(Call { kind: Kind::Send, signal: Signal::Answered(ms(1)), requests })
+        });
         let (calls, period) = (count / requests as usize, Duration::from_secs(period_s));
-        assert!(began.windows(calls + 1).all(|window| window[calls] - window[0] > period), "{rate}");
+        assert!(
+            began.windows(calls + 1).all(|window| window[calls] - window[0] > period),
+            "{rate}"
+        );
         assert!(began.len() >= calls * 9, "{rate}: {}", began.len());
     }
     assert_eq!(beginnings("1/h", 1, |_| None).len(), 100, "a turn without a call is not counted");
@@ -363,7 +420,8 @@ fn a_rate_needs_its_unit() {
 #[tokio::test]
 async fn a_dropped_ticket_passes_its_turn_on() {
     let gate = Gate::new(&settings("1", "off"));
-    let [mut first, gone, unaware, mut last] = [(); 4].map(|()| gate.line_up(lane("seat"), Priority::New));
+    let [mut first, gone, unaware, mut last] =
+        [(); 4].map(|()| gate.line_up(lane("seat"), Priority::New));
     assert!(first.has_turn() && !last.has_turn());
     drop((gone, first, unaware));
     assert!(last.has_turn());
@@ -375,7 +433,8 @@ async fn a_dropped_ticket_passes_its_turn_on() {
 async fn a_closed_gate_keeps_only_calls_that_settle() {
     let gate = Gate::new(&settings("1", "off"));
     let [first, mut new, mut settling, mut background] =
-        [Priority::New, Priority::New, Priority::Settling, Priority::Background].map(|priority| gate.line_up(lane("a"), priority));
+        [Priority::New, Priority::New, Priority::Settling, Priority::Background]
+            .map(|priority| gate.line_up(lane("a"), priority));
     gate.close();
     assert_eq!(gate.lock().schedule.queue.waiting(), 1);
     assert!(!new.wait().await && !new.wait().await && !background.wait().await);
@@ -395,7 +454,8 @@ async fn a_timer_gives_the_turn_that_only_the_rate_held_back() {
 #[tokio::test]
 async fn callers_are_spread_further_if_the_queue_is_long() {
     let gate = Gate::new(&settings("1", "off"));
-    let spread = || (0..500).map(|_| gate.retry_after_s()).collect::<std::collections::BTreeSet<_>>();
+    let spread =
+        || (0..500).map(|_| gate.retry_after_s()).collect::<std::collections::BTreeSet<_>>();
     assert!(spread().into_iter().eq(1..=2));
     let _waiting: Vec<_> = (0..41).map(|_| gate.line_up(lane("a"), Priority::New)).collect();
     assert!(spread().into_iter().eq(1..=11));

@@ -51,34 +51,56 @@ impl Operator {
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn compare(&self, listed: Listed, standing: Standing<'_>) -> Result<Option<Difference>, OperatorError> {
+    pub async fn compare(
+        &self,
+        listed: Listed,
+        standing: Standing<'_>,
+    ) -> Result<Option<Difference>, OperatorError> {
         Ok(match reservation::find_any(self.keys.db(), &listed.reference).await? {
             None if standing == Standing::Cancelled => None,
             None if self.is_unsettled(&listed.reference).await? => None,
             None => Some(Difference::Missing(listed)),
-            Some(ours) if ours.booking_id != listed.booking_id => Some(Difference::OtherBooking(listed, ours.booking_id)),
+            Some(ours) if ours.booking_id != listed.booking_id => {
+                Some(Difference::OtherBooking(listed, ours.booking_id))
+            }
             Some(ours) if standing != Standing::Confirmed && ours.status == Status::Confirmed => {
-                let is_changing = self.keys.find_unsettled_change(&listed.reference).await?.is_some();
+                let is_changing =
+                    self.keys.find_unsettled_change(&listed.reference).await?.is_some();
                 (!is_changing).then_some(Difference::NotConfirmed(listed))
             }
-            Some(ours) if standing == Standing::Confirmed && ours.status == Status::Cancelled => Some(Difference::NotCancelled(listed)),
+            Some(ours) if standing == Standing::Confirmed && ours.status == Status::Cancelled => {
+                Some(Difference::NotCancelled(listed))
+            }
             Some(_) => None,
         })
     }
 
-    /// Returns the quantity of a confirmed reservation, if its booking has another one and no change is under way.
+    /// Returns the quantity of a confirmed reservation, if its booking has another one and no
+    /// change is under way.
     ///
     /// # Errors
     /// The database cannot be read.
-    pub async fn other_quantity(&self, reference: &str, listed: i32) -> Result<Option<i32>, OperatorError> {
-        let ours = reservation::find_any(self.keys.db(), reference).await?.filter(|ours| ours.status == Status::Confirmed);
+    pub async fn other_quantity(
+        &self,
+        reference: &str,
+        listed: i32,
+    ) -> Result<Option<i32>, OperatorError> {
+        let ours = reservation::find_any(self.keys.db(), reference)
+            .await?
+            .filter(|ours| ours.status == Status::Confirmed);
         Ok(match ours.map(|ours| ours.details.quantity) {
-            Some(ours) if ours != listed && self.keys.find_unsettled_change(reference).await?.is_none() => Some(ours),
+            Some(ours)
+                if ours != listed
+                    && self.keys.find_unsettled_change(reference).await?.is_none() =>
+            {
+                Some(ours)
+            }
             _ => None,
         })
     }
 
-    /// Whether the release job still has to settle the key of this reservation. It will make the reservation if there is a booking.
+    /// Whether the release job still has to settle the key of this reservation. It will make the
+    /// reservation if there is a booking.
     async fn is_unsettled(&self, reference: &str) -> Result<bool, OperatorError> {
         Ok(match self.keys.find_by_reference(reference).await?.map(|key| key.state) {
             Some(State::InProgress { .. } | State::OutcomeUnknown { .. }) => true,
@@ -87,19 +109,28 @@ impl Operator {
         })
     }
 
-    /// Finds the confirmed reservations that a complete list lacks: their bookings were cancelled there, or got lost. The references contain the time
-    /// at which they were made, so only reservations between the oldest and the newest of the list count.
+    /// Finds the confirmed reservations that a complete list lacks: their bookings were cancelled
+    /// there, or got lost. The references contain the time at which they were made, so only
+    /// reservations between the oldest and the newest of the list count.
     ///
     /// # Errors
     /// [`OperatorError`]
     pub async fn not_listed(&self, list: &[Listed]) -> Result<Vec<Listed>, OperatorError> {
         let references = || list.iter().map(|listed| &listed.reference);
-        let (Some(oldest), Some(newest)) = (references().min(), references().max()) else { return Ok(Vec::new()) };
+        let (Some(oldest), Some(newest)) = (references().min(), references().max()) else {
+            return Ok(Vec::new());
+        };
         self.not_listed_between(list, oldest, newest).await
     }
 
-    /// As [`Operator::not_listed`], for reservations whose ids are greater than `oldest` and no greater than `newest`.
-    pub(super) async fn not_listed_between(&self, list: &[Listed], oldest: &str, newest: &str) -> Result<Vec<Listed>, OperatorError> {
+    /// As [`Operator::not_listed`], for reservations whose ids are greater than `oldest` and no
+    /// greater than `newest`.
+    pub(super) async fn not_listed_between(
+        &self,
+        list: &[Listed],
+        oldest: &str,
+        newest: &str,
+    ) -> Result<Vec<Listed>, OperatorError> {
         const PAGE: u64 = 1000;
         let booked: HashSet<&str> = list.iter().map(|listed| &*listed.booking_id).collect();
         let (mut after, mut missing) = (oldest.to_owned(), Vec::new());
@@ -108,13 +139,18 @@ impl Operator {
             let Some((last, _)) = page.last() else { return Ok(missing) };
             after.clone_from(last);
             let lacks = |(_, booking_id): &(String, String)| !booked.contains(&**booking_id);
-            missing.extend(page.into_iter().filter(lacks).map(|(reference, booking_id)| Listed { reference, booking_id }));
+            missing.extend(
+                page.into_iter()
+                    .filter(lacks)
+                    .map(|(reference, booking_id)| Listed { reference, booking_id }),
+            );
         }
     }
 
-    /// Makes the reservation of a booking, or only checks everything without an `action`. The booking system says what is booked; if it does not, the
-    /// operator has `given` it. `booked_as` is the reference under which it knows the booking, if that is not the reservation's id. It does not
-    /// know the caller's own `client_reference`.
+    /// Makes the reservation of a booking, or only checks everything without an `action`. The
+    /// booking system says what is booked; if it does not, the operator has `given` it. `booked_as`
+    /// is the reference under which it knows the booking, if that is not the reservation's id. It
+    /// does not know the caller's own `client_reference`.
     ///
     /// # Errors
     /// [`OperatorError`]
@@ -133,18 +169,34 @@ impl Operator {
             Some(reference) => reference.to_owned(),
             None => self.booked_as(&reference).await?,
         };
-        match booking.look_up_with(&Context { booking_id: Some(&booking_id), ..Context::of(&known_as, given.as_ref(), None) }).await {
+        match booking
+            .look_up_with(&Context {
+                booking_id: Some(&booking_id),
+                ..Context::of(&known_as, given.as_ref(), None)
+            })
+            .await
+        {
             LookupResult::Found(found) if found.booking_id == booking_id => {
                 // Nobody has to type the note.
-                let mut others = given.as_ref().map(|given| found.shown.differences(given)).unwrap_or_default();
+                let mut others =
+                    given.as_ref().map(|given| found.shown.differences(given)).unwrap_or_default();
                 others.retain(|member| *member != "note");
                 // An adapter that describes its bookings gets a better message below.
                 if !others.is_empty() && booking.describe(&known_as).await.is_none() {
-                    return Err(OperatorError::NoSuchBooking(format!("it shows another {}", others.join(" and "))));
+                    return Err(OperatorError::NoSuchBooking(format!(
+                        "it shows another {}",
+                        others.join(" and ")
+                    )));
                 }
             }
-            LookupResult::Found(found) => return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id))),
-            LookupResult::Unknown(why) => return Err(OperatorError::NoSuchBooking(format!("it gave no clear answer ({why})"))),
+            LookupResult::Found(found) => {
+                return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id)));
+            }
+            LookupResult::Unknown(why) => {
+                return Err(OperatorError::NoSuchBooking(format!(
+                    "it gave no clear answer ({why})"
+                )));
+            }
             _ => return Err(OperatorError::NoSuchBooking("it has none that is confirmed".into())),
         }
         if self.is_unsettled(&reference).await? {
@@ -157,7 +209,9 @@ impl Operator {
             return Err(OperatorError::Taken);
         }
         let described = match (booking.describe(&known_as).await, given) {
-            (Some(shown), Some(given)) if shown != given => return Err(OperatorError::DescribedOtherwise),
+            (Some(shown), Some(given)) if shown != given => {
+                return Err(OperatorError::DescribedOtherwise);
+            }
             (shown, given) => shown.or(given).ok_or(OperatorError::NotDescribed)?,
         };
         let details = Details { client_reference, ..described };

@@ -1,4 +1,5 @@
-//! Why something cannot be done: a sentence for people, and a code for programs. The console translates by the code.
+//! Why something cannot be done: a sentence for people, and a code for programs. The console
+//! translates by the code.
 
 use super::OperatorError;
 
@@ -19,12 +20,17 @@ impl Cause {
         Self { code, value: None, text: text.into() }
     }
 
-    pub(super) fn about(code: &'static str, value: &(impl ToString + ?Sized), text: impl Into<String>) -> Self {
+    pub(super) fn about(
+        code: &'static str,
+        value: &(impl ToString + ?Sized),
+        text: impl Into<String>,
+    ) -> Self {
         Self { code, value: Some(value.to_string()), text: text.into() }
     }
 }
 
-/// What the booking system says against an operator. [`OperatorError::Contradicted`] holds only the words, so they are written and read here.
+/// What the booking system says against an operator. [`OperatorError::Contradicted`] holds only the
+/// words, so they are written and read here.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Contradiction {
     code: &'static str,
@@ -33,13 +39,25 @@ pub(super) struct Contradiction {
 }
 
 impl Contradiction {
-    pub(super) const HELD: Self = Self { code: "booking_held", words: "it holds the booking and waits for a confirmation" };
-    pub(super) const NO_ANSWER: Self = Self { code: "no_clear_answer", words: "it gave no clear answer ({})" };
+    pub(super) const HELD: Self =
+        Self { code: "booking_held", words: "it holds the booking and waits for a confirmation" };
+    pub(super) const NO_ANSWER: Self =
+        Self { code: "no_clear_answer", words: "it gave no clear answer ({})" };
     pub(super) const BOOKED: Self = Self { code: "booking_exists", words: "it has the booking {}" };
-    pub(super) const NOT_BOOKED: Self = Self { code: "no_such_booking", words: "it has no such booking" };
-    pub(super) const CHANGED: Self = Self { code: "change_shown", words: "its booking shows the change" };
-    pub(super) const NOT_CHANGED: Self = Self { code: "change_not_shown", words: "its booking does not show the change" };
-    const ALL: [Self; 6] = [Self::HELD, Self::NO_ANSWER, Self::BOOKED, Self::NOT_BOOKED, Self::CHANGED, Self::NOT_CHANGED];
+    pub(super) const NOT_BOOKED: Self =
+        Self { code: "no_such_booking", words: "it has no such booking" };
+    pub(super) const CHANGED: Self =
+        Self { code: "change_shown", words: "its booking shows the change" };
+    pub(super) const NOT_CHANGED: Self =
+        Self { code: "change_not_shown", words: "its booking does not show the change" };
+    const ALL: [Self; 6] = [
+        Self::HELD,
+        Self::NO_ANSWER,
+        Self::BOOKED,
+        Self::NOT_BOOKED,
+        Self::CHANGED,
+        Self::NOT_CHANGED,
+    ];
 
     pub(super) fn error(self, value: &str) -> OperatorError {
         OperatorError::Contradicted(self.words.replace("{}", value))
@@ -47,7 +65,9 @@ impl Contradiction {
 
     fn read(said: &str) -> Option<(&'static str, Option<String>)> {
         Self::ALL.iter().find_map(|Self { code, words }| match words.split_once("{}") {
-            Some((before, after)) => Some((*code, Some(said.strip_prefix(before)?.strip_suffix(after)?.to_owned()))),
+            Some((before, after)) => {
+                Some((*code, Some(said.strip_prefix(before)?.strip_suffix(after)?.to_owned())))
+            }
             None => (said == *words).then_some((*code, None)),
         })
     }
@@ -59,15 +79,21 @@ impl From<&OperatorError> for Cause {
             OperatorError::NotFound => ("no_such_key", None),
             OperatorError::Expired => ("key_expired", None),
             OperatorError::NoBookingSystem => ("no_booking_system", None),
-            OperatorError::Contradicted(said) => Contradiction::read(said).unwrap_or(("other", None)),
-            OperatorError::MayStillArrive { seconds } => ("may_still_arrive", Some(seconds.to_string())),
+            OperatorError::Contradicted(said) => {
+                Contradiction::read(said).unwrap_or(("other", None))
+            }
+            OperatorError::MayStillArrive { seconds } => {
+                ("may_still_arrive", Some(seconds.to_string()))
+            }
             OperatorError::NothingToAsk => ("nothing_to_ask", None),
             OperatorError::NotUnknown(state) => ("key_not_unknown", Some(state.to_string())),
             OperatorError::Changed => ("key_changed", None),
             OperatorError::Ambiguous => ("several_accounts", None),
             OperatorError::SeveralReservations => ("several_reservations", None),
             OperatorError::ListOfTheFuture => ("list_of_the_future", None),
-            OperatorError::Incomplete { booking, .. } => ("list_lacks_booking", Some(booking.clone())),
+            OperatorError::Incomplete { booking, .. } => {
+                ("list_lacks_booking", Some(booking.clone()))
+            }
             OperatorError::Store(_) => ("database_failed", None),
             // The console neither adopts nor erases.
             OperatorError::NoSuchBooking(_)
@@ -92,7 +118,10 @@ mod tests {
     fn every_contradiction_keeps_its_code_and_its_value() {
         for contradiction in Contradiction::ALL {
             let cause = Cause::from(&contradiction.error("BK (1)"));
-            assert_eq!((cause.code, cause.value.as_deref()), (contradiction.code, contradiction.words.contains("{}").then_some("BK (1)")));
+            assert_eq!(
+                (cause.code, cause.value.as_deref()),
+                (contradiction.code, contradiction.words.contains("{}").then_some("BK (1)"))
+            );
         }
     }
 }

@@ -16,7 +16,8 @@ use crate::engine::representation;
 /// Identifies a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum KeyName {
-    /// A reference, a reservation's id, a `client_reference`, a booking's id, the `Request-Id` of a response, or a key that some account sent.
+    /// A reference, a reservation's id, a `client_reference`, a booking's id, the `Request-Id` of a
+    /// response, or a key that some account sent.
     Any(String),
     /// The key that this account sent, or the reference of its order.
     Key { account: String, operation: Operation, key: String },
@@ -55,7 +56,8 @@ pub struct History {
 const JOURNAL_LIMIT: u64 = 200;
 
 impl History {
-    /// Says that the last attempt did nothing, and why. The key of such an attempt is deleted, so the caller may send it again.
+    /// Says that the last attempt did nothing, and why. The key of such an attempt is deleted, so
+    /// the caller may send it again.
     #[must_use]
     pub fn nothing_done(&self) -> Option<String> {
         self.why_nothing_was_done().map(|cause| cause.text)
@@ -64,10 +66,21 @@ impl History {
     /// As [`History::nothing_done`], with a code.
     #[must_use]
     pub fn why_nothing_was_done(&self) -> Option<Cause> {
-        let end = self.journal.iter().rfind(|entry| entry.what == "attempt").filter(|end| end.result == "unclaimed")?;
-        let Some(call) = self.journal.iter().rfind(|entry| entry.attempt == end.attempt && entry.what != "attempt") else {
+        let end = self
+            .journal
+            .iter()
+            .rfind(|entry| entry.what == "attempt")
+            .filter(|end| end.result == "unclaimed")?;
+        let Some(call) = self
+            .journal
+            .iter()
+            .rfind(|entry| entry.attempt == end.attempt && entry.what != "attempt")
+        else {
             // Its turn at the gate did not come in time.
-            return Some(Cause::new("not_sent", "nothing was done: the request was not sent to the booking system"));
+            return Some(Cause::new(
+                "not_sent",
+                "nothing was done: the request was not sent to the booking system",
+            ));
         };
         let done = match call.what.as_str() {
             "change" => "changed",
@@ -77,17 +90,22 @@ impl History {
         let said = |why: &str| format!("nothing was {done}: {why}");
         let status = call.status.unwrap_or_default();
         Some(match call.result.as_str() {
-            "no connection" => Cause::new("no_connection", said("there was no connection to the booking system")),
-            "busy" => Cause::new("booking_system_busy", said("the booking system was too busy")),
-            "not accepted" => {
-                Cause::about("call_not_accepted", &status, said(&format!("the booking system did not accept our call (status {status})")))
+            "no connection" => {
+                Cause::new("no_connection", said("there was no connection to the booking system"))
             }
+            "busy" => Cause::new("booking_system_busy", said("the booking system was too busy")),
+            "not accepted" => Cause::about(
+                "call_not_accepted",
+                &status,
+                said(&format!("the booking system did not accept our call (status {status})")),
+            ),
             other => Cause::new("other", said(other)),
         })
     }
 }
 
-/// How the journal knows the `client_reference` of a request that had no effect. No key has this digest: a key contains no line break.
+/// How the journal knows the `client_reference` of a request that had no effect. No key has this
+/// digest: a key contains no line break.
 pub(crate) fn order_digest(account: &str, client_reference: &str) -> KeyDigest {
     KeyDigest::of(account, Operation::Create, &format!("client_reference\n{client_reference}"))
 }
@@ -100,7 +118,9 @@ impl Operator {
     pub async fn find(&self, name: &KeyName) -> Result<KeyTrace, OperatorError> {
         let db = self.keys.db();
         let typed = match name {
-            KeyName::Key { account, operation, key } => return self.find_in_account(account, *operation, key).await,
+            KeyName::Key { account, operation, key } => {
+                return self.find_in_account(account, *operation, key).await;
+            }
             KeyName::Any(name) => name,
         };
         // People copy a key with its quotes, and an id in upper case.
@@ -110,16 +130,23 @@ impl Operator {
             return Ok(found);
         }
         // Only digests are stored, so the key is tried with every account that could have sent it.
-        let mut accounts: BTreeSet<String> = api_token::all(db).await?.into_iter().map(|token| token.account).collect();
+        let mut accounts: BTreeSet<String> =
+            api_token::all(db).await?.into_iter().map(|token| token.account).collect();
         accounts.insert("local".into());
-        let orders_of = |name: &str| accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect::<Vec<_>>();
+        let orders_of = |name: &str| {
+            accounts.iter().map(|account| KeyDigest::of_order(account, name)).collect::<Vec<_>>()
+        };
         // Spaces and quotes may belong to the reference of an order.
         if name != typed && !self.stored(&orders_of(typed)).await?.is_empty() {
             name = typed;
         }
-        let digest = |account: &String| [Operation::Create, Operation::Change].map(|operation| KeyDigest::of(account, operation, name));
+        let digest = |account: &String| {
+            [Operation::Create, Operation::Change]
+                .map(|operation| KeyDigest::of(account, operation, name))
+        };
         let digests: Vec<_> = accounts.iter().flat_map(digest).collect();
-        let (mut keys, mut orders) = (self.stored(&digests).await?, self.stored(&orders_of(name)).await?);
+        let (mut keys, mut orders) =
+            (self.stored(&digests).await?, self.stored(&orders_of(name)).await?);
         // An operator may settle what is found, so of several none is chosen.
         if keys.len() + orders.len() > 1 {
             return Err(OperatorError::Ambiguous);
@@ -135,34 +162,64 @@ impl Operator {
         }
         let mut ordered = Vec::new();
         for account in &accounts {
-            let filter = reservation::Filter { client_reference: Some(name.to_owned()), limit: 2, ..reservation::Filter::default() };
-            ordered.extend(reservation::list(db, account, filter).await?.into_iter().map(|reservation| reservation.id));
+            let filter = reservation::Filter {
+                client_reference: Some(name.to_owned()),
+                limit: 2,
+                ..reservation::Filter::default()
+            };
+            ordered.extend(
+                reservation::list(db, account, filter)
+                    .await?
+                    .into_iter()
+                    .map(|reservation| reservation.id),
+            );
         }
         ordered.extend(self.unsettled_with(name).await?);
         let id = match ordered.pop() {
             Some(_) if !ordered.is_empty() => return Err(OperatorError::SeveralReservations),
             Some(id) => id,
-            None if let Some(reservation) = reservation::find_by_booking(db, name).await? => reservation.id,
+            None if let Some(reservation) = reservation::find_by_booking(db, name).await? => {
+                reservation.id
+            }
             None if let Some(refused) = orders.pop() => return Ok(refused),
             // This comes last, because a later request for the same order may have booked.
             None => {
-                let digests: Vec<_> = accounts.iter().map(|account| order_digest(account, name)).collect();
+                let digests: Vec<_> =
+                    accounts.iter().map(|account| order_digest(account, name)).collect();
                 attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?
             }
         };
         self.find_reference(&id).await?.ok_or(OperatorError::NotFound)
     }
 
-    async fn find_in_account(&self, account: &str, operation: Operation, name: &str) -> Result<KeyTrace, OperatorError> {
-        let (db, digest, may_be_order) = (self.keys.db(), KeyDigest::of(account, operation, name), operation == Operation::Create);
-        let digests: Vec<_> = [digest].into_iter().chain(may_be_order.then(|| KeyDigest::of_order(account, name))).collect();
+    async fn find_in_account(
+        &self,
+        account: &str,
+        operation: Operation,
+        name: &str,
+    ) -> Result<KeyTrace, OperatorError> {
+        let (db, digest, may_be_order) = (
+            self.keys.db(),
+            KeyDigest::of(account, operation, name),
+            operation == Operation::Create,
+        );
+        let digests: Vec<_> = [digest]
+            .into_iter()
+            .chain(may_be_order.then(|| KeyDigest::of_order(account, name)))
+            .collect();
         let mut keys = self.stored(&digests).await?;
         if let Some(key) = keys.pop() {
             return if keys.is_empty() { Ok(key) } else { Err(OperatorError::SeveralReservations) };
         }
         let reference = match attempt_journal::find(db, None, &digests).await? {
             Some(reference) => reference,
-            None => reservation::of_order(db, account, name).await?.filter(|_| may_be_order).ok_or(OperatorError::NotFound)?.id,
+            None => {
+                reservation::of_order(db, account, name)
+                    .await?
+                    .filter(|_| may_be_order)
+                    .ok_or(OperatorError::NotFound)?
+                    .id
+            }
         };
         self.find_reference(&reference).await?.ok_or(OperatorError::NotFound)
     }
@@ -176,12 +233,17 @@ impl Operator {
         Ok(found)
     }
 
-    /// The references of keys that may still book for this `client_reference`. Until they have, no reservation has it.
+    /// The references of keys that may still book for this `client_reference`. Until they have, no
+    /// reservation has it.
     async fn unsettled_with(&self, client_reference: &str) -> Result<Vec<String>, OperatorError> {
         let mut found = Vec::new();
         let note = |key: Record| {
-            let details = representation::stored_details(&key).ok().filter(|_| key.operation == Operation::Create);
-            if details.is_some_and(|details| details.client_reference.as_deref() == Some(client_reference)) {
+            let details = representation::stored_details(&key)
+                .ok()
+                .filter(|_| key.operation == Operation::Create);
+            if details.is_some_and(|details| {
+                details.client_reference.as_deref() == Some(client_reference)
+            }) {
                 found.push(key.reference);
             }
         };
@@ -217,10 +279,17 @@ impl Operator {
     /// # Errors
     /// [`StoreError`]
     pub async fn history(&self, reference: &str) -> Result<History, StoreError> {
-        let mut journal = attempt_journal::of_reference(self.keys.db(), reference, JOURNAL_LIMIT).await?;
-        // An attempt without effect has its end twice: under its key, and under its `client_reference`.
-        journal.dedup_by(|one, other| one.unclaimed.is_some() && other.unclaimed.is_some() && one.attempt == other.attempt);
-        Ok(History { journal, actions: operator_action::of_reference(self.keys.db(), reference).await? })
+        let mut journal =
+            attempt_journal::of_reference(self.keys.db(), reference, JOURNAL_LIMIT).await?;
+        // An attempt without effect has its end twice: under its key, and under its
+        // `client_reference`.
+        journal.dedup_by(|one, other| {
+            one.unclaimed.is_some() && other.unclaimed.is_some() && one.attempt == other.attempt
+        });
+        Ok(History {
+            journal,
+            actions: operator_action::of_reference(self.keys.db(), reference).await?,
+        })
     }
 }
 
@@ -243,6 +312,11 @@ mod tests {
             request_id: None,
             unclaimed: None,
         };
-        assert_eq!(History { journal: vec![end], actions: Vec::new() }.why_nothing_was_done().map(|cause| cause.code), Some("not_sent"));
+        assert_eq!(
+            History { journal: vec![end], actions: Vec::new() }
+                .why_nothing_was_done()
+                .map(|cause| cause.code),
+            Some("not_sent")
+        );
     }
 }

@@ -1,6 +1,8 @@
-//! An operator settles many keys at once: by the booking system's list of its bookings, or by letting the release job look again.
+//! An operator settles many keys at once: by the booking system's list of its bookings, or by
+//! letting the release job look again.
 //!
-//! Each key passes the same checks as if it were the only one, and has its own row in the audit. A key that changed meanwhile is left as it is.
+//! Each key passes the same checks as if it were the only one, and has its own row in the audit. A
+//! key that changed meanwhile is left as it is.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -42,43 +44,67 @@ pub struct Evidence {
 impl Evidence {
     /// Returns what became of the request of a key.
     ///
-    /// "Not booked" needs a complete list from a time at which our request could not arrive any more. A booking that an earlier list lacks may have
-    /// been made since, and the caller's retry would be a second one.
+    /// "Not booked" needs a complete list from a time at which our request could not arrive any
+    /// more. A booking that an earlier list lacks may have been made since, and the caller's retry
+    /// would be a second one.
     ///
     /// # Errors
     /// Why this list cannot tell.
     fn finding(&self, key: &Record, settles_after_ms: i64) -> Result<Finding, Cause> {
         let listed = self.bookings.get(&key.reservation_id);
         let ids = listed.into_iter().flatten().map(String::as_str).collect::<Vec<_>>();
-        let arrives_until_ms = key.last_possible_send_ms().unwrap_or(key.created_at_ms) + settles_after_ms;
+        let arrives_until_ms =
+            key.last_possible_send_ms().unwrap_or(key.created_at_ms) + settles_after_ms;
         let is_late = self.complete_at_ms.is_some_and(|at| at >= arrives_until_ms);
-        let begins_earlier = self.bookings.keys().next().is_some_and(|oldest| *oldest < key.reservation_id);
+        let begins_earlier =
+            self.bookings.keys().next().is_some_and(|oldest| *oldest < key.reservation_id);
         let is_cancelled = self.cancelled.contains(&key.reservation_id);
         match (key.operation, ids.as_slice()) {
-            (Operation::Change, _) => Err(Cause::new("list_shows_no_change", "a list does not show whether a booking was changed")),
-            _ if self.unread.contains(&key.reservation_id) => {
-                Err(Cause::new("reference_unread", "its reference is in the list, but in a skipped row or in another column"))
-            }
+            (Operation::Change, _) => Err(Cause::new(
+                "list_shows_no_change",
+                "a list does not show whether a booking was changed",
+            )),
+            _ if self.unread.contains(&key.reservation_id) => Err(Cause::new(
+                "reference_unread",
+                "its reference is in the list, but in a skipped row or in another column",
+            )),
             (_, [] | [_]) if let Some(status) = self.unconfirmed.get(&key.reservation_id) => {
-                let code = if status == PARTLY_CANCELLED { "partly_cancelled" } else { "status_unclear" };
-                Err(Cause::about(code, status, format!("its booking has the status {status} there")))
+                let code =
+                    if status == PARTLY_CANCELLED { "partly_cancelled" } else { "status_unclear" };
+                Err(Cause::about(
+                    code,
+                    status,
+                    format!("its booking has the status {status} there"),
+                ))
             }
             (_, [_, _, ..]) => {
                 let ids = ids.join(", ");
-                Err(Cause::about("several_bookings", &ids, format!("the list has several bookings for it: {ids}")))
+                Err(Cause::about(
+                    "several_bookings",
+                    &ids,
+                    format!("the list has several bookings for it: {ids}"),
+                ))
             }
-            (Operation::Create, [_]) if is_cancelled => Err(Cause::new("booking_cancelled", "its booking is cancelled there")),
+            (Operation::Create, [_]) if is_cancelled => {
+                Err(Cause::new("booking_cancelled", "its booking is cancelled there"))
+            }
             (Operation::Create, [id]) => Ok(Finding::Booked((*id).to_owned())),
             (Operation::Cancel, [id]) if is_cancelled => Ok(Finding::Booked((*id).to_owned())),
             (Operation::Cancel, [_]) if is_late => Ok(Finding::NotBooked),
             // From here on, only the absence of the booking speaks.
             (_, []) if let Some(gap) = &self.gap => Err(gap.clone()),
-            (_, []) if is_late && !begins_earlier => Err(Cause::new("older_than_list", "its reservation is older than the list")),
+            (_, []) if is_late && !begins_earlier => {
+                Err(Cause::new("older_than_list", "its reservation is older than the list"))
+            }
             (Operation::Create, []) if is_late => Ok(Finding::NotBooked),
             (Operation::Cancel, []) if is_late => Ok(Finding::Booked(key.reservation_id.clone())),
             (Operation::Create | Operation::Cancel, _) => {
                 let until = Timestamp::from_millis(arrives_until_ms);
-                Err(Cause::about("needs_later_list", &until, format!("only a complete list that was made after {until} can tell")))
+                Err(Cause::about(
+                    "needs_later_list",
+                    &until,
+                    format!("only a complete list that was made after {until} can tell"),
+                ))
             }
         }
     }
@@ -89,7 +115,11 @@ impl Operator {
     ///
     /// # Errors
     /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.
-    pub async fn evidence(&self, list: &BookingList, complete_at: Option<Timestamp>) -> Result<Evidence, OperatorError> {
+    pub async fn evidence(
+        &self,
+        list: &BookingList,
+        complete_at: Option<Timestamp>,
+    ) -> Result<Evidence, OperatorError> {
         self.evidence_of(&Export { list: list.clone(), ..Export::default() }, complete_at).await
     }
 
@@ -97,25 +127,58 @@ impl Operator {
     ///
     /// # Errors
     /// [`OperatorError::Incomplete`]: the list lacks a booking that we know.
-    pub async fn evidence_of(&self, export: &Export, complete_at: Option<Timestamp>) -> Result<Evidence, OperatorError> {
+    pub async fn evidence_of(
+        &self,
+        export: &Export,
+        complete_at: Option<Timestamp>,
+    ) -> Result<Evidence, OperatorError> {
         let Export { list, skipped, unread, .. } = export;
         let gap = skipped.first().filter(|_| complete_at.is_some());
-        let gap = gap.map(|(place, _)| Cause::new("rows_skipped", format!("the list is not complete, because {place} cannot be read")));
+        let gap = gap.map(|(place, _)| {
+            Cause::new(
+                "rows_skipped",
+                format!("the list is not complete, because {place} cannot be read"),
+            )
+        });
         let complete_at_ms = complete_at.map(|at| at.micros() / 1000);
-        let oldest = self.keys.list(&KeyFilter { state: Some(KeyState::OutcomeUnknown), limit: 1, ..KeyFilter::default() }).await?;
+        let oldest = self
+            .keys
+            .list(&KeyFilter {
+                state: Some(KeyState::OutcomeUnknown),
+                limit: 1,
+                ..KeyFilter::default()
+            })
+            .await?;
         if let (Some(at_ms), Some(oldest)) = (complete_at_ms, oldest.first()) {
             if at_ms > oldest.now_ms {
                 return Err(OperatorError::ListOfTheFuture);
             }
             // What was booked shortly before the list was made may be missing in it.
-            let newest_ms = u64::try_from(at_ms - self.settings.timing.settles_after_ms()).unwrap_or(0);
-            let newest = uuid::Builder::from_unix_timestamp_millis(newest_ms, &[0; 10]).into_uuid().to_string();
-            // The export of an earlier day lacks what was booked between its end and the oldest key.
-            let earlier = list.ours.iter().map(|listed| &listed.reference).filter(|reference| **reference < oldest.reference).max();
-            for lacking in self.not_listed_between(&list.ours, earlier.unwrap_or(&oldest.reference), &newest).await? {
+            let newest_ms =
+                u64::try_from(at_ms - self.settings.timing.settles_after_ms()).unwrap_or(0);
+            let newest = uuid::Builder::from_unix_timestamp_millis(newest_ms, &[0; 10])
+                .into_uuid()
+                .to_string();
+            // The export of an earlier day lacks what was booked between its end and the oldest
+            // key.
+            let earlier = list
+                .ours
+                .iter()
+                .map(|listed| &listed.reference)
+                .filter(|reference| **reference < oldest.reference)
+                .max();
+            for lacking in self
+                .not_listed_between(&list.ours, earlier.unwrap_or(&oldest.reference), &newest)
+                .await?
+            {
                 // A skipped row explains it, and so does a cancellation whose outcome is unknown.
-                if gap.is_none() && self.keys.find_unsettled_change(&lacking.reference).await?.is_none() {
-                    return Err(OperatorError::Incomplete { reservation: lacking.reference, booking: lacking.booking_id });
+                if gap.is_none()
+                    && self.keys.find_unsettled_change(&lacking.reference).await?.is_none()
+                {
+                    return Err(OperatorError::Incomplete {
+                        reservation: lacking.reference,
+                        booking: lacking.booking_id,
+                    });
                 }
             }
         }
@@ -124,10 +187,18 @@ impl Operator {
             bookings.entry(listed.reference.clone()).or_default().insert(listed.booking_id.clone());
         }
         let (cancelled, unconfirmed) = (list.cancelled.clone(), list.unconfirmed.clone());
-        Ok(Evidence { bookings, cancelled, unconfirmed, unread: unread.clone(), gap, complete_at_ms })
+        Ok(Evidence {
+            bookings,
+            cancelled,
+            unconfirmed,
+            unread: unread.clone(),
+            gap,
+            complete_at_ms,
+        })
     }
 
-    /// Settles these keys by the list, and returns what it says about each, or why the key is left as it is. `by` is as in [`Operator::decide`].
+    /// Settles these keys by the list, and returns what it says about each, or why the key is left
+    /// as it is. `by` is as in [`Operator::decide`].
     pub async fn settle_by(
         &self,
         evidence: &Evidence,
@@ -135,7 +206,10 @@ impl Operator {
         by: Option<(&str, &str)>,
     ) -> Vec<(Record, Result<Finding, String>)> {
         let settled = self.settle_with_causes(evidence, keys, by).await;
-        settled.into_iter().map(|(key, finding)| (key, finding.map_err(|cause| cause.text))).collect()
+        settled
+            .into_iter()
+            .map(|(key, finding)| (key, finding.map_err(|cause| cause.text)))
+            .collect()
     }
 
     /// As [`Operator::settle_by`], with a code for each key that is left.
@@ -158,13 +232,24 @@ impl Operator {
         stream::iter(keys).map(settle).buffered(CALLS).collect().await
     }
 
-    /// Does what the operator decided for a key, as it was `seen`. Without a reason and the operator's name it makes the same checks and changes
-    /// nothing.
+    /// Does what the operator decided for a key, as it was `seen`. Without a reason and the
+    /// operator's name it makes the same checks and changes nothing.
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn decide(&self, seen: &Record, decision: &Decision, by: Option<(&str, &str)>) -> Result<KeyState, OperatorError> {
-        let action = |said: String| by.map(|(reason, operator)| OperatorAction { said, reason: reason.into(), operator: operator.into() });
+    pub async fn decide(
+        &self,
+        seen: &Record,
+        decision: &Decision,
+        by: Option<(&str, &str)>,
+    ) -> Result<KeyState, OperatorError> {
+        let action = |said: String| {
+            by.map(|(reason, operator)| OperatorAction {
+                said,
+                reason: reason.into(),
+                operator: operator.into(),
+            })
+        };
         match decision {
             Decision::LookAgain => {
                 self.look_again(seen, action("look again".into()).as_ref()).await?;
@@ -201,8 +286,12 @@ impl Operator {
         Ok(page)
     }
 
-    /// Visits every key that is not completed, page by page. Such a key has no reservation yet, and may still get one.
-    pub(super) async fn each_open_key(&self, mut visit: impl FnMut(Record)) -> Result<(), OperatorError> {
+    /// Visits every key that is not completed, page by page. Such a key has no reservation yet, and
+    /// may still get one.
+    pub(super) async fn each_open_key(
+        &self,
+        mut visit: impl FnMut(Record),
+    ) -> Result<(), OperatorError> {
         for state in [KeyState::InProgress, KeyState::OutcomeUnknown, KeyState::Released] {
             let mut filter = KeyFilter { state: Some(state), ..KeyFilter::default() };
             loop {

@@ -1,4 +1,5 @@
-//! What an operator can do with a key: find it, look at its history, and settle it by hand if nobody else can.
+//! What an operator can do with a key: find it, look at its history, and settle it by hand if
+//! nobody else can.
 
 pub mod booking_list;
 pub mod bookings;
@@ -31,7 +32,8 @@ use crate::gate::Priority;
 /// What the operator found out about an unknown key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Finding {
-    /// The booking system has done what the request asked for. The text is the id of its booking, which matters only for a creation.
+    /// The booking system has done what the request asked for. The text is the id of its booking,
+    /// which matters only for a creation.
     Booked(String),
     NotBooked,
 }
@@ -62,9 +64,15 @@ pub enum OperatorError {
     NoBookingSystem,
     #[error("the booking system does not confirm this: {0}; use --force if you are sure")]
     Contradicted(String),
-    #[error("a request for this key may still reach the booking system in the next {seconds} s; wait, or use --force")]
+    #[error(
+        "a request for this key may still reach the booking system in the next {seconds} s; wait, \
+         or use --force"
+    )]
     MayStillArrive { seconds: i64 },
-    #[error("the booking system supports neither lookups nor deduplication (BOOKING_LOOKUP, BOOKING_IDEMPOTENT); check there yourself")]
+    #[error(
+        "the booking system supports neither lookups nor deduplication (BOOKING_LOOKUP, \
+         BOOKING_IDEMPOTENT); check there yourself"
+    )]
     NothingToAsk,
     #[error("the key is {0}; only an outcome_unknown key can be changed by hand")]
     NotUnknown(KeyState),
@@ -72,9 +80,15 @@ pub enum OperatorError {
     Changed,
     #[error("the booking system does not confirm this booking: {0}")]
     NoSuchBooking(String),
-    #[error("the booking system does not show enough of the booking; add --item-code, --quantity and --reserved-by")]
+    #[error(
+        "the booking system does not show enough of the booking; add --item-code, --quantity and \
+         --reserved-by"
+    )]
     NotDescribed,
-    #[error("the booking system shows other values for this booking; leave out --item-code, --quantity and --reserved-by")]
+    #[error(
+        "the booking system shows other values for this booking; leave out --item-code, --quantity \
+         and --reserved-by"
+    )]
     DescribedOtherwise,
     #[error("several accounts sent this key; add --account")]
     Ambiguous,
@@ -88,11 +102,17 @@ pub enum OperatorError {
     Taken,
     #[error("the list cannot be complete until a time that has not come yet")]
     ListOfTheFuture,
-    #[error("the list is not complete: it lacks the booking {booking} of the confirmed reservation {reservation}")]
+    #[error(
+        "the list is not complete: it lacks the booking {booking} of the confirmed reservation \
+         {reservation}"
+    )]
     Incomplete { reservation: String, booking: String },
     #[error("no reservation and no key has exactly this name{0}")]
     Nobody(String),
-    #[error("nothing was erased: the stored requests of {0} keys may still be needed, because their outcome is unknown; try again later")]
+    #[error(
+        "nothing was erased: the stored requests of {0} keys may still be needed, because their \
+         outcome is unknown; try again later"
+    )]
     Unsettled(u64),
     #[error(transparent)]
     Unreadable(#[from] UnreadableRequest),
@@ -101,8 +121,8 @@ pub enum OperatorError {
 }
 
 impl OperatorError {
-    /// The message without its advice, which is for somebody who works on a single key at the command line. Only the log has the words of the
-    /// database.
+    /// The message without its advice, which is for somebody who works on a single key at the
+    /// command line. Only the log has the words of the database.
     #[must_use]
     pub fn cause(&self) -> String {
         if let Self::Store(error) = self {
@@ -140,7 +160,10 @@ mod tests {
 
     #[test]
     fn the_reason_for_a_key_has_no_advice_and_no_words_of_the_database() {
-        assert_eq!(OperatorError::Store(StoreError::Unreadable("SELECT".into())).cause(), "the database failed");
+        assert_eq!(
+            OperatorError::Store(StoreError::Unreadable("SELECT".into())).cause(),
+            "the database failed"
+        );
         assert_eq!(OperatorError::NotUnknown(KeyState::Completed).cause(), "the key is completed");
     }
 }

@@ -11,7 +11,8 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::{Operator, OperatorError};
 use crate::engine::representation;
 
-/// Text by which a reservation may still name a person: its `reserved_by`, its `note`, its e-mail address or a value of its `metadata`.
+/// Text by which a reservation may still name a person: its `reserved_by`, its `note`, its e-mail
+/// address or a value of its `metadata`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Similar {
     pub reservation_id: String,
@@ -19,22 +20,32 @@ pub struct Similar {
 }
 
 impl Operator {
-    /// Erases the person, or only counts without an `action`. A replay of an erased response then gets 410 `answer-erased`.
+    /// Erases the person, or only counts without an `action`. A replay of an erased response then
+    /// gets 410 `answer-erased`.
     ///
     /// # Errors
     /// [`OperatorError::Unsettled`]: nothing was erased.
-    pub async fn erase(&self, person: &Person, action: Option<&OperatorAction>) -> Result<Erased, OperatorError> {
+    pub async fn erase(
+        &self,
+        person: &Person,
+        action: Option<&OperatorAction>,
+    ) -> Result<Erased, OperatorError> {
         let response = representation::erased(&self.settings.public_base);
         let erased = self.keys.erase(person, &response, action).await?;
         match erased {
-            Erased { reservations: 0, keys: 0, .. } => Err(OperatorError::Nobody(self.similar_names(person).await?)),
-            Erased { unsettled: 1.., .. } if action.is_some() => Err(OperatorError::Unsettled(erased.unsettled)),
+            Erased { reservations: 0, keys: 0, .. } => {
+                Err(OperatorError::Nobody(self.similar_names(person).await?))
+            }
+            Erased { unsettled: 1.., .. } if action.is_some() => {
+                Err(OperatorError::Unsettled(erased.unsettled))
+            }
             _ => Ok(erased),
         }
     }
 
-    /// Finds the reservations and requests that name somebody similar, and that [`Operator::erase`] leaves: the same name in other letters, in another
-    /// order or with other spaces, or a note that contains it. It reads everything.
+    /// Finds the reservations and requests that name somebody similar, and that [`Operator::erase`]
+    /// leaves: the same name in other letters, in another order or with other spaces, or a note
+    /// that contains it. It reads everything.
     ///
     /// # Errors
     /// [`OperatorError`]
@@ -59,7 +70,9 @@ impl Operator {
             let page = reservation::page(self.keys.db(), &after, PAGE).await?;
             let Some(last) = page.last() else { break };
             after.clone_from(&last.id);
-            page.iter().for_each(|reservation| look_at(&reservation.id, &reservation.details, &reservation.extras));
+            page.iter().for_each(|reservation| {
+                look_at(&reservation.id, &reservation.details, &reservation.extras)
+            });
         }
         // A refused request has no reservation, and an earlier note may stand only in the request.
         let mut filter = KeyFilter::default();
@@ -74,31 +87,49 @@ impl Operator {
                 }
             }
         }
-        Ok(found.into_iter().map(|(reservation_id, text)| Similar { reservation_id, text }).collect())
+        Ok(found
+            .into_iter()
+            .map(|(reservation_id, text)| Similar { reservation_id, text })
+            .collect())
     }
 
     /// The end of a sentence that says that nobody has this name.
     async fn similar_names(&self, person: &Person) -> Result<String, OperatorError> {
         let Person::Name(name) = person else { return Ok(String::new()) };
         let similar = self.similar(name).await?;
-        let shown: Vec<_> = similar.iter().take(5).map(|Similar { reservation_id, text }| format!("{text:?} ({reservation_id})")).collect();
-        let more = if similar.len() > shown.len() { format!(" and {} more", similar.len() - shown.len()) } else { String::new() };
-        Ok(if shown.is_empty() { String::new() } else { format!("; similar: {}{more}", shown.join(", ")) })
+        let shown: Vec<_> = similar
+            .iter()
+            .take(5)
+            .map(|Similar { reservation_id, text }| format!("{text:?} ({reservation_id})"))
+            .collect();
+        let more = if similar.len() > shown.len() {
+            format!(" and {} more", similar.len() - shown.len())
+        } else {
+            String::new()
+        };
+        Ok(if shown.is_empty() {
+            String::new()
+        } else {
+            format!("; similar: {}{more}", shown.join(", "))
+        })
     }
 }
 
-/// The words of a text in lower case, without the differences between forms of Unicode that look the same.
+/// The words of a text in lower case, without the differences between forms of Unicode that look
+/// the same.
 fn words(text: &str) -> Vec<String> {
     let plain: String = text.nfkc().flat_map(char::to_lowercase).nfkc().collect();
     let is_gap = |c: char| c.is_whitespace() || matches!(c, ',' | '-' | '・' | '、');
     plain.split(is_gap).filter(|word| !word.is_empty()).map(Into::into).collect()
 }
 
-/// Whether a text has all words of a name. Japanese names are written with and without a space, so gaps do not count.
+/// Whether a text has all words of a name. Japanese names are written with and without a space, so
+/// gaps do not count.
 fn mentions(text: &[String], name: &[String]) -> bool {
     let joined = text.concat();
     let backwards: String = text.iter().rev().map(String::as_str).collect();
-    !name.is_empty() && (name.iter().all(|word| joined.contains(word)) || backwards == name.concat())
+    !name.is_empty()
+        && (name.iter().all(|word| joined.contains(word)) || backwards == name.concat())
 }
 
 #[cfg(test)]
@@ -111,6 +142,9 @@ mod tests {
         for (text, name) in spellings.iter().flat_map(|text| spellings.map(|name| (text, name))) {
             assert!(mentions(&words(text), &words(name)), "{text} {name}");
         }
-        assert!(!mentions(&words("佐藤 太郎"), &words("佐藤花子")) && !mentions(&words("x"), &words(" ")));
+        assert!(
+            !mentions(&words("佐藤 太郎"), &words("佐藤花子"))
+                && !mentions(&words("x"), &words(" "))
+        );
     }
 }

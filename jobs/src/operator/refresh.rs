@@ -1,4 +1,5 @@
-//! Refresh: asks the booking system about a confirmed reservation, and follows if its staff have cancelled the booking.
+//! Refresh: asks the booking system about a confirmed reservation, and follows if its staff have
+//! cancelled the booking.
 
 use std::sync::Arc;
 
@@ -18,7 +19,8 @@ pub enum Refreshed {
     /// The names of the members that the booking system shows otherwise.
     Differs(Vec<&'static str>),
     NotFound,
-    /// A change of it is under way, or was made meanwhile. The booking may show the old values or the new ones.
+    /// A change of it is under way, or was made meanwhile. The booking may show the old values or
+    /// the new ones.
     Busy,
     Unanswered(Unknown),
 }
@@ -31,7 +33,8 @@ pub struct Refresher {
 }
 
 impl Refresher {
-    /// In a process that also serves callers, `booking` waits at the gate with [`Priority::Background`](crate::gate::Priority::Background).
+    /// In a process that also serves callers, `booking` waits at the gate with
+    /// [`Priority::Background`](crate::gate::Priority::Background).
     #[must_use]
     pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>) -> Self {
         Self { keys, booking }
@@ -42,24 +45,33 @@ impl Refresher {
     /// # Errors
     /// [`StoreError`]: nothing is known.
     pub async fn compare(&self, reservation: &Reservation) -> Result<Refreshed, StoreError> {
-        if reservation.busy_for_ms.is_some() || self.keys.find_unsettled_change(&reservation.id).await?.is_some() {
+        if reservation.busy_for_ms.is_some()
+            || self.keys.find_unsettled_change(&reservation.id).await?.is_some()
+        {
             return Ok(Refreshed::Busy);
         }
         let found = self.ask(reservation).await;
         // A change or a cancellation of ours may have caused the difference.
-        let is_outdated = matches!(found, Refreshed::Differs(_) | Refreshed::NotFound) && self.was_touched(reservation).await?;
+        let is_outdated = matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
+            && self.was_touched(reservation).await?;
         Ok(if is_outdated { Refreshed::Busy } else { found })
     }
 
     async fn ask(&self, reservation: &Reservation) -> Refreshed {
         let is_ours = |booking_id: &str| is_same_id(booking_id, &reservation.booking_id);
-        match self.booking.standing(&Context::of(reservation.reference(), None, Some(reservation))).await {
+        match self
+            .booking
+            .standing(&Context::of(reservation.reference(), None, Some(reservation)))
+            .await
+        {
             Standing::Ended { booking_id } if is_ours(&booking_id) => Refreshed::Cancelled,
             Standing::Ended { .. } => Refreshed::Differs(vec!["booking_id", "status"]),
             Standing::Booked(booking) => {
                 let mut members = booking.shown.differences(&reservation.details);
                 // An erasure removes the note only here.
-                members.retain(|member| *member != "note" || reservation.details.reserved_by != ERASED_NAME);
+                members.retain(|member| {
+                    *member != "note" || reservation.details.reserved_by != ERASED_NAME
+                });
                 members.extend((!is_ours(&booking.booking_id)).then_some("booking_id"));
                 if members.is_empty() { Refreshed::Same } else { Refreshed::Differs(members) }
             }
@@ -72,20 +84,30 @@ impl Refresher {
     /// Reads the key first: a change that is settled between the two reads shows in the version.
     async fn was_touched(&self, seen: &Reservation) -> Result<bool, StoreError> {
         Ok(self.keys.find_unsettled_change(&seen.id).await?.is_some()
-            || reservation::find_any(self.keys.db(), &seen.id).await?.is_none_or(|now| now.version != seen.version))
+            || reservation::find_any(self.keys.db(), &seen.id)
+                .await?
+                .is_none_or(|now| now.version != seen.version))
     }
 
     /// As [`Refresher::compare`], and stores a cancellation. The audit names the one who `asked`.
     ///
     /// # Errors
     /// [`StoreError`]: the reservation may have been cancelled. Another refresh does no harm.
-    pub async fn refresh(&self, reservation: &Reservation, asked: &str) -> Result<Refreshed, StoreError> {
+    pub async fn refresh(
+        &self,
+        reservation: &Reservation,
+        asked: &str,
+    ) -> Result<Refreshed, StoreError> {
         let found = self.compare(reservation).await?;
         if found != Refreshed::Cancelled {
             return Ok(found);
         }
         let reason = "the booking system shows it as cancelled or expired".into();
         let action = OperatorAction { said: "refresh".into(), reason, operator: asked.into() };
-        Ok(if self.keys.follow_cancellation(reservation, &action).await? { found } else { Refreshed::Busy })
+        Ok(if self.keys.follow_cancellation(reservation, &action).await? {
+            found
+        } else {
+            Refreshed::Busy
+        })
     }
 }

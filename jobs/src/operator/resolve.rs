@@ -1,4 +1,5 @@
-//! An operator settles a key whose outcome is unknown. The booking system is asked first, and a request that may still arrive is waited for.
+//! An operator settles a key whose outcome is unknown. The booking system is asked first, and a
+//! request that may still arrive is waited for.
 
 use std::collections::BTreeMap;
 
@@ -32,9 +33,15 @@ impl Operator {
             Some(_) => self.keys.find_unsettled_change(reservation_id).await?,
             None => self.keys.find_by_reference(reservation_id).await?,
         };
-        let (request, extras) = key.and_then(|key| representation::stored_creation(&key).ok()).unzip();
-        let (reference, extras) = (self.booked_as(reservation_id).await?, extras.unwrap_or_default());
-        Ok(booking.look_up_with(&Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras)).await)
+        let (request, extras) =
+            key.and_then(|key| representation::stored_creation(&key).ok()).unzip();
+        let (reference, extras) =
+            (self.booked_as(reservation_id).await?, extras.unwrap_or_default());
+        Ok(booking
+            .look_up_with(
+                &Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras),
+            )
+            .await)
     }
 
     /// The reference under which the booking system knows this reservation.
@@ -46,10 +53,13 @@ impl Operator {
     /// Compares what the operator found out with the booking system.
     ///
     /// # Errors
-    /// - [`OperatorError::MayStillArrive`]: it is too early to say "not booked". A late request would book besides the caller's retry.
+    /// - [`OperatorError::MayStillArrive`]: it is too early to say "not booked". A late request
+    ///   would book besides the caller's retry.
     /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
     async fn check(&self, key: &Record, finding: &Finding) -> Result<(), OperatorError> {
-        let arrives_for_ms = key.last_possible_send_ms().map_or(0, |at| at + self.settings.timing.settles_after_ms() - key.now_ms);
+        let arrives_for_ms = key
+            .last_possible_send_ms()
+            .map_or(0, |at| at + self.settings.timing.settles_after_ms() - key.now_ms);
         if *finding == Finding::NotBooked && arrives_for_ms > 0 {
             return Err(OperatorError::MayStillArrive { seconds: (arrives_for_ms + 999) / 1000 });
         }
@@ -59,40 +69,58 @@ impl Operator {
         }
         let found = self.look_up(&key.reservation_id).await?;
         match (&found, finding) {
-            // The system was not heard, or not even asked because there was no turn. It may well show a booking.
+            // The system was not heard, or not even asked because there was no turn. It may well
+            // show a booking.
             (LookupResult::Unknown(why @ (Unknown::TimedOut | Unknown::Status(429))), _) => {
                 return Err(Contradiction::NO_ANSWER.error(&why.to_string()));
             }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
             _ if !answers_lookups && !matches!(found, LookupResult::Found(_)) => return Ok(()),
             (LookupResult::Held, _) => return Err(Contradiction::HELD.error("")),
-            (LookupResult::Unknown(why), _) => return Err(Contradiction::NO_ANSWER.error(&why.to_string())),
-            (LookupResult::Found(found), Finding::Booked(id)) if key.operation == Operation::Create && found.booking_id != *id => {
+            (LookupResult::Unknown(why), _) => {
+                return Err(Contradiction::NO_ANSWER.error(&why.to_string()));
+            }
+            (LookupResult::Found(found), Finding::Booked(id))
+                if key.operation == Operation::Create && found.booking_id != *id =>
+            {
                 return Err(Contradiction::BOOKED.error(&found.booking_id));
             }
             _ => {}
         }
         match self.carried_out(key, &found).await? {
-            Some(carried_out) if carried_out != matches!(finding, Finding::Booked(_)) => Err(match &found {
-                LookupResult::Found(_) if key.operation == Operation::Change && carried_out => Contradiction::CHANGED.error(""),
-                LookupResult::Found(_) if key.operation == Operation::Change => Contradiction::NOT_CHANGED.error(""),
-                LookupResult::Found(found) => Contradiction::BOOKED.error(&found.booking_id),
-                _ => Contradiction::NOT_BOOKED.error(""),
-            }),
+            Some(carried_out) if carried_out != matches!(finding, Finding::Booked(_)) => {
+                Err(match &found {
+                    LookupResult::Found(_) if key.operation == Operation::Change && carried_out => {
+                        Contradiction::CHANGED.error("")
+                    }
+                    LookupResult::Found(_) if key.operation == Operation::Change => {
+                        Contradiction::NOT_CHANGED.error("")
+                    }
+                    LookupResult::Found(found) => Contradiction::BOOKED.error(&found.booking_id),
+                    _ => Contradiction::NOT_BOOKED.error(""),
+                })
+            }
             Some(_) | None => Ok(()),
         }
     }
 
-    /// Whether a lookup shows that the request of this key was carried out. A booking that is found speaks for a creation, and against a
-    /// cancellation. `None`: the lookup does not tell.
+    /// Whether a lookup shows that the request of this key was carried out. A booking that is found
+    /// speaks for a creation, and against a cancellation. `None`: the lookup does not tell.
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn carried_out(&self, key: &Record, found: &LookupResult) -> Result<Option<bool>, OperatorError> {
+    pub async fn carried_out(
+        &self,
+        key: &Record,
+        found: &LookupResult,
+    ) -> Result<Option<bool>, OperatorError> {
         let booking = match found {
             LookupResult::Found(booking) => booking,
             LookupResult::Held | LookupResult::Unknown(_) => return Ok(None),
-            LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled | LookupResult::Refused(_) => {
+            LookupResult::NotFound
+            | LookupResult::Spent
+            | LookupResult::HoldCancelled
+            | LookupResult::Refused(_) => {
                 return Ok(Some(key.operation == Operation::Cancel));
             }
         };
@@ -110,18 +138,28 @@ impl Operator {
     }
 
     /// The reservation that this key changes, and what it would then say.
-    async fn before_and_after(&self, key: &Record) -> Result<(Reservation, Details), OperatorError> {
-        let before = reservation::find(self.keys.db(), &key.account, &key.reservation_id).await?.ok_or(OperatorError::NotFound)?;
+    async fn before_and_after(
+        &self,
+        key: &Record,
+    ) -> Result<(Reservation, Details), OperatorError> {
+        let before = reservation::find(self.keys.db(), &key.account, &key.reservation_id)
+            .await?
+            .ok_or(OperatorError::NotFound)?;
         // An earlier release may have claimed the key, without the reference.
         let client_reference = before.details.client_reference.clone();
         Ok((before, Details { client_reference, ..representation::stored_details(key)? }))
     }
 
-    /// Makes the release job look up an `outcome_unknown` key on its next run. Without an `action` it only checks whether that would work.
+    /// Makes the release job look up an `outcome_unknown` key on its next run. Without an `action`
+    /// it only checks whether that would work.
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn look_again(&self, seen: &Record, action: Option<&OperatorAction>) -> Result<(), OperatorError> {
+    pub async fn look_again(
+        &self,
+        seen: &Record,
+        action: Option<&OperatorAction>,
+    ) -> Result<(), OperatorError> {
         if seen.key_state() != KeyState::OutcomeUnknown {
             return Err(OperatorError::NotUnknown(seen.key_state()));
         }
@@ -129,39 +167,64 @@ impl Operator {
             return Err(OperatorError::NothingToAsk);
         }
         match action {
-            Some(action) if self.keys.look_again(seen, action).await? == Transition::NotApplied => Err(OperatorError::Changed),
+            Some(action) if self.keys.look_again(seen, action).await? == Transition::NotApplied => {
+                Err(OperatorError::Changed)
+            }
             Some(_) | None => Ok(()),
         }
     }
 
-    /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit. The key must still be as it was `seen`. `force`: even if
-    /// the booking system says otherwise.
+    /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit. The key must
+    /// still be as it was `seen`. `force`: even if the booking system says otherwise.
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn resolve(&self, seen: &Record, finding: &Finding, action: &OperatorAction, force: bool) -> Result<KeyState, OperatorError> {
+    pub async fn resolve(
+        &self,
+        seen: &Record,
+        finding: &Finding,
+        action: &OperatorAction,
+        force: bool,
+    ) -> Result<KeyState, OperatorError> {
         let state = self.preview(seen, finding, force).await?;
         if self.store(seen, finding, action).await? == Transition::NotApplied {
             return Err(OperatorError::Changed);
         }
         let OperatorAction { said, reason, operator } = action;
-        tracing::warn!(reference = %seen.reference, account = %seen.account, said, reason, operator, "an operator resolved a key");
+        tracing::warn!(
+            reference = %seen.reference,
+            account = %seen.account,
+            said,
+            reason,
+            operator,
+            "an operator resolved a key"
+        );
         // The key is settled, and these numbers are only for `jobs report`.
-        if let Err(error) = daily_count::add(self.keys.db(), &counts(seen.operation, finding)).await {
+        if let Err(error) = daily_count::add(self.keys.db(), &counts(seen.operation, finding)).await
+        {
             tracing::warn!(%error, "cannot count this for `jobs report`");
         }
         Ok(state)
     }
 
-    /// Returns the state that [`Operator::resolve`] would give the key. Makes the same checks and changes nothing.
+    /// Returns the state that [`Operator::resolve`] would give the key. Makes the same checks and
+    /// changes nothing.
     ///
     /// # Errors
     /// [`OperatorError`]
-    pub async fn preview(&self, seen: &Record, finding: &Finding, force: bool) -> Result<KeyState, OperatorError> {
+    pub async fn preview(
+        &self,
+        seen: &Record,
+        finding: &Finding,
+        force: bool,
+    ) -> Result<KeyState, OperatorError> {
         let state = match (seen.key_state(), finding, seen.operation) {
             (KeyState::OutcomeUnknown, Finding::NotBooked, Operation::Create) => KeyState::Released,
-            // A change that the booking system has not made counts as refused. The caller may ask for another one.
-            (KeyState::OutcomeUnknown, Finding::Booked(_) | Finding::NotBooked, _) => KeyState::Completed,
+            // A change that the booking system has not made counts as refused. The caller may ask
+            // for another one.
+            (KeyState::OutcomeUnknown, Finding::Booked(_) | Finding::NotBooked, _) => {
+                KeyState::Completed
+            }
             (state, ..) => return Err(OperatorError::NotUnknown(state)),
         };
         if !force {
@@ -170,7 +233,12 @@ impl Operator {
         Ok(state)
     }
 
-    async fn store(&self, seen: &Record, finding: &Finding, action: &OperatorAction) -> Result<Transition, OperatorError> {
+    async fn store(
+        &self,
+        seen: &Record,
+        finding: &Finding,
+        action: &OperatorAction,
+    ) -> Result<Transition, OperatorError> {
         let (keys, settings) = (&self.keys, &self.settings);
         let retention_ms = millis(settings.retention);
         // The last send may still arrive, whatever the operator found out.
@@ -179,8 +247,11 @@ impl Operator {
         let busy_for_ms = situation.delays_next_change_ms(&settings.timing, holds_first);
         let (response, effect) = match (seen.operation, finding) {
             (Operation::Create, Finding::NotBooked) => {
-                let final_check = settings.capabilities.lookup.then(|| settings.timing.settles_after_ms());
-                return Ok(keys.resolve_not_booked(seen, final_check, retention_ms, action).await?);
+                let final_check =
+                    settings.capabilities.lookup.then(|| settings.timing.settles_after_ms());
+                return Ok(keys
+                    .resolve_not_booked(seen, final_check, retention_ms, action)
+                    .await?);
             }
             (Operation::Create, Finding::Booked(id)) => {
                 let booking = Booking { booking_id: id.clone(), shown: Shown::default() };
@@ -188,23 +259,39 @@ impl Operator {
             }
             (Operation::Change, Finding::Booked(_)) => {
                 let (before, details) = self.before_and_after(seen).await?;
-                let after = Reservation { details, version: before.version + 1, updated_at_ms: seen.created_at_ms, ..before };
+                let after = Reservation {
+                    details,
+                    version: before.version + 1,
+                    updated_at_ms: seen.created_at_ms,
+                    ..before
+                };
                 (representation::changed(&after), Effect::Change { after, busy_for_ms })
             }
             (Operation::Cancel, Finding::Booked(_)) => {
-                let effect = Effect::Cancel { id: seen.reservation_id.clone(), at_ms: seen.created_at_ms };
+                let effect =
+                    Effect::Cancel { id: seen.reservation_id.clone(), at_ms: seen.created_at_ms };
                 (representation::cancelled(), effect)
             }
             (Operation::Change | Operation::Cancel, Finding::NotBooked) => {
                 let effect = match busy_for_ms {
-                    Some(busy_for_ms) => Effect::Delay { id: seen.reservation_id.clone(), busy_for_ms },
+                    Some(busy_for_ms) => {
+                        Effect::Delay { id: seen.reservation_id.clone(), busy_for_ms }
+                    }
                     None => Effect::Refused,
                 };
-                (representation::rejected(&settings.public_base, &seen.reservation_id, &Refusal::default()), effect)
+                (
+                    representation::rejected(
+                        &settings.public_base,
+                        &seen.reservation_id,
+                        &Refusal::default(),
+                    ),
+                    effect,
+                )
             }
         };
         // A refused cancellation is not replayed: the next one is a new request.
-        let refused_cancellation = seen.operation == Operation::Cancel && *finding == Finding::NotBooked;
+        let refused_cancellation =
+            seen.operation == Operation::Cancel && *finding == Finding::NotBooked;
         let retention_ms = if refused_cancellation { 0 } else { retention_ms };
         Ok(keys.resolve_with_response(seen, &response, &effect, retention_ms, action).await?)
     }
@@ -219,5 +306,9 @@ fn counts(operation: Operation, finding: &Finding) -> BTreeMap<String, i64> {
         (_, Finding::NotBooked) => None,
     };
     let settled = if made.is_some() { "carried out" } else { "not carried out" };
-    made.map(Into::into).into_iter().chain([format!("{SETTLED}/{settled}, said an operator")]).map(|name| (name, 1)).collect()
+    made.map(Into::into)
+        .into_iter()
+        .chain([format!("{SETTLED}/{settled}, said an operator")])
+        .map(|name| (name, 1))
+        .collect()
 }

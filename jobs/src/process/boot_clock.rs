@@ -1,4 +1,5 @@
-//! A monotonic clock that also runs while the machine is suspended (`CLOCK_BOOTTIME`). `std::time::Instant` stops then.
+//! A monotonic clock that also runs while the machine is suspended (`CLOCK_BOOTTIME`).
+//! `std::time::Instant` stops then.
 //!
 //! It measures leases: after a suspension a worker must know that its lease is over.
 
@@ -18,7 +19,10 @@ impl BootInstant {
     #[must_use]
     pub fn now() -> Self {
         let t = rustix::time::clock_gettime(CLOCK);
-        Self(Duration::new(u64::try_from(t.tv_sec).unwrap_or(0), u32::try_from(t.tv_nsec).unwrap_or(0)))
+        Self(Duration::new(
+            u64::try_from(t.tv_sec).unwrap_or(0),
+            u32::try_from(t.tv_nsec).unwrap_or(0),
+        ))
     }
 
     #[must_use]

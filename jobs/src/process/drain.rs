@@ -1,4 +1,5 @@
-//! Graceful stop: running work gets time to finish, and something is left to write down what it did.
+//! Graceful stop: running work gets time to finish, and something is left to write down what it
+//! did.
 
 use std::time::Duration;
 
@@ -14,9 +15,14 @@ pub fn for_work(grace: Duration) -> Duration {
     grace - (grace / 5).min(RESERVED_AT_MOST)
 }
 
-/// Waits for `work`, then for `finish`, for at most `grace` in all and until the next signal. If `work` takes too long, `finish` begins without
-/// it. Returns whether both ended.
-pub async fn drain(grace: Duration, stop: &mut StopSignal, work: impl Future<Output = ()>, finish: impl Future<Output = ()>) -> bool {
+/// Waits for `work`, then for `finish`, for at most `grace` in all and until the next signal. If
+/// `work` takes too long, `finish` begins without it. Returns whether both ended.
+pub async fn drain(
+    grace: Duration,
+    stop: &mut StopSignal,
+    work: impl Future<Output = ()>,
+    finish: impl Future<Output = ()>,
+) -> bool {
     let began = Instant::now();
     let both = async {
         let done = timeout_at(began + for_work(grace), work).await.is_ok();

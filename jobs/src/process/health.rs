@@ -10,7 +10,8 @@ use entity::tables::job_run;
 use serde::Serialize;
 use tokio::sync::Mutex;
 
-/// The result of a test write counts for this long, so readiness costs few writes however often it is asked for.
+/// The result of a test write counts for this long, so readiness costs few writes however often it
+/// is asked for.
 const SUCCESS_COUNTS_FOR: Duration = Duration::from_secs(5);
 const FAILURE_COUNTS_FOR: Duration = Duration::from_secs(1);
 
@@ -53,14 +54,22 @@ impl Health {
     ///
     /// # Errors
     /// [`StoreError`]: the database is away, full or read-only.
-    pub async fn ready(&self, is_overdue: impl Fn(&job_run::LastSuccess) -> bool) -> Result<Ready, StoreError> {
+    pub async fn ready(
+        &self,
+        is_overdue: impl Fn(&job_run::LastSuccess) -> bool,
+    ) -> Result<Ready, StoreError> {
         self.check_writable().await?;
         let runs = job_run::all(self.0.keys.db()).await?;
-        let jobs = runs.into_iter().map(|run| JobHealth { overdue: is_overdue(&run), job: run.job, last_success_age_ms: run.age_ms });
+        let jobs = runs.into_iter().map(|run| JobHealth {
+            overdue: is_overdue(&run),
+            job: run.job,
+            last_success_age_ms: run.age_ms,
+        });
         Ok(Ready { jobs: jobs.collect(), status: "ready" })
     }
 
-    /// Writes as much as a booking does. There is one test at a time, and other callers wait for its result.
+    /// Writes as much as a booking does. There is one test at a time, and other callers wait for
+    /// its result.
     ///
     /// # Errors
     /// As [`Health::ready`].
@@ -68,7 +77,9 @@ impl Health {
         let mut tested = self.0.tested.lock().await;
         if let Some((at, result)) = &*tested {
             let counts_for = if result.is_ok() { SUCCESS_COUNTS_FOR } else { FAILURE_COUNTS_FOR };
-            if at.elapsed() < counts_for && !(result.is_ok() && (self.is_suspect() || self.0.keys.are_claims_stuck())) {
+            if at.elapsed() < counts_for
+                && !(result.is_ok() && (self.is_suspect() || self.0.keys.are_claims_stuck()))
+            {
                 return result.clone();
             }
         }
@@ -76,13 +87,14 @@ impl Health {
         self.0.suspect.store(false, Ordering::Relaxed);
         let result = self.0.keys.check_writable().await;
         self.0.suspect.fetch_or(result.is_err(), Ordering::Relaxed);
-        // It counts from now on. Otherwise a slow failure would be over already for those who waited for it.
+        // It counts from now on. Otherwise a slow failure would be over already for those who
+        // waited for it.
         *tested = Some((Instant::now(), result.clone()));
         result
     }
 
-    /// A worker could not store an outcome. A full disk may still have room for a claim, so until a test write succeeds, new requests must not
-    /// be sent to the booking system.
+    /// A worker could not store an outcome. A full disk may still have room for a claim, so until a
+    /// test write succeeds, new requests must not be sent to the booking system.
     pub fn outcome_not_stored(&self) {
         self.0.suspect.store(true, Ordering::Relaxed);
     }
@@ -106,7 +118,13 @@ mod tests {
     async fn a_test_write_counts_for_a_while_unless_an_outcome_was_not_stored() {
         let folder = tempfile::TempDir::new().unwrap();
         let url = format!("sqlite://{}?mode=rwc", folder.path().join("health.db").display());
-        let db = Database::connect(&DatabaseSettings { url, pool: 2, acquire_timeout: Duration::from_secs(60) }).await.unwrap();
+        let db = Database::connect(&DatabaseSettings {
+            url,
+            pool: 2,
+            acquire_timeout: Duration::from_secs(60),
+        })
+        .await
+        .unwrap();
         db.migrate().await.unwrap();
         let health = Health::new(Keys::new(db.clone()));
         health.check_writable().await.unwrap();
@@ -118,17 +136,24 @@ mod tests {
         health.check_writable().await.unwrap();
         assert!(db.statements() > statements && !health.is_suspect());
     }
-    /// Otherwise each of them would try again by itself, one after the other, for as long as the database does not answer.
+    /// Otherwise each of them would try again by itself, one after the other, for as long as the
+    /// database does not answer.
     #[tokio::test]
     async fn everybody_who_waited_for_a_test_write_gets_its_failure() {
         let folder = tempfile::TempDir::new().unwrap();
         let url = format!("sqlite://{}?mode=rwc", folder.path().join("health.db").display());
         let settings = DatabaseSettings { url, pool: 2, acquire_timeout: Duration::from_secs(60) };
         Database::connect(&settings).await.unwrap().migrate().await.unwrap();
-        let other = sea_orm::Database::connect(sea_orm::ConnectOptions::new(&settings.url).max_connections(1).clone()).await.unwrap();
+        let other = sea_orm::Database::connect(
+            sea_orm::ConnectOptions::new(&settings.url).max_connections(1).clone(),
+        )
+        .await
+        .unwrap();
         // The test write fails later than its failure counts.
         let acquire_timeout = FAILURE_COUNTS_FOR + Duration::from_millis(500);
-        let health = Health::new(Keys::new(Database::connect(&DatabaseSettings { acquire_timeout, ..settings }).await.unwrap()));
+        let health = Health::new(Keys::new(
+            Database::connect(&DatabaseSettings { acquire_timeout, ..settings }).await.unwrap(),
+        ));
         other.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
         let test = async {
             let tested = health.check_writable().await;

@@ -1,4 +1,5 @@
-//! Lets one line of a kind into the log per period. During an outage thousands of requests fail for one reason.
+//! Lets one line of a kind into the log per period. During an outage thousands of requests fail for
+//! one reason.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
@@ -7,10 +8,13 @@ use crate::process::boot_clock::BootInstant;
 
 /// When each kind was last logged, and how many lines were left out since.
 #[derive(Debug, Default)]
-pub struct LogLimiter<const EVERY_MS: i64 = 60_000>(Mutex<HashMap<&'static str, (BootInstant, u64)>>);
+pub struct LogLimiter<const EVERY_MS: i64 = 60_000>(
+    Mutex<HashMap<&'static str, (BootInstant, u64)>>,
+);
 
 impl<const EVERY_MS: i64> LogLimiter<EVERY_MS> {
-    /// Returns how many lines of this kind were left out since the last one; `None` leaves this one out, too.
+    /// Returns how many lines of this kind were left out since the last one; `None` leaves this one
+    /// out, too.
     pub fn pass(&self, kind: &'static str, now: BootInstant) -> Option<u64> {
         let mut kinds = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match kinds.get_mut(kind) {
@@ -30,8 +34,8 @@ mod tests {
     #[test]
     fn one_line_of_each_kind_passes_per_minute() {
         let (quiet, now) = (<LogLimiter>::default(), BootInstant::now());
-        let passed =
-            [("a", 0), ("a", 1), ("b", 1), ("a", 2), ("a", 60_000), ("a", 60_001)].map(|(kind, ms)| quiet.pass(kind, now.plus_ms(ms)));
+        let passed = [("a", 0), ("a", 1), ("b", 1), ("a", 2), ("a", 60_000), ("a", 60_001)]
+            .map(|(kind, ms)| quiet.pass(kind, now.plus_ms(ms)));
         assert_eq!(passed, [Some(0), None, Some(0), None, Some(2), None]);
     }
 }

@@ -1,4 +1,5 @@
-//! Counters of this process, and the text of `/metrics` (OpenMetrics). `docs/monitoring.md` explains every metric.
+//! Counters of this process, and the text of `/metrics` (OpenMetrics). `docs/monitoring.md`
+//! explains every metric.
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
@@ -81,7 +82,11 @@ impl Default for Metrics {
         };
         // A rate needs a value before the first event.
         for outcome in ["completed", "pending"] {
-            drop(metrics.attempts.get_or_create(&AttemptLabels { operation: Operation::Create.as_str(), outcome, trigger: "request" }));
+            drop(metrics.attempts.get_or_create(&AttemptLabels {
+                operation: Operation::Create.as_str(),
+                outcome,
+                trigger: "request",
+            }));
         }
         for result in ["done", "refused", "no connection", "not accepted", "busy", "unknown"] {
             drop(metrics.calls.get_or_create(&CallLabels { call: "book", result }));
@@ -102,15 +107,25 @@ impl Metrics {
         Self { gate: Some(gate), ..Self::default() }
     }
 
-    pub fn attempt_ended(&self, operation: Operation, outcome: &'static str, trigger: &'static str) {
-        self.attempts.get_or_create(&AttemptLabels { operation: operation.as_str(), outcome, trigger }).inc();
+    pub fn attempt_ended(
+        &self,
+        operation: Operation,
+        outcome: &'static str,
+        trigger: &'static str,
+    ) {
+        self.attempts
+            .get_or_create(&AttemptLabels { operation: operation.as_str(), outcome, trigger })
+            .inc();
     }
 
     /// `result` is one of a few classes.
     pub fn call_ended(&self, call: &'static str, result: &'static str, took_ms: i64) {
         self.calls.get_or_create(&CallLabels { call, result }).inc();
-        self.recent_calls.add(matches!(result, "unknown" | "no connection" | "busy" | "not accepted"));
-        self.call_seconds.get_or_create(&CallLabel { call }).observe(f64::from(i32::try_from(took_ms).unwrap_or(i32::MAX)) / 1000.0);
+        self.recent_calls
+            .add(matches!(result, "unknown" | "no connection" | "busy" | "not accepted"));
+        self.call_seconds
+            .get_or_create(&CallLabel { call })
+            .observe(f64::from(i32::try_from(took_ms).unwrap_or(i32::MAX)) / 1000.0);
     }
 
     pub(crate) fn final_check_ended(&self, result: &'static str) {
@@ -129,7 +144,8 @@ struct Reading {
     runs: Vec<LastSuccess>,
     oldest_event_ms: Option<i64>,
     disabled_webhooks: usize,
-    /// How far the database's clock has moved against the steady clock of this process, since the first reading.
+    /// How far the database's clock has moved against the steady clock of this process, since the
+    /// first reading.
     clock_jump_ms: i64,
 }
 
@@ -141,14 +157,21 @@ pub struct Exposition {
     /// The last reading, for scrapes while the database is away.
     last: Arc<Mutex<Option<(BootInstant, Reading)>>>,
     started: BootInstant,
-    /// By how much the database's clock was ahead of the time since the start, at the first reading.
+    /// By how much the database's clock was ahead of the time since the start, at the first
+    /// reading.
     first_lead_ms: Arc<OnceLock<i64>>,
 }
 
 impl Exposition {
     #[must_use]
     pub fn new(keys: Keys, metrics: Metrics) -> Self {
-        Self { keys, metrics, last: Arc::default(), started: BootInstant::now(), first_lead_ms: Arc::default() }
+        Self {
+            keys,
+            metrics,
+            last: Arc::default(),
+            started: BootInstant::now(),
+            first_lead_ms: Arc::default(),
+        }
     }
 
     /// Returns all metrics. `register` adds those of the caller.
@@ -171,7 +194,13 @@ impl Exposition {
             let (backlog, runs) = (keys.backlog().await?, job_run::all(keys.db()).await?);
             let oldest_event_ms = webhook::oldest_waiting_ms(keys.db()).await?;
             let disabled_webhooks = webhook::count_disabled(keys.db()).await?;
-            Ok::<_, StoreError>(Reading { backlog, runs, oldest_event_ms, disabled_webhooks, clock_jump_ms: 0 })
+            Ok::<_, StoreError>(Reading {
+                backlog,
+                runs,
+                oldest_event_ms,
+                disabled_webhooks,
+                clock_jump_ms: 0,
+            })
         });
         let began = BootInstant::now();
         if let Ok(Ok(Ok(mut reading))) = tokio::time::timeout(READ_WITHIN, reading).await {
@@ -182,51 +211,128 @@ impl Exposition {
     }
 
     fn register_process(&self, registry: &mut Registry) {
-        let Metrics { attempts, calls, call_seconds, recent_calls, final_checks, webhook_calls, gate } = &self.metrics;
+        let Metrics {
+            attempts,
+            calls,
+            call_seconds,
+            recent_calls,
+            final_checks,
+            webhook_calls,
+            gate,
+        } = &self.metrics;
         if let Some(gate) = gate {
             gate.register(registry);
         }
-        registry.register("attempts", "Attempts of this process, by how they ended", attempts.clone());
-        registry.register("booking_calls", "Calls to the booking system, by their result", calls.clone());
-        registry.register_with_unit("booking_call", "Duration of calls to the booking system", Unit::Seconds, call_seconds.clone());
+        registry.register(
+            "attempts",
+            "Attempts of this process, by how they ended",
+            attempts.clone(),
+        );
+        registry.register(
+            "booking_calls",
+            "Calls to the booking system, by their result",
+            calls.clone(),
+        );
+        registry.register_with_unit(
+            "booking_call",
+            "Duration of calls to the booking system",
+            Unit::Seconds,
+            call_seconds.clone(),
+        );
         let recent = Family::<Label, Gauge>::default();
         for (result, count) in ["answered", "failed"].into_iter().zip(recent_calls.counts()) {
             recent.get_or_create(&[("result", result.to_owned())]).set(count);
         }
-        registry.register("recent_booking_calls", "Calls to the booking system in the last three minutes", recent);
-        registry.register("final_checks", "Final checks of released keys, by their result", final_checks.clone());
-        registry.register("webhook_calls", "Events sent to webhooks, by their result", webhook_calls.clone());
+        registry.register(
+            "recent_booking_calls",
+            "Calls to the booking system in the last three minutes",
+            recent,
+        );
+        registry.register(
+            "final_checks",
+            "Final checks of released keys, by their result",
+            final_checks.clone(),
+        );
+        registry.register(
+            "webhook_calls",
+            "Events sent to webhooks, by their result",
+            webhook_calls.clone(),
+        );
 
         let statistics = self.keys.db().statistics();
-        registry.register("sql_statements", "SQL statements of this process", statistics.statements.clone());
-        registry.register_with_unit("sql_statement", "Duration of SQL statements", Unit::Seconds, statistics.statement_seconds.clone());
+        registry.register(
+            "sql_statements",
+            "SQL statements of this process",
+            statistics.statements.clone(),
+        );
+        registry.register_with_unit(
+            "sql_statement",
+            "Duration of SQL statements",
+            Unit::Seconds,
+            statistics.statement_seconds.clone(),
+        );
         registry.register("batch_rows", "Rows that shared a commit", statistics.batch_rows.clone());
-        registry.register("deleted_keys", "Expired keys that this process has deleted", statistics.deleted_keys.clone());
+        registry.register(
+            "deleted_keys",
+            "Expired keys that this process has deleted",
+            statistics.deleted_keys.clone(),
+        );
         let (open, idle) = self.keys.db().connections();
         let connections = Family::<Label, Gauge>::default();
-        let count = |state: &str, count: i64| connections.get_or_create(&[("state", state.to_owned())]).set(count);
+        let count = |state: &str, count: i64| {
+            connections.get_or_create(&[("state", state.to_owned())]).set(count)
+        };
         count("idle", i64::try_from(idle).unwrap_or(i64::MAX));
-        // They are counted one after the other, so one connection may count as open no more and as idle still.
+        // They are counted one after the other, so one connection may count as open no more and as
+        // idle still.
         count("busy", (i64::from(open) - i64::try_from(idle).unwrap_or(0)).max(0));
-        registry.register("database_connections", "Open connections to the database", connections.clone());
+        registry.register(
+            "database_connections",
+            "Open connections to the database",
+            connections.clone(),
+        );
 
         let dropped: Counter = Counter::default();
         dropped.inc_by(telemetry::dropped_lines());
-        registry.register("log_lines_dropped", "Lines of the log that were dropped because nobody read it", dropped);
+        registry.register(
+            "log_lines_dropped",
+            "Lines of the log that were dropped because nobody read it",
+            dropped,
+        );
 
-        registry.register("build", "The version of this process", Info::new([("version", env!("CARGO_PKG_VERSION"))]));
+        registry.register(
+            "build",
+            "The version of this process",
+            Info::new([("version", env!("CARGO_PKG_VERSION"))]),
+        );
         if let Some(usage) = resources::usage() {
             let cpu = Counter::<f64, std::sync::atomic::AtomicU64>::default();
             cpu.inc_by(usage.cpu_seconds);
-            registry.register_with_unit("process_cpu", "Processor time of this process", Unit::Seconds, cpu);
-            registry.register_with_unit("process_resident_memory", "Memory of this process", Unit::Bytes, gauge(usage.resident_bytes));
+            registry.register_with_unit(
+                "process_cpu",
+                "Processor time of this process",
+                Unit::Seconds,
+                cpu,
+            );
+            registry.register_with_unit(
+                "process_resident_memory",
+                "Memory of this process",
+                Unit::Bytes,
+                gauge(usage.resident_bytes),
+            );
         }
     }
 
     /// Without any reading these metrics are absent, not wrong.
     fn register_database(&self, registry: &mut Registry) {
         let last = self.last.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let Some((read_at, Reading { backlog, runs, oldest_event_ms, disabled_webhooks, clock_jump_ms })) = last else { return };
+        let Some((
+            read_at,
+            Reading { backlog, runs, oldest_event_ms, disabled_webhooks, clock_jump_ms },
+        )) = last
+        else {
+            return;
+        };
         let age = gauge(read_at.elapsed_ms() / 1000);
         registry.register_with_unit(
             "database_reading_age",
@@ -253,21 +359,53 @@ impl Exposition {
         }
         registry.register("keys", "Keys of all accounts that are not settled", keys);
         for (name, help, age_ms) in [
-            ("oldest_lapsed_lease", "How long the oldest lapsed lease waits for another worker", backlog.oldest_lapsed_ms),
-            ("oldest_unknown_key", "Age of the oldest key whose outcome is unknown", backlog.oldest_unknown_ms),
-            ("oldest_expired_key", "How long the oldest expired key waits to be deleted", backlog.oldest_expired_ms),
-            ("oldest_webhook_event", "How long the oldest event waits for its webhook", oldest_event_ms),
+            (
+                "oldest_lapsed_lease",
+                "How long the oldest lapsed lease waits for another worker",
+                backlog.oldest_lapsed_ms,
+            ),
+            (
+                "oldest_unknown_key",
+                "Age of the oldest key whose outcome is unknown",
+                backlog.oldest_unknown_ms,
+            ),
+            (
+                "oldest_expired_key",
+                "How long the oldest expired key waits to be deleted",
+                backlog.oldest_expired_ms,
+            ),
+            (
+                "oldest_webhook_event",
+                "How long the oldest event waits for its webhook",
+                oldest_event_ms,
+            ),
         ] {
-            registry.register_with_unit(name, help, Unit::Seconds, gauge(age_ms.unwrap_or(0) / 1000));
+            registry.register_with_unit(
+                name,
+                help,
+                Unit::Seconds,
+                gauge(age_ms.unwrap_or(0) / 1000),
+            );
         }
         let disabled = gauge(i64::try_from(disabled_webhooks).unwrap_or(i64::MAX));
-        registry.register("disabled_webhooks", "Webhooks that are switched off, because they answered 410", disabled);
+        registry.register(
+            "disabled_webhooks",
+            "Webhooks that are switched off, because they answered 410",
+            disabled,
+        );
         let ages = Family::<[(&'static str, String); 2], Gauge>::default();
         for run in runs {
-            // Prometheus gives `job` a meaning of its own and renames ours, so rules need the second label.
-            ages.get_or_create(&[("job", run.job.clone()), ("scheduled_job", run.job)]).set(run.age_ms / 1000);
+            // Prometheus gives `job` a meaning of its own and renames ours, so rules need the
+            // second label.
+            ages.get_or_create(&[("job", run.job.clone()), ("scheduled_job", run.job)])
+                .set(run.age_ms / 1000);
         }
-        registry.register_with_unit("job_last_success_age", "Time since the job last succeeded in any process", Unit::Seconds, ages);
+        registry.register_with_unit(
+            "job_last_success_age",
+            "Time since the job last succeeded in any process",
+            Unit::Seconds,
+            ages,
+        );
     }
 }
 

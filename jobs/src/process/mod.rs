@@ -1,4 +1,5 @@
-//! What any of our processes needs: connections, health, metrics, a log, a clock and a graceful stop.
+//! What any of our processes needs: connections, health, metrics, a log, a clock and a graceful
+//! stop.
 
 pub mod boot_clock;
 pub mod drain;

@@ -38,8 +38,17 @@ pub async fn start(address: SocketAddr, monitor: Monitor) -> std::io::Result<Soc
     let listener = TcpListener::bind(address).await?;
     let bound = listener.local_addr()?;
     let stop = monitor.stop.clone();
-    let routes = Route::new().at("/health/live", get(live)).at("/health/ready", get(ready)).at("/metrics", get(metrics));
-    tokio::spawn(listener::serve(listener, routes.data(Arc::new(monitor)), Limits::default(), stop, Duration::ZERO));
+    let routes = Route::new()
+        .at("/health/live", get(live))
+        .at("/health/ready", get(ready))
+        .at("/metrics", get(metrics));
+    tokio::spawn(listener::serve(
+        listener,
+        routes.data(Arc::new(monitor)),
+        Limits::default(),
+        stop,
+        Duration::ZERO,
+    ));
     Ok(bound)
 }
 
@@ -52,7 +61,10 @@ fn live() -> Response {
 async fn ready(monitor: Data<&Arc<Monitor>>) -> Response {
     let (health, patience) = (monitor.health.clone(), monitor.patience.clone());
     // A statement must not be cancelled half-way, so it runs in a task of its own.
-    let check = tokio::spawn(async move { health.ready(|run| patience.is_overdue(&run.job, run.age_ms)).await });
+    let check =
+        tokio::spawn(
+            async move { health.ready(|run| patience.is_overdue(&run.job, run.age_ms)).await },
+        );
     let not_ready = |why: &str| response(StatusCode::SERVICE_UNAVAILABLE, &json!({"status": why}));
     match tokio::time::timeout(CHECK_WITHIN, check).await {
         _ if monitor.stop.is_cancelled() => not_ready("stopping"),

@@ -1,4 +1,5 @@
-//! Counts the calls to the booking system of the last three minutes. A page that was just opened has no earlier reading of a counter.
+//! Counts the calls to the booking system of the last three minutes. A page that was just opened
+//! has no earlier reading of a counter.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -22,12 +23,18 @@ impl Default for RecentCalls {
 
 impl RecentCalls {
     pub(super) fn add(&self, failed: bool) {
-        self.seconds.lock().unwrap_or_else(PoisonError::into_inner).add(self.started.elapsed_ms() / 1000, failed);
+        self.seconds
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .add(self.started.elapsed_ms() / 1000, failed);
     }
 
     /// The calls that were answered, and those that failed.
     pub(super) fn counts(&self) -> [i64; 2] {
-        self.seconds.lock().unwrap_or_else(PoisonError::into_inner).counts(self.started.elapsed_ms() / 1000)
+        self.seconds
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
+            .counts(self.started.elapsed_ms() / 1000)
     }
 }
 
@@ -48,7 +55,9 @@ impl Seconds {
 
     fn counts(&self, now_s: i64) -> [i64; 2] {
         let recent = self.0.iter().filter(|(second, _)| now_s - second < WINDOW_S);
-        recent.fold([0, 0], |[answered, failed], (_, counts)| [answered + counts[0], failed + counts[1]])
+        recent.fold([0, 0], |[answered, failed], (_, counts)| {
+            [answered + counts[0], failed + counts[1]]
+        })
     }
 }
 

@@ -1,4 +1,5 @@
-//! What this process takes from the machine, as Linux counts it, and the limits that it sets itself.
+//! What this process takes from the machine, as Linux counts it, and the limits that it sets
+//! itself.
 
 use rustix::process::{Resource, Rlimit, Signal, getrlimit, setrlimit};
 use tokio::signal::unix::{SignalKind, signal};
@@ -8,12 +9,14 @@ use tokio::signal::unix::{SignalKind, signal};
 /// # Errors
 /// Signals cannot be received.
 pub fn prepare() -> std::io::Result<()> {
-    // Each connection needs a file descriptor, and many systems allow 1024 unless a process asks for more.
+    // Each connection needs a file descriptor, and many systems allow 1024 unless a process asks
+    // for more.
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
     if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
         tracing::debug!(%error, "cannot raise the limit of open files");
     }
-    // Beyond `ulimit -f` a write then fails like one to a full disk. Otherwise the signal would end the process.
+    // Beyond `ulimit -f` a write then fails like one to a full disk. Otherwise the signal would end
+    // the process.
     signal(SignalKind::from_raw(Signal::XFSZ.as_raw())).map(drop)
 }
 

@@ -27,8 +27,8 @@ use tracing_subscriber::{EnvFilter, Layer as _};
 
 use crate::process::resources;
 
-/// Target of the spans that go into traces. The log leaves them out, so without a collector they cost nothing. Only the span of a request, which has
-/// the level ERROR, is in both.
+/// Target of the spans that go into traces. The log leaves them out, so without a collector they
+/// cost nothing. Only the span of a request, which has the level ERROR, is in both.
 pub const TRACE: &str = "trace";
 /// A collector that does not answer delays the end of a process by no more than this.
 const LAST_SPANS_WITHIN: Duration = Duration::from_secs(1);
@@ -44,8 +44,8 @@ const LOG_LINES: usize = 10_000;
 static DROPPED_LINES: OnceLock<ErrorCounter> = OnceLock::new();
 static SENDS_SPANS: OnceLock<()> = OnceLock::new();
 
-/// Whether a collector gets spans. `tracing::enabled!` would answer this too, but with several layers it makes the log lose the next line
-/// (tokio-rs/tracing#2704).
+/// Whether a collector gets spans. `tracing::enabled!` would answer this too, but with several
+/// layers it makes the log lose the next line (tokio-rs/tracing#2704).
 #[must_use]
 pub fn sends_spans() -> bool {
     SENDS_SPANS.get().is_some()
@@ -75,35 +75,62 @@ impl Drop for Telemetry {
     }
 }
 
-/// Logs to standard error. `RUST_LOG` filters; by default it lets our own `info` and the warnings of libraries pass. If the usual variables of
-/// OpenTelemetry name a collector, spans are sent there.
+/// Logs to standard error. `RUST_LOG` filters; by default it lets our own `info` and the warnings
+/// of libraries pass. If the usual variables of OpenTelemetry name a collector, spans are sent
+/// there.
 ///
 /// # Errors
 /// One line for the user. An unreadable filter must not hide what he looks for.
 pub fn start(program: &'static str) -> Result<Telemetry, String> {
     let filter = match std::env::var(EnvFilter::DEFAULT_ENV) {
-        Ok(text) if !text.is_empty() => EnvFilter::try_new(text).map_err(|error| format!("RUST_LOG: {error}"))?,
-        Ok(_) | Err(_) => EnvFilter::new("warn,api=info,jobs=info,entity=info,migration=info,program=info"),
+        Ok(text) if !text.is_empty() => {
+            EnvFilter::try_new(text).map_err(|error| format!("RUST_LOG: {error}"))?
+        }
+        Ok(_) | Err(_) => {
+            EnvFilter::new("warn,api=info,jobs=info,entity=info,migration=info,program=info")
+        }
     };
-    let filter = filter.add_directive(format!("{TRACE}=error").parse().map_err(|error| format!("RUST_LOG: {error}"))?);
-    // A thread of its own writes the log. If nobody reads it, lines are dropped and no request waits.
-    let (writer, guard) = NonBlockingBuilder::default().lossy(true).buffered_lines_limit(LOG_LINES).finish(std::io::stderr());
+    let filter = filter.add_directive(
+        format!("{TRACE}=error").parse().map_err(|error| format!("RUST_LOG: {error}"))?,
+    );
+    // A thread of its own writes the log. If nobody reads it, lines are dropped and no request
+    // waits.
+    let (writer, guard) = NonBlockingBuilder::default()
+        .lossy(true)
+        .buffered_lines_limit(LOG_LINES)
+        .finish(std::io::stderr());
     let _ = DROPPED_LINES.set(writer.error_counter());
     let panics = writer.clone();
     std::panic::set_hook(Box::new(move |panic| {
         let (thread, trace) = (std::thread::current(), std::backtrace::Backtrace::capture());
-        let trace = if trace.status() == BacktraceStatus::Captured { format!("\n{trace}") } else { String::new() };
-        let _ = panics.clone().write_all(format!("thread '{}' {panic}{trace}\n", thread.name().unwrap_or("-")).as_bytes());
+        let trace = if trace.status() == BacktraceStatus::Captured {
+            format!("\n{trace}")
+        } else {
+            String::new()
+        };
+        let _ = panics.clone().write_all(
+            format!("thread '{}' {panic}{trace}\n", thread.name().unwrap_or("-")).as_bytes(),
+        );
     }));
     // On a full disk a line is lost. Reporting that would panic and end the task that logged it.
     let log = tracing_subscriber::fmt::layer().with_writer(writer).log_internal_errors(false);
     let log = match std::env::var("LOG_FORMAT").unwrap_or_default().as_str() {
-        "json" => log.json().flatten_event(true).with_span_list(false).map_event_format(WithSeverity::new).boxed(),
+        "json" => log
+            .json()
+            .flatten_event(true)
+            .with_span_list(false)
+            .map_event_format(WithSeverity::new)
+            .boxed(),
         "" | "text" => {
             let fields = format::debug_fn(write_field).delimited(" ");
-            log.with_ansi(std::io::stderr().is_terminal()).fmt_fields(fields).map_event_format(WithSeverity::new).boxed()
+            log.with_ansi(std::io::stderr().is_terminal())
+                .fmt_fields(fields)
+                .map_event_format(WithSeverity::new)
+                .boxed()
         }
-        other => return Err(format!("LOG_FORMAT: '{}' is neither text nor json", printable(other))),
+        other => {
+            return Err(format!("LOG_FORMAT: '{}' is neither text nor json", printable(other)));
+        }
     };
     let traces = traces(program)?;
     if traces.is_some() {
@@ -114,7 +141,8 @@ pub fn start(program: &'static str) -> Result<Telemetry, String> {
         layer.with_filter(Targets::new().with_target(TRACE, Level::DEBUG))
     });
     let registry = tracing_subscriber::registry();
-    // A second start in one process (tests) keeps the first. A filter for a single layer takes more time for each line.
+    // A second start in one process (tests) keeps the first. A filter for a single layer takes more
+    // time for each line.
     let _ = match spans {
         Some(spans) => registry.with(log.with_filter(filter)).with(spans).try_init(),
         None => registry.with(log).with(filter).try_init(),
@@ -123,8 +151,8 @@ pub fn start(program: &'static str) -> Result<Telemetry, String> {
     Ok(Telemetry { traces, log: Some(guard) })
 }
 
-/// Marks each line with its severity if it goes to the journal of systemd. So `journalctl -p err` finds the errors. The journal removes the mark
-/// (sd-daemon(3)).
+/// Marks each line with its severity if it goes to the journal of systemd. So `journalctl -p err`
+/// finds the errors. The journal removes the mark (sd-daemon(3)).
 struct WithSeverity<F> {
     format: F,
     marks: bool,
@@ -142,7 +170,12 @@ where
     N: for<'a> FormatFields<'a> + 'static,
     F: FormatEvent<S, N>,
 {
-    fn format_event(&self, context: &FmtContext<'_, S, N>, mut writer: Writer<'_>, event: &Event<'_>) -> std::fmt::Result {
+    fn format_event(
+        &self,
+        context: &FmtContext<'_, S, N>,
+        mut writer: Writer<'_>,
+        event: &Event<'_>,
+    ) -> std::fmt::Result {
         let severity = match *event.metadata().level() {
             Level::ERROR => 3,
             Level::WARN => 4,
@@ -156,11 +189,15 @@ where
     }
 }
 
-/// `None` if no variable names a collector. Spans are sent by a thread of their own, and dropped if the collector is too slow.
+/// `None` if no variable names a collector. Spans are sent by a thread of their own, and dropped if
+/// the collector is too slow.
 fn traces(program: &'static str) -> Result<Option<SdkTracerProvider>, String> {
     let is_set = |name| std::env::var(name).is_ok_and(|value| !value.is_empty());
-    let is_off = std::env::var("OTEL_SDK_DISABLED").is_ok_and(|value| value.eq_ignore_ascii_case("true"));
-    if is_off || !(is_set("OTEL_EXPORTER_OTLP_ENDPOINT") || is_set("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT")) {
+    let is_off =
+        std::env::var("OTEL_SDK_DISABLED").is_ok_and(|value| value.eq_ignore_ascii_case("true"));
+    if is_off
+        || !(is_set("OTEL_EXPORTER_OTLP_ENDPOINT") || is_set("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT"))
+    {
         return Ok(None);
     }
     // The exporter's HTTP client needs it. Fails if it is installed already, which is fine.
@@ -172,7 +209,12 @@ fn traces(program: &'static str) -> Result<Option<SdkTracerProvider>, String> {
     } else {
         Resource::builder().with_service_name(format!("reservation-{program}"))
     };
-    Ok(Some(SdkTracerProvider::builder().with_batch_exporter(exporter).with_resource(resource.build()).build()))
+    Ok(Some(
+        SdkTracerProvider::builder()
+            .with_batch_exporter(exporter)
+            .with_resource(resource.build())
+            .build(),
+    ))
 }
 
 /// Makes the span a part of the caller's trace. `traceparent` is the header of W3C Trace Context.
@@ -188,7 +230,8 @@ pub(crate) fn link_trace(span: &Span, traceparent: &str) {
 }
 
 fn context(traceparent: &str) -> Context {
-    let header = std::collections::HashMap::from([("traceparent".to_owned(), traceparent.to_owned())]);
+    let header =
+        std::collections::HashMap::from([("traceparent".to_owned(), traceparent.to_owned())]);
     TraceContextPropagator::new().extract(&header)
 }
 
@@ -197,11 +240,18 @@ fn context(traceparent: &str) -> Context {
 pub fn traceparent() -> Option<String> {
     let context = Span::current().context();
     let span = context.span().span_context().clone();
-    span.is_valid().then(|| format!("00-{}-{}-{:02x}", span.trace_id(), span.span_id(), span.trace_flags().to_u8()))
+    span.is_valid().then(|| {
+        format!("00-{}-{}-{:02x}", span.trace_id(), span.span_id(), span.trace_flags().to_u8())
+    })
 }
 
-/// Writes `name=value`, or the bare message. Control characters are escaped, so a value stays within its line.
-fn write_field(writer: &mut Writer<'_>, field: &Field, value: &dyn std::fmt::Debug) -> std::fmt::Result {
+/// Writes `name=value`, or the bare message. Control characters are escaped, so a value stays
+/// within its line.
+fn write_field(
+    writer: &mut Writer<'_>,
+    field: &Field,
+    value: &dyn std::fmt::Debug,
+) -> std::fmt::Result {
     let text = format!("{value:?}");
     match field.name() {
         "message" => write!(writer, "{}", printable(&text)),

@@ -1,4 +1,5 @@
-//! The cleanup job: deletes expired keys in bounded batches with pauses, until none is left or the time is up.
+//! The cleanup job: deletes expired keys in bounded batches with pauses, until none is left or the
+//! time is up.
 
 use std::time::Duration;
 
@@ -21,7 +22,8 @@ const KEEP_EVENTS_MS: i64 = 7 * 86_400_000;
 #[derive(Debug, Clone)]
 pub struct DeleteExpiredKeys {
     pub keys: Keys,
-    /// Keys per statement. Other writers may have to wait for one statement. Rows of the other tables are smaller, so ten times as many.
+    /// Keys per statement. Other writers may have to wait for one statement. Rows of the other
+    /// tables are smaller, so ten times as many.
     pub batch: u64,
     /// Shortest pause between two batches, for other users of the database.
     pub pause: Duration,
@@ -35,24 +37,46 @@ impl DeleteExpiredKeys {
     /// The job with its usual limits.
     #[must_use]
     pub const fn new(keys: Keys, retention: Duration) -> Self {
-        Self { keys, batch: 100, pause: Duration::from_millis(20), time_limit: TIME_LIMIT, retention }
+        Self {
+            keys,
+            batch: 100,
+            pause: Duration::from_millis(20),
+            time_limit: TIME_LIMIT,
+            retention,
+        }
     }
 
-    /// Deletes keys first, then journal entries of keys that are gone. Returns the number of deleted keys.
+    /// Deletes keys first, then journal entries of keys that are gone. Returns the number of
+    /// deleted keys.
     ///
     /// # Errors
     /// [`StoreError`]: the next run goes on.
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<u64, StoreError> {
         let began = BootInstant::now();
         let (db, retention_ms, rows) = (self.keys.db(), millis(self.retention), self.batch * 10);
-        let deleted = self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
-        self.in_batches(rows, || attempt_journal::delete_orphaned(db, retention_ms, rows), began, stop).await?;
-        self.in_batches(rows, || booking_reference::delete_orphaned(db, retention_ms, rows), began, stop).await?;
-        self.in_batches(rows, || webhook::delete_old(db, KEEP_EVENTS_MS, rows), began, stop).await?;
+        let deleted =
+            self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
+        self.in_batches(
+            rows,
+            || attempt_journal::delete_orphaned(db, retention_ms, rows),
+            began,
+            stop,
+        )
+        .await?;
+        self.in_batches(
+            rows,
+            || booking_reference::delete_orphaned(db, retention_ms, rows),
+            began,
+            stop,
+        )
+        .await?;
+        self.in_batches(rows, || webhook::delete_old(db, KEEP_EVENTS_MS, rows), began, stop)
+            .await?;
         Ok(deleted)
     }
 
-    /// Deletes batches until one is not `full`, or the time is up. On a busy service more rows expire during every pause, so no batch is ever empty.
+    /// Deletes batches until one is not `full`, or the time is up. On a busy service more rows
+    /// expire during every pause, so no batch is ever empty.
     async fn in_batches<F: Future<Output = Result<u64, StoreError>>>(
         &self,
         full: u64,
@@ -68,8 +92,10 @@ impl DeleteExpiredKeys {
             if deleted < full {
                 break;
             }
-            // Leave two thirds of the time to others. SQLite has one writer, and processes that wait for it only poll.
-            stop.run_until_cancelled(tokio::time::sleep(self.pause.max(batch_began.elapsed() * 2))).await;
+            // Leave two thirds of the time to others. SQLite has one writer, and processes that
+            // wait for it only poll.
+            stop.run_until_cancelled(tokio::time::sleep(self.pause.max(batch_began.elapsed() * 2)))
+                .await;
         }
         Ok(all)
     }

@@ -1,7 +1,8 @@
 //! The webhook job: sends the events that are due.
 //!
-//! Any number of processes may run it at once, because the statement that takes an event also postpones it. If a run dies, its events come up again, so
-//! each arrives at least once. Of one reservation, an event is sent only after the earlier ones.
+//! Any number of processes may run it at once, because the statement that takes an event also
+//! postpones it. If a run dies, its events come up again, so each arrives at least once. Of one
+//! reservation, an event is sent only after the earlier ones.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -102,8 +103,12 @@ impl DeliverWebhooks {
             if free.available_permits() < CALLS / 2 {
                 continue;
             }
-            for event in webhook::take(&self.db, id, free.available_permits(), 2 * millis(CALL_TIMEOUT)).await? {
-                let (receiver, permit) = (receiver.clone(), Arc::clone(&free).acquire_owned().await);
+            for event in
+                webhook::take(&self.db, id, free.available_permits(), 2 * millis(CALL_TIMEOUT))
+                    .await?
+            {
+                let (receiver, permit) =
+                    (receiver.clone(), Arc::clone(&free).acquire_owned().await);
                 calls.spawn(async move {
                     let _permit = permit;
                     let answer = match receiver {
@@ -121,7 +126,8 @@ impl DeliverWebhooks {
     fn called(&self, webhook: Webhook) -> Called {
         let mut called = self.called.lock().unwrap_or_else(PoisonError::into_inner);
         let before = called.get(&webhook.id);
-        let free = before.map_or_else(|| Arc::new(Semaphore::new(CALLS)), |before| Arc::clone(&before.free));
+        let free = before
+            .map_or_else(|| Arc::new(Semaphore::new(CALLS)), |before| Arc::clone(&before.free));
         let id = webhook.id;
         let receiver = match before {
             Some(Called { receiver: Ok(receiver), .. }) => Ok(receiver.with(webhook)),
@@ -133,7 +139,12 @@ impl DeliverWebhooks {
     }
 
     /// Notes an answer, and all others that have come meanwhile, in one commit.
-    async fn note(&self, ended: Result<(Event, Answer), JoinError>, calls: &mut Calls, report: &mut DeliveryReport) {
+    async fn note(
+        &self,
+        ended: Result<(Event, Answer), JoinError>,
+        calls: &mut Calls,
+        report: &mut DeliveryReport,
+    ) {
         let more = std::iter::from_fn(|| calls.try_join_next());
         let answers: Vec<_> = std::iter::once(ended).chain(more).flatten().collect();
         for (_, answer) in &answers {
@@ -147,7 +158,8 @@ impl DeliverWebhooks {
     }
 
     async fn store(&self, answers: Vec<(Event, Answer)>) -> Result<(), StoreError> {
-        let (mut noted, mut busy_s, mut gone) = (Vec::new(), BTreeMap::<i64, i64>::new(), BTreeSet::new());
+        let (mut noted, mut busy_s, mut gone) =
+            (Vec::new(), BTreeMap::<i64, i64>::new(), BTreeSet::new());
         for (event, Answer { text, verdict }) in answers {
             let next = match verdict {
                 Verdict::Delivered => Next::Delivered,
@@ -178,24 +190,29 @@ impl DeliverWebhooks {
             webhook::disable(&self.db, id).await?;
             tracing::warn!(
                 webhook = id,
-                "a webhook answered 410 and is switched off; its events wait for `reservation-ctl webhook enable`"
+                "a webhook answered 410 and is switched off; its events wait for `reservation-ctl \
+                 webhook enable`"
             );
         }
         webhook::answered(&self.db, &noted).await
     }
 }
 
-/// What follows after the failed attempt with this number. The receiver wants to be left alone for `busy_s`.
+/// What follows after the failed attempt with this number. The receiver wants to be left alone for
+/// `busy_s`.
 fn after_failure(attempt: i64, busy_s: i64) -> Next {
     let pause_s = usize::try_from(attempt - 1).ok().and_then(|retry| PAUSES_S.get(retry));
-    pause_s.map_or(Next::GiveUp, |pause_s| Next::Again { in_ms: add_jitter_ms((*pause_s).max(busy_s) * 1000) })
+    pause_s.map_or(Next::GiveUp, |pause_s| Next::Again {
+        in_ms: add_jitter_ms((*pause_s).max(busy_s) * 1000),
+    })
 }
 
 impl DeliveryReport {
     /// For the log; `None` if nothing was due.
     #[must_use]
     pub fn sentence(&self) -> Option<String> {
-        (*self != Self::default()).then(|| format!("{} delivered, {} failed", self.delivered, self.failed))
+        (*self != Self::default())
+            .then(|| format!("{} delivered, {} failed", self.delivered, self.failed))
     }
 }
 

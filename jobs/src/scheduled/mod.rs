@@ -30,9 +30,11 @@ const WEBHOOK_TIME_LIMIT: Duration = Duration::from_secs(60);
 
 /// No run takes longer. The others wait for calls to the booking system or to webhooks.
 const LONGEST_RUN: Duration = Duration::from_secs(300);
-const LONGEST_CLEANUP: Duration = delete_expired_keys::TIME_LIMIT.saturating_add(Duration::from_secs(10));
+const LONGEST_CLEANUP: Duration =
+    delete_expired_keys::TIME_LIMIT.saturating_add(Duration::from_secs(10));
 
-/// The schedule of each job, and how long a run may take. They say how long ago a job may have succeeded last.
+/// The schedule of each job, and how long a run may take. They say how long ago a job may have
+/// succeeded last.
 #[derive(Debug, Clone)]
 pub struct Patience([(&'static str, String, Duration); 3]);
 
@@ -51,28 +53,49 @@ impl Patience {
     #[must_use]
     pub fn is_overdue(&self, job: &str, last_success_age_ms: i64) -> bool {
         let known = self.0.iter().find(|(name, ..)| *name == job);
-        let longest = known.and_then(|(_, schedule, run)| scheduler::since_last_but_one(schedule, *run));
+        let longest =
+            known.and_then(|(_, schedule, run)| scheduler::since_last_but_one(schedule, *run));
         longest.is_some_and(|longest| last_success_age_ms > millis(longest))
     }
 }
 
 /// The release job. `calls` is `RECOVERY_CALLS`; `worker` names this process.
 #[must_use]
-pub fn release_job(settler: Settler, calls: usize, worker: String, stop: CancellationToken) -> ScheduledJob {
+pub fn release_job(
+    settler: Settler,
+    calls: usize,
+    worker: String,
+    stop: CancellationToken,
+) -> ScheduledJob {
     let db = settler.keys().db().clone();
-    ScheduledJob::release(ReleaseStaleLeases { settler, calls, time_limit: RELEASE_TIME_LIMIT }, db, worker, stop)
+    ScheduledJob::release(
+        ReleaseStaleLeases { settler, calls, time_limit: RELEASE_TIME_LIMIT },
+        db,
+        worker,
+        stop,
+    )
 }
 
 /// The cleanup job. `retention` is `KEY_RETENTION`; `worker` names this process.
 #[must_use]
-pub fn cleanup_job(keys: Keys, retention: Duration, worker: String, stop: CancellationToken) -> ScheduledJob {
+pub fn cleanup_job(
+    keys: Keys,
+    retention: Duration,
+    worker: String,
+    stop: CancellationToken,
+) -> ScheduledJob {
     let db = keys.db().clone();
     ScheduledJob::cleanup(DeleteExpiredKeys::new(keys, retention), db, worker, stop)
 }
 
 /// The webhook job. `metrics` counts its calls; `worker` names this process.
 #[must_use]
-pub fn webhook_job(db: Database, metrics: Metrics, worker: String, stop: CancellationToken) -> ScheduledJob {
+pub fn webhook_job(
+    db: Database,
+    metrics: Metrics,
+    worker: String,
+    stop: CancellationToken,
+) -> ScheduledJob {
     ScheduledJob::webhooks(DeliverWebhooks::new(db, metrics, WEBHOOK_TIME_LIMIT), worker, stop)
 }
 
@@ -87,7 +110,11 @@ pub async fn start(
     webhooks: ScheduledJob,
 ) -> Result<Scheduler, JobSchedulerError> {
     let ScheduleArgs { release_schedule, cleanup_schedule, .. } = schedule;
-    let jobs = vec![(release_schedule.clone(), release), (cleanup_schedule.clone(), cleanup), (release_schedule.clone(), webhooks)];
+    let jobs = vec![
+        (release_schedule.clone(), release),
+        (cleanup_schedule.clone(), cleanup),
+        (release_schedule.clone(), webhooks),
+    ];
     Scheduler::start(jobs).await
 }
 
@@ -102,18 +129,31 @@ mod tests {
     fn a_job_is_overdue_only_if_it_should_have_run() {
         let hours_ago = |hours: i64| (scheduler::utc_now() - chrono::Duration::hours(hours)).hour();
         let patience = |cleanup_schedule: String| {
-            Patience::new(&ScheduleArgs { release_schedule: "*/5 * * * * *".into(), cleanup_schedule, shutdown_grace: Duration::ZERO })
+            Patience::new(&ScheduleArgs {
+                release_schedule: "*/5 * * * * *".into(),
+                cleanup_schedule,
+                shutdown_grace: Duration::ZERO,
+            })
         };
         let hour_ms = 3_600_000;
         let nightly = patience(format!("0 */10 {} * * *", hours_ago(5)));
-        assert!(!nightly.is_overdue(scheduler::CLEANUP, 4 * hour_ms) && nightly.is_overdue(scheduler::CLEANUP, 6 * hour_ms));
+        assert!(
+            !nightly.is_overdue(scheduler::CLEANUP, 4 * hour_ms)
+                && nightly.is_overdue(scheduler::CLEANUP, 6 * hour_ms)
+        );
         for job in [scheduler::RELEASE, scheduler::WEBHOOKS] {
             assert!(!nightly.is_overdue(job, 300_000) && nightly.is_overdue(job, 320_000), "{job}");
         }
         // Twice a minute and a run.
         let usual = patience("0 * * * * *".into());
-        assert!(!usual.is_overdue(scheduler::CLEANUP, 110_000) && usual.is_overdue(scheduler::CLEANUP, 181_000));
+        assert!(
+            !usual.is_overdue(scheduler::CLEANUP, 110_000)
+                && usual.is_overdue(scheduler::CLEANUP, 181_000)
+        );
         let yearly = patience("0 0 0 1 1 *".into());
-        assert!(!yearly.is_overdue(scheduler::CLEANUP, 300 * 24 * hour_ms) && yearly.is_overdue(scheduler::CLEANUP, 800 * 24 * hour_ms));
+        assert!(
+            !yearly.is_overdue(scheduler::CLEANUP, 300 * 24 * hour_ms)
+                && yearly.is_overdue(scheduler::CLEANUP, 800 * 24 * hour_ms)
+        );
     }
 }

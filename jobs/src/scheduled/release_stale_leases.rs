@@ -1,7 +1,9 @@
-//! The release job: takes over lapsed keys, rechecks unknown ones, and runs the final check of released ones.
+//! The release job: takes over lapsed keys, rechecks unknown ones, and runs the final check of
+//! released ones.
 //!
-//! Any number of processes may run it at once, because the statement that selects a batch also leases or postpones it. If a run dies, the
-//! leases lapse and the next run goes on. The job has no lock of its own that could go stale.
+//! Any number of processes may run it at once, because the statement that selects a batch also
+//! leases or postpones it. If a run dies, the leases lapse and the next run goes on. The job has no
+//! lock of its own that could go stale.
 
 use std::time::Duration;
 
@@ -22,7 +24,8 @@ use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
 const TAKE_AGAIN: Duration = Duration::from_secs(1);
-/// While more keys are due, a run waits this long for several calls to end: a batch costs the database no more than a single key.
+/// While more keys are due, a run waits this long for several calls to end: a batch costs the
+/// database no more than a single key.
 const COLLECT: Duration = Duration::from_millis(50);
 
 #[derive(Debug, Clone)]
@@ -66,9 +69,14 @@ impl ReleaseStaleLeases {
         // When the last batch was taken, and how long the next one may wait for calls to end.
         let (mut taken_at, mut pause) = (BootInstant::now(), Duration::ZERO);
         loop {
-            let may_take = failed.is_none() && !stop.is_cancelled() && began.elapsed_ms() < millis(self.time_limit);
+            let may_take = failed.is_none()
+                && !stop.is_cancelled()
+                && began.elapsed_ms() < millis(self.time_limit);
             let free = self.calls.saturating_sub(running.len());
-            if may_take && free > 0 && (free >= self.calls.div_ceil(2) || taken_at.elapsed_ms() >= millis(pause)) {
+            if may_take
+                && free > 0
+                && (free >= self.calls.div_ceil(2) || taken_at.elapsed_ms() >= millis(pause))
+            {
                 let under_way = running.len();
                 failed = self.take(free, &mut running, &mut report).await.err();
                 taken_at = BootInstant::now();
@@ -78,8 +86,12 @@ impl ReleaseStaleLeases {
                 done = running.join_next() => match done {
                     None => break,
                     Some(Ok(Done::Settled(outcome))) => report.count(&outcome),
-                    Some(Ok(Done::FinalChecked(found))) => report.completed += u64::from(found == Some(Transition::Applied)),
-                    Some(Err(error)) => tracing::error!(%error, "an attempt panicked; its lease will lapse"),
+                    Some(Ok(Done::FinalChecked(found))) => report.completed += u64::from(
+                        found == Some(Transition::Applied)
+                    ),
+                    Some(Err(error)) => tracing::error!(
+                        %error, "an attempt panicked; its lease will lapse"
+                    ),
                 },
                 // One slow response must not hold up keys that become due meanwhile.
                 () = tokio::time::sleep(pause), if may_take => {}
@@ -88,16 +100,22 @@ impl ReleaseStaleLeases {
         failed.map_or(Ok(report), Err)
     }
 
-    /// The longest duration of a run whose database answers: the last key may be looked up, sent, looked up again, and stored. Each call
-    /// may wait for its turn.
+    /// The longest duration of a run whose database answers: the last key may be looked up, sent,
+    /// looked up again, and stored. Each call may wait for its turn.
     pub(crate) fn takes_at_most(&self) -> Duration {
         let settings = self.settler.settings();
-        let call = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs()) + settings.answer_within;
+        let call = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs())
+            + settings.answer_within;
         self.time_limit + call * 3 + settings.lease * 2
     }
 
     /// Takes at most `free` keys that are due, and starts their attempts.
-    async fn take(&self, free: usize, running: &mut JoinSet<Done>, report: &mut ReleaseReport) -> Result<(), StoreError> {
+    async fn take(
+        &self,
+        free: usize,
+        running: &mut JoinSet<Done>,
+        report: &mut ReleaseReport,
+    ) -> Result<(), StoreError> {
         let settings = self.settler.settings();
         let keys = self.settler.keys();
         let lease_ms = millis(settings.lease);
@@ -106,7 +124,10 @@ impl ReleaseStaleLeases {
         let mut settle = |taken: Vec<LeasedKey>, claim_sent_at| {
             for leased in taken {
                 let settler = self.settler.clone();
-                let attempt = self.settler.tasks().track_future(async move { settler.run(leased, claim_sent_at, trigger).await });
+                let attempt = self
+                    .settler
+                    .tasks()
+                    .track_future(async move { settler.run(leased, claim_sent_at, trigger).await });
                 running.spawn(async move { Done::Settled(attempt.await) });
             }
         };
@@ -130,19 +151,22 @@ impl ReleaseStaleLeases {
             for record in keys.take_final_checks(lease_ms, left).await? {
                 report.final_checks += 1;
                 let job = self.clone();
-                running.spawn(async move { Done::FinalChecked(job.run_final_check(&record).await) });
+                running
+                    .spawn(async move { Done::FinalChecked(job.run_final_check(&record).await) });
             }
         }
         Ok(())
     }
 
-    /// Looks up the booking of a released key, and cancels a late hold: nobody will confirm it. A retry may claim the key at this moment. So the key
-    /// first gets a new reference, under which any later worker books, and only if it is still released.
+    /// Looks up the booking of a released key, and cancels a late hold: nobody will confirm it. A
+    /// retry may claim the key at this moment. So the key first gets a new reference, under which
+    /// any later worker books, and only if it is still released.
     async fn look_up_released(&self, record: &Record) -> LookupResult {
-        let reference = match self.settler.latest_reference(record.operation, &record.reservation_id).await {
-            Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
-            Err(_) => return LookupResult::Unknown(Unknown::Undecided),
-        };
+        let reference =
+            match self.settler.latest_reference(record.operation, &record.reservation_id).await {
+                Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
+                Err(_) => return LookupResult::Unknown(Unknown::Undecided),
+            };
         let booking = self.settler.gated_booking(Priority::Settling);
         let (request, extras) = representation::stored_creation(record).ok().unzip();
         let extras = extras.unwrap_or_default();
@@ -150,7 +174,9 @@ impl ReleaseStaleLeases {
         match booking.look_up_with(&context).await {
             LookupResult::Held => {
                 let next = uuid::Uuid::new_v4().to_string();
-                match booking_reference::note_released(self.settler.keys().db(), record, &next).await {
+                match booking_reference::note_released(self.settler.keys().db(), record, &next)
+                    .await
+                {
                     Ok(true) => match booking.cancel_with(&context, &record.reference).await {
                         SendResult::Done { .. } => LookupResult::HoldCancelled,
                         // It expires by itself.
@@ -175,13 +201,20 @@ impl ReleaseStaleLeases {
         settler.metrics().final_check_ended(match &looked {
             LookupResult::Found(_) => "booked",
             LookupResult::Held | LookupResult::Unknown(_) => "inconclusive",
-            LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled | LookupResult::Refused(_) => "not booked",
+            LookupResult::NotFound
+            | LookupResult::Spent
+            | LookupResult::HoldCancelled
+            | LookupResult::Refused(_) => "not booked",
         });
         let stored = match &looked {
             LookupResult::Found(booking) => match representation::stored_creation(record) {
                 Ok(creation) => {
-                    let (response, effect) =
-                        crate::engine::settle::booked(&settler.settings().public_base, record, creation, booking.clone());
+                    let (response, effect) = crate::engine::settle::booked(
+                        &settler.settings().public_base,
+                        record,
+                        creation,
+                        booking.clone(),
+                    );
                     let found = keys.find_late(record, &response, &effect, retention_ms).await;
                     if matches!(found, Ok(Transition::Applied)) {
                         settler.counts().add(counts::BOOKINGS);
@@ -189,16 +222,29 @@ impl ReleaseStaleLeases {
                     found.map(Some)
                 }
                 Err(error) => {
-                    tracing::error!(%error, reference = %record.reference, "cannot store a late booking; an operator has to");
+                    tracing::error!(
+                        %error,
+                        reference = %record.reference,
+                        "cannot store a late booking; an operator has to"
+                    );
                     Ok(None)
                 }
             },
-            LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled | LookupResult::Refused(_) => {
+            LookupResult::NotFound
+            | LookupResult::Spent
+            | LookupResult::HoldCancelled
+            | LookupResult::Refused(_) => {
                 keys.confirm_absence(record, retention_ms).await.map(|_| None)
             }
             LookupResult::Held | LookupResult::Unknown(_) => {
-                tracing::warn!(reference = %record.reference, result = ?looked, "inconclusive final check; trying again later");
-                keys.postpone_final_check(record, add_jitter_ms(backoff_ms(record.recheck_count))).await.map(|()| None)
+                tracing::warn!(
+                    reference = %record.reference,
+                    result = ?looked,
+                    "inconclusive final check; trying again later"
+                );
+                keys.postpone_final_check(record, add_jitter_ms(backoff_ms(record.recheck_count)))
+                    .await
+                    .map(|()| None)
             }
         };
         stored.unwrap_or_else(|error| {
@@ -212,11 +258,13 @@ impl ReleaseReport {
     /// For the log; `None` if no key was due.
     #[must_use]
     pub fn sentence(&self) -> Option<String> {
-        let Self { taken_over, rechecked, final_checks, completed, released, unclaimed, unknown } = self;
+        let Self { taken_over, rechecked, final_checks, completed, released, unclaimed, unknown } =
+            self;
         (*self != Self::default()).then(|| {
             format!(
                 "{taken_over} taken over, {rechecked} rechecked, {final_checks} final checks: \
-                 {completed} completed, {released} released, {unclaimed} unclaimed, {unknown} unknown"
+                 {completed} completed, {released} released, {unclaimed} unclaimed, {unknown} \
+                 unknown"
             )
         })
     }

@@ -1,4 +1,5 @@
-//! Where a webhook may lead. Operators choose the address, but the owner of a public name may point it at a machine inside.
+//! Where a webhook may lead. Operators choose the address, but the owner of a public name may point
+//! it at a machine inside.
 
 use std::error::Error;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
@@ -26,7 +27,8 @@ pub fn check(text: &str) -> Result<String, String> {
 
 fn is_loopback(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default();
-    host == "localhost" || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
+    host == "localhost"
+        || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
 pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, String> {
@@ -34,7 +36,8 @@ pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, Stri
     // Through a proxy, a loopback address would lead to the proxy's machine.
     let proxy = proxy::WEBHOOKS.get().filter(|_| !is_loopback(&url));
     let mut builder = client::builder(&url, CALL_TIMEOUT, proxy).map_err(|error| cause(&error))?;
-    // A proxy resolves the receiver's name itself. We resolve only its own name, which is usually private.
+    // A proxy resolves the receiver's name itself. We resolve only its own name, which is usually
+    // private.
     if !allows_private && !is_loopback(&url) && proxy.is_none() {
         builder = builder.dns_resolver(PublicOnly);
     }
@@ -46,7 +49,8 @@ pub(super) fn cause(error: &(dyn Error + 'static)) -> String {
     error.source().map_or_else(|| error.to_string(), cause)
 }
 
-/// Resolves names to public addresses only. It is asked for each new connection, so a name that changes later leads nowhere.
+/// Resolves names to public addresses only. It is asked for each new connection, so a name that
+/// changes later leads nowhere.
 #[derive(Debug)]
 struct PublicOnly;
 
@@ -67,8 +71,16 @@ fn is_public(ip: IpAddr) -> bool {
     match ip.to_canonical() {
         IpAddr::V4(ip) => {
             let [a, b, c, _] = ip.octets();
-            let reserved = a == 0 || a >= 240 || (a == 100 && b & 0xc0 == 64) || (a == 198 && b & 0xfe == 18) || (a, b, c) == (192, 0, 0);
-            !(reserved || ip.is_private() || ip.is_loopback() || ip.is_link_local() || ip.is_multicast())
+            let reserved = a == 0
+                || a >= 240
+                || (a == 100 && b & 0xc0 == 64)
+                || (a == 198 && b & 0xfe == 18)
+                || (a, b, c) == (192, 0, 0);
+            !(reserved
+                || ip.is_private()
+                || ip.is_loopback()
+                || ip.is_link_local()
+                || ip.is_multicast())
         }
         IpAddr::V6(ip) => {
             let [first, second, .., high, low] = ip.segments();
@@ -89,19 +101,37 @@ mod tests {
 
     #[test]
     fn only_https_or_this_machine() {
-        for good in ["https://shop.example/hook?a=b", "http://localhost:1/x", "http://127.0.0.1/", "http://[::1]:8/", "https://10.0.0.5/"] {
+        for good in [
+            "https://shop.example/hook?a=b",
+            "http://localhost:1/x",
+            "http://127.0.0.1/",
+            "http://[::1]:8/",
+            "https://10.0.0.5/",
+        ] {
             assert_eq!(check(good), Ok(good.to_owned()));
         }
-        for bad in
-            ["http://shop.example/", "http://10.0.0.5/", "http://localhost.example/", "ftp://127.0.0.1/", "shop", "https://a:b@c/", ""]
-        {
+        for bad in [
+            "http://shop.example/",
+            "http://10.0.0.5/",
+            "http://localhost.example/",
+            "ftp://127.0.0.1/",
+            "shop",
+            "https://a:b@c/",
+            "",
+        ] {
             assert!(check(bad).is_err(), "{bad}");
         }
     }
 
     #[test]
     fn private_addresses_are_not_public() {
-        for public in ["93.184.215.14", "100.128.0.1", "2606:2800:21f::1", "::ffff:93.184.215.14", "64:ff9b::5db8:d70e"] {
+        for public in [
+            "93.184.215.14",
+            "100.128.0.1",
+            "2606:2800:21f::1",
+            "::ffff:93.184.215.14",
+            "64:ff9b::5db8:d70e",
+        ] {
             assert!(is_public(public.parse().unwrap()), "{public}");
         }
         for private in [

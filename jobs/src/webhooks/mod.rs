@@ -1,4 +1,5 @@
-//! Sends events to webhooks, as the Standard Webhooks specification 1.0 says. `scheduled/deliver_webhooks.rs` decides when.
+//! Sends events to webhooks, as the Standard Webhooks specification 1.0 says.
+//! `scheduled/deliver_webhooks.rs` decides when.
 
 mod address;
 mod signature;
@@ -81,15 +82,35 @@ impl Receiver {
 
     /// Sends an event once.
     pub async fn send(&self, event: &Event) -> Answer {
-        let Event { event_type, operation, reservation_id, key_id, client_reference, created_at_ms, .. } = event;
-        let data = Data { reservation_id, operation, key_id, client_reference: client_reference.as_deref() };
-        let payload = Payload { r#type: event_type, timestamp: Timestamp::from_millis(*created_at_ms), data };
-        let Ok(body) = serde_json::to_string(&payload) else { return failed("the event cannot be written") };
+        let Event {
+            event_type,
+            operation,
+            reservation_id,
+            key_id,
+            client_reference,
+            created_at_ms,
+            ..
+        } = event;
+        let data = Data {
+            reservation_id,
+            operation,
+            key_id,
+            client_reference: client_reference.as_deref(),
+        };
+        let payload =
+            Payload { r#type: event_type, timestamp: Timestamp::from_millis(*created_at_ms), data };
+        let Ok(body) = serde_json::to_string(&payload) else {
+            return failed("the event cannot be written");
+        };
         let (id, timestamp) = (event.message_id(), event.now_ms / 1000);
         let secrets = [Some(&self.webhook.secret), self.webhook.old_secret.as_ref()];
         let signature = signature::sign(secrets.into_iter().flatten(), &id, timestamp, &body);
-        let request = self.client.post(&self.webhook.url).header(CONTENT_TYPE, "application/json").body(body);
-        let request = request.header("webhook-id", id).header("webhook-timestamp", timestamp).header("webhook-signature", signature);
+        let request =
+            self.client.post(&self.webhook.url).header(CONTENT_TYPE, "application/json").body(body);
+        let request = request
+            .header("webhook-id", id)
+            .header("webhook-timestamp", timestamp)
+            .header("webhook-signature", signature);
         match call_webhook(request).await {
             Ok(response) => {
                 let (status, headers) = (response.status(), response.headers());

@@ -1,6 +1,7 @@
 //! The signature of the Standard Webhooks specification: HMAC-SHA256 over id, time and body.
 //!
-//! The crate `standardwebhooks` was last released in 2024 and needs an old `base64` and `time` for these few lines.
+//! The crate `standardwebhooks` was last released in 2024 and needs an old `base64` and `time` for
+//! these few lines.
 
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
@@ -16,7 +17,12 @@ pub fn new_secret() -> String {
 }
 
 /// The header `webhook-signature`: one signature for each secret.
-pub(super) fn sign<'a>(secrets: impl Iterator<Item = &'a String>, id: &str, timestamp: i64, body: &str) -> String {
+pub(super) fn sign<'a>(
+    secrets: impl Iterator<Item = &'a String>,
+    id: &str,
+    timestamp: i64,
+    body: &str,
+) -> String {
     let sign = |secret: &String| {
         let key = BASE64_STANDARD.decode(secret.trim_start_matches(PREFIX)).unwrap_or_default();
         // HMAC takes a key of any length.
@@ -35,7 +41,12 @@ mod tests {
     #[test]
     fn a_signature_is_that_of_the_specification() {
         let secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw".to_owned();
-        let signature = sign([&secret].into_iter(), "msg_p5jXN8AQM9LWM0D4loKWxJek", 1_614_265_330, "{\"test\": 2432232314}");
+        let signature = sign(
+            [&secret].into_iter(),
+            "msg_p5jXN8AQM9LWM0D4loKWxJek",
+            1_614_265_330,
+            "{\"test\": 2432232314}",
+        );
         assert_eq!(signature, "v1,g0hM9SsE+OTPJTGt/tmIKtSyZlE3uFJELVlNIOLJ1OE=");
         assert_eq!(sign([&secret, &secret].into_iter(), "a", 1, "b").split(' ').count(), 2);
         assert_ne!(new_secret(), new_secret());

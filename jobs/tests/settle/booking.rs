@@ -37,7 +37,10 @@ impl BookingSystem {
 
     /// The HTTP methods of all requests so far, in order.
     pub fn methods(&self) -> Vec<String> {
-        self.seen().iter().filter_map(|request| Some(request.split_once(' ')?.0.to_owned())).collect()
+        self.seen()
+            .iter()
+            .filter_map(|request| Some(request.split_once(' ')?.0.to_owned()))
+            .collect()
     }
 
     /// All requests so far, with their heads and bodies.
@@ -56,12 +59,18 @@ impl BookingSystem {
     pub async fn next_request(&mut self) -> TcpStream {
         // Long enough for a slow machine, and short enough to notice a test that hangs.
         let time_limit = Duration::from_secs(120);
-        tokio::time::timeout(time_limit, self.requests.recv()).await.expect("no request arrived").unwrap()
+        tokio::time::timeout(time_limit, self.requests.recv())
+            .await
+            .expect("no request arrived")
+            .unwrap()
     }
 }
 
 pub async fn respond(mut request: TcpStream, status: u16, body: &str) {
-    let head = format!("HTTP/1.1 {status} Scripted\r\nContent-Type: application/json\r\nContent-Length: {}\r\n", body.len());
+    let head = format!(
+        "HTTP/1.1 {status} Scripted\r\nContent-Type: application/json\r\nContent-Length: {}\r\n",
+        body.len()
+    );
     // The worker may have closed the connection.
     let _ = request.write_all(format!("{head}Connection: close\r\n\r\n{body}").as_bytes()).await;
 }

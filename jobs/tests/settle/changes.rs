@@ -1,4 +1,5 @@
-//! Tests in which a worker changes or cancels a reservation. It may send such a request again as often as it likes.
+//! Tests in which a worker changes or cancels a reservation. It may send such a request again as
+//! often as it likes.
 
 use entity::key::State;
 use entity::tables::reservation::Status;
@@ -7,11 +8,15 @@ use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
 
 use super::booking::respond;
-use super::world::{BOTH, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, is_completed, start_worker};
+use super::world::{
+    BOTH, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, is_completed, start_worker,
+};
 
 #[tokio::test]
 async fn a_successful_change_updates_the_reservation() {
-    for (capabilities, first, busy) in [(NEITHER, None, false), (NEITHER, Some(500), true), (BOTH, Some(500), false)] {
+    for (capabilities, first, busy) in
+        [(NEITHER, None, false), (NEITHER, Some(500), true), (BOTH, Some(500), false)]
+    {
         let mut world = World::new().await;
         let before = world.confirmed_reservation().await;
         let leased = world.claim_change(&before, 7).await;
@@ -23,23 +28,34 @@ async fn a_successful_change_updates_the_reservation() {
         world.booking.respond(&[(204, "")]).await;
         assert!(is_completed(&worker.await.unwrap(), 200));
         let after = world.reservation(&before.id).await.unwrap();
-        assert_eq!((after.details.quantity, after.version, after.updated_at_ms), (7, 2, claimed_at_ms));
-        // Without deduplication, a first send that takes effect late would undo the next change. So the reservation
-        // stays busy until then.
+        assert_eq!(
+            (after.details.quantity, after.version, after.updated_at_ms),
+            (7, 2, claimed_at_ms)
+        );
+        // Without deduplication, a first send that takes effect late would undo the next change. So
+        // the reservation stays busy until then.
         assert_eq!(after.busy_for_ms.is_some(), busy, "{capabilities:?} {first:?}");
         if let Some(busy_for_ms) = after.busy_for_ms {
-            assert!((SETTLES_AFTER_MS - 5000..=SETTLES_AFTER_MS).contains(&busy_for_ms), "{busy_for_ms}");
+            assert!(
+                (SETTLES_AFTER_MS - 5000..=SETTLES_AFTER_MS).contains(&busy_for_ms),
+                "{busy_for_ms}"
+            );
         }
     }
 }
 
-/// A gateway may answer 200 with anything. If that counted, the reservation would change here and not there.
+/// A gateway may answer 200 with anything. If that counted, the reservation would change here and
+/// not there.
 #[tokio::test]
 async fn a_200_without_our_booking_confirms_nothing() {
     for cancels in [false, true] {
         let mut world = World::new().await;
         let before = world.confirmed_reservation().await;
-        let leased = if cancels { world.claim_cancellation(&before).await } else { world.claim_change(&before, 7).await };
+        let leased = if cancels {
+            world.claim_cancellation(&before).await
+        } else {
+            world.claim_change(&before, 7).await
+        };
         let worker = start_worker(world.settler(BOTH), leased, Trigger::Request);
         let other = booking_json("01980000-0000-7000-8000-000000000000", 7);
         let ours_in_capitals = booking_json(&before.id.to_uppercase(), 7);
@@ -59,14 +75,20 @@ async fn after_a_refused_change_the_lookup_decides() {
         let before = world.confirmed_reservation().await;
         let leased = world.claim_change(&before, 7).await;
         let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Request);
-        world.booking.respond(&[(409, "{}"), (200, &booking_json(&before.id, found_quantity))]).await;
-        assert!(is_completed(&worker.await.unwrap(), status), "the lookup found quantity {found_quantity}");
+        world
+            .booking
+            .respond(&[(409, "{}"), (200, &booking_json(&before.id, found_quantity))])
+            .await;
+        assert!(
+            is_completed(&worker.await.unwrap(), status),
+            "the lookup found quantity {found_quantity}"
+        );
         assert_eq!(world.reservation(&before.id).await.unwrap().details.quantity, quantity);
     }
 }
 
-/// The lookup finds neither the old nor the new quantity. Either the booking system rounds it, or someone else changed
-/// the booking.
+/// The lookup finds neither the old nor the new quantity. Either the booking system rounds it, or
+/// someone else changed the booking.
 #[tokio::test]
 async fn if_the_lookup_does_not_decide_only_the_refusal_of_a_first_send_is_trusted() {
     for (sent_ms_ago, is_refused) in [(None, true), (Some(SETTLES_AFTER_MS + 1000), false)] {
@@ -81,7 +103,10 @@ async fn if_the_lookup_does_not_decide_only_the_refusal_of_a_first_send_is_trust
             assert!(is_completed(&outcome, 422));
         } else {
             assert_eq!(outcome, Outcome::Pending);
-            assert!(matches!(world.state(&leased).await, State::OutcomeUnknown { next_check_at_ms: Some(_) }));
+            assert!(matches!(
+                world.state(&leased).await,
+                State::OutcomeUnknown { next_check_at_ms: Some(_) }
+            ));
         }
         assert_eq!(world.reservation(&before.id).await.unwrap().version, 1);
     }
@@ -117,7 +142,10 @@ async fn a_refused_change_counts_as_an_unknown_send_if_its_lookup_is_inconclusiv
     world.booking.respond(&[(422, "{}"), (500, "{}")]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     let record = world.record(&leased).await.unwrap();
-    assert!(record.maybe_sent_until_ms.is_some(), "the refusal may answer a copy of a send that took effect");
+    assert!(
+        record.maybe_sent_until_ms.is_some(),
+        "the refusal may answer a copy of a send that took effect"
+    );
 }
 
 #[tokio::test]
@@ -153,7 +181,10 @@ async fn the_release_job_sends_an_unknown_change_once_and_schedules_a_recheck() 
         world.booking.respond(&[(500, "{}")]).await;
         assert_eq!(worker.await.unwrap(), Outcome::Pending);
         assert_eq!(world.booking.methods(), ["PATCH"]);
-        assert!(matches!(world.state(&leased).await, State::OutcomeUnknown { next_check_at_ms: Some(_) }));
+        assert!(matches!(
+            world.state(&leased).await,
+            State::OutcomeUnknown { next_check_at_ms: Some(_) }
+        ));
     }
 }
 
@@ -191,7 +222,9 @@ async fn a_worker_that_lost_its_lease_stores_no_change() {
     let leased = world.claim_change(&before, 7).await;
     let worker = start_worker(world.settler(NEITHER), leased, Trigger::Request);
     let request = world.booking.next_request().await;
-    world.execute("UPDATE idempotency_key SET lease_token = 'other' WHERE operation = 'changeReservation'").await;
+    world.execute(
+        "UPDATE idempotency_key SET lease_token = 'other' WHERE operation = 'changeReservation'"
+    ).await;
     respond(request, 204, "").await;
     assert_eq!(worker.await.unwrap(), Outcome::LeaseLost);
     assert_eq!(world.reservation(&before.id).await.unwrap(), before);
@@ -202,8 +235,12 @@ async fn a_worker_that_lost_its_lease_stores_no_change() {
 async fn a_change_that_is_refused_with_404_says_why() {
     let mut world = World::new().await;
     let before = world.confirmed_reservation().await;
-    let worker = start_worker(world.settler(LOOKUP), world.claim_change(&before, 7).await, Trigger::Request);
-    world.booking.respond(&[(404, r#"{"code":"not_available","message":"It is over"}"#), (404, "{}")]).await;
+    let worker =
+        start_worker(world.settler(LOOKUP), world.claim_change(&before, 7).await, Trigger::Request);
+    world
+        .booking
+        .respond(&[(404, r#"{"code":"not_available","message":"It is over"}"#), (404, "{}")])
+        .await;
     let Outcome::Completed(response) = worker.await.unwrap() else { panic!("it is refused") };
     let body = String::from_utf8(response.body.clone()).unwrap();
     assert!(body.contains(r#""reason":"not_available","reason_text":"It is over""#), "{body}");

@@ -6,7 +6,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use entity::reservation::Details;
 use jobs::booking::shown::Shown;
-use jobs::booking::{Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, SendResult};
+use jobs::booking::{
+    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, SendResult,
+};
 use jobs::operator::Operator;
 
 use super::world::{BOTH, JOB, World, is_completed, start_worker};
@@ -33,7 +35,13 @@ impl BookingSystem for Old {
         panic!("the lookup found the booking")
     }
 
-    async fn change(&self, reference: &str, _: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
+    async fn change(
+        &self,
+        reference: &str,
+        _: &str,
+        details: &Details,
+        lease_lasts: LeaseLasts<'_>,
+    ) -> SendResult {
         self.note(format!("change {reference} to {}, lease: {}", details.quantity, lease_lasts()));
         DONE
     }
@@ -56,7 +64,12 @@ struct New(Old);
 impl New {
     fn note(&self, call: &str, context: &Context<'_>) {
         let quantity = |details: Option<&Details>| details.map(|details| details.quantity);
-        self.0.note(format!("{call} {:?} {:?} {:?}", context.booking_id, quantity(context.details), quantity(context.changed_to)));
+        self.0.note(format!(
+            "{call} {:?} {:?} {:?}",
+            context.booking_id,
+            quantity(context.details),
+            quantity(context.changed_to)
+        ));
     }
 }
 
@@ -94,19 +107,26 @@ impl BookingSystem for New {
     }
 }
 
-/// The release job settles a creation, a change and a cancellation, so no claim has read the reservation. During the change, an operator looks
-/// the booking up. Returns the reservation's id.
+/// The release job settles a creation, a change and a cancellation, so no claim has read the
+/// reservation. During the change, an operator looks the booking up. Returns the reservation's id.
 async fn settle_all(adapter: Arc<dyn BookingSystem>) -> String {
     let world = World::new().await;
     let settler = world.settler_for(Arc::clone(&adapter), BOTH, |_| {});
-    let settle = async |leased, status| assert!(is_completed(&start_worker(settler.clone(), leased, JOB).await.unwrap(), status));
+    let settle = async |leased, status| {
+        assert!(is_completed(&start_worker(settler.clone(), leased, JOB).await.unwrap(), status))
+    };
     let creation = world.claim_and_take_over(0).await;
     let id = creation.record.reservation_id.clone();
     settle(creation, 201).await;
 
     let change = world.claim_change(&world.reservation(&id).await.unwrap(), 7).await;
-    let gated = settler.gate().before(adapter, jobs::gate::Priority::Settling, Duration::from_secs(60));
-    let operator = Operator { keys: world.keys.clone(), booking: Some(gated), settings: settler.settings().clone() };
+    let gated =
+        settler.gate().before(adapter, jobs::gate::Priority::Settling, Duration::from_secs(60));
+    let operator = Operator {
+        keys: world.keys.clone(),
+        booking: Some(gated),
+        settings: settler.settings().clone(),
+    };
     assert_eq!(operator.look_up(&id).await.unwrap(), found());
     settle(change, 200).await;
 
@@ -131,7 +151,12 @@ async fn an_adapter_learns_what_was_booked_and_its_id() {
 async fn an_adapter_of_0_3_0_gets_the_same_calls_as_before() {
     let adapter = Arc::new(Old::default());
     let id = settle_all(Arc::clone(&adapter) as _).await;
-    let expected = [format!("look up {id}"), format!("look up {id}"), format!("change {id} to 7, lease: true"), format!("cancel {id}")];
+    let expected = [
+        format!("look up {id}"),
+        format!("look up {id}"),
+        format!("change {id} to 7, lease: true"),
+        format!("cancel {id}"),
+    ];
     assert_eq!(*adapter.0.lock().unwrap(), expected);
     assert_eq!(adapter.form_of(&id), id);
 }

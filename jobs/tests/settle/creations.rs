@@ -1,5 +1,5 @@
-//! Tests in which a worker creates a reservation, for every response of the booking system, with and without an earlier
-//! send whose effect is unknown.
+//! Tests in which a worker creates a reservation, for every response of the booking system, with
+//! and without an earlier send whose effect is unknown.
 
 use std::time::Duration;
 
@@ -12,7 +12,8 @@ use sea_orm::ConnectionTrait as _;
 
 use super::booking::respond;
 use super::world::{
-    BOTH, DEDUPLICATION, JOB, LEASE_MS, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, is_completed, start_worker,
+    BOTH, DEDUPLICATION, JOB, LEASE_MS, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json,
+    is_completed, start_worker,
 };
 
 /// The release job, with `ON_ABSENT=rebook`.
@@ -27,12 +28,21 @@ async fn a_booking_is_stored_with_its_reservation() {
     world.booking.respond(&[(201, &booking_json(&leased.record.reference, 1))]).await;
     assert!(is_completed(&worker.await.unwrap(), 201));
     let metrics = Exposition::new(world.keys.clone(), settler.metrics().clone()).text(|_| {}).await;
-    let counted = r#"attempts_total{operation="createReservation",outcome="completed",trigger="request"} 1"#;
+    let counted =
+        r#"attempts_total{operation="createReservation",outcome="completed",trigger="request"} 1"#;
     assert!(metrics.contains(counted), "{metrics}");
-    let State::Completed { response, .. } = world.state(&leased).await else { panic!("not completed") };
+    let State::Completed { response, .. } = world.state(&leased).await else {
+        panic!("not completed")
+    };
     let reservation = world.reservation(&leased.record.reservation_id).await.unwrap();
-    assert_eq!(response.location, Some(format!("http://localhost/reservations/{}", reservation.id)));
-    assert_eq!((reservation.booking_id.as_str(), reservation.version, reservation.details.quantity), ("BK-1", 1, 1));
+    assert_eq!(
+        response.location,
+        Some(format!("http://localhost/reservations/{}", reservation.id))
+    );
+    assert_eq!(
+        (reservation.booking_id.as_str(), reservation.version, reservation.details.quantity),
+        ("BK-1", 1, 1)
+    );
     assert_eq!(world.booking.methods(), ["POST"]);
 }
 
@@ -103,7 +113,10 @@ async fn after_an_unknown_send_neither_429_nor_a_refusal_settles_the_key() {
         let leased = world.claim().await;
         let worker = start_worker(world.settler(BOTH), leased.clone(), Trigger::Request);
         let booking = booking_json(&leased.record.reference, 1);
-        world.booking.respond(&[(500, "{}"), (404, "{}"), (status, "{}"), (404, "{}"), (200, &booking)]).await;
+        world
+            .booking
+            .respond(&[(500, "{}"), (404, "{}"), (status, "{}"), (404, "{}"), (200, &booking)])
+            .await;
         assert!(is_completed(&worker.await.unwrap(), 201));
         assert_eq!(world.booking.methods(), ["POST", "GET", "POST", "GET", "POST"]);
     }
@@ -111,9 +124,11 @@ async fn after_an_unknown_send_neither_429_nor_a_refusal_settles_the_key() {
 
 #[tokio::test]
 async fn the_capabilities_decide_what_follows_an_unknown_send() {
-    for (capabilities, next_status, methods) in
-        [(LOOKUP, Some(200), &["POST", "GET"][..]), (DEDUPLICATION, Some(200), &["POST", "POST"]), (NEITHER, None, &["POST"])]
-    {
+    for (capabilities, next_status, methods) in [
+        (LOOKUP, Some(200), &["POST", "GET"][..]),
+        (DEDUPLICATION, Some(200), &["POST", "POST"]),
+        (NEITHER, None, &["POST"]),
+    ] {
         let mut world = World::new().await;
         let leased = world.claim().await;
         let worker = start_worker(world.settler(capabilities), leased.clone(), Trigger::Request);
@@ -129,10 +144,19 @@ async fn the_capabilities_decide_what_follows_an_unknown_send() {
             assert!(is_completed(&outcome, 201), "{capabilities:?}");
         } else {
             assert_eq!(outcome, Outcome::Pending);
-            // The worker ended its lease and stored the time of its send, so the release job can take over at once.
+            // The worker ended its lease and stored the time of its send, so the release job can
+            // take over at once.
             let record = world.record(&leased).await.unwrap();
-            assert!(matches!(record.state, State::InProgress { ended_by_worker: true, .. }), "{record:?}");
-            assert!(record.maybe_sent_until_ms.is_some_and(|at| (0..30_000).contains(&(record.now_ms - at))), "{record:?}");
+            assert!(
+                matches!(record.state, State::InProgress { ended_by_worker: true, .. }),
+                "{record:?}"
+            );
+            assert!(
+                record
+                    .maybe_sent_until_ms
+                    .is_some_and(|at| (0..30_000).contains(&(record.now_ms - at))),
+                "{record:?}"
+            );
         }
     }
 }
@@ -141,7 +165,8 @@ async fn the_capabilities_decide_what_follows_an_unknown_send() {
 async fn the_worker_of_a_request_stops_retrying_after_answer_within() {
     let mut world = World::new().await;
     let leased = world.claim().await;
-    let settler = world.settler_with(LOOKUP, |settings| settings.answer_within = Duration::from_secs(3));
+    let settler =
+        world.settler_with(LOOKUP, |settings| settings.answer_within = Duration::from_secs(3));
     let mut worker = start_worker(settler.clone(), leased.clone(), Trigger::Request);
     world.booking.respond(&[(500, "{}")]).await;
     let outcome = loop {
@@ -151,7 +176,8 @@ async fn the_worker_of_a_request_stops_retrying_after_answer_within() {
         }
     };
     assert_eq!(outcome, Outcome::Pending);
-    // The worker pauses for 50 to 100 ms, then 100 to 200 ms, and so on, while `ANSWER_WITHIN` allows.
+    // The worker pauses for 50 to 100 ms, then 100 to 200 ms, and so on, while `ANSWER_WITHIN`
+    // allows.
     let lookups = world.booking.methods().len() - 1;
     assert!((1..=6).contains(&lookups), "{lookups} lookups");
 }
@@ -161,7 +187,8 @@ async fn the_worker_of_a_request_stops_retrying_after_answer_within() {
 async fn a_lookup_that_outlasts_answer_within_is_followed_by_no_send() {
     let mut world = World::new().await;
     let leased = world.claim().await;
-    let settler = world.settler_with(BOTH, |settings| settings.answer_within = Duration::from_secs(5));
+    let settler =
+        world.settler_with(BOTH, |settings| settings.answer_within = Duration::from_secs(5));
     let worker = start_worker(settler, leased, Trigger::Request);
     world.booking.respond(&[(500, "{}")]).await;
     let lookup = world.booking.next_request().await;
@@ -206,8 +233,15 @@ async fn a_takeover_believes_not_found_only_if_no_second_booking_can_follow() {
             }
             Expected::Released => {
                 assert_eq!(worker.await.unwrap(), Outcome::Released, "{case}");
-                let State::Released { next_check_at_ms, expires_at_ms } = world.state(&leased).await else { panic!("{case}") };
-                assert!(next_check_at_ms.is_some() && expires_at_ms.is_none(), "{case}: a final check must come first");
+                let State::Released { next_check_at_ms, expires_at_ms } =
+                    world.state(&leased).await
+                else {
+                    panic!("{case}")
+                };
+                assert!(
+                    next_check_at_ms.is_some() && expires_at_ms.is_none(),
+                    "{case}: a final check must come first"
+                );
             }
             Expected::Pending => {
                 assert_eq!(worker.await.unwrap(), Outcome::Pending, "{case}");
@@ -237,7 +271,10 @@ async fn without_lookup_a_takeover_sends_only_if_no_second_booking_can_follow() 
             assert_eq!(worker.await.unwrap(), Outcome::Pending);
             assert_eq!(world.booking.methods(), [""; 0]);
             // No recheck is scheduled, because only an operator can settle this key.
-            assert_eq!(world.state(&leased).await, State::OutcomeUnknown { next_check_at_ms: None });
+            assert_eq!(
+                world.state(&leased).await,
+                State::OutcomeUnknown { next_check_at_ms: None }
+            );
         }
     }
 }
@@ -249,7 +286,10 @@ async fn the_release_job_releases_a_key_for_good_if_nothing_was_sent() {
     let leased = world.take_over(&leased, None).await;
     let worker = start_worker(world.settler(NEITHER), leased.clone(), JOB);
     assert_eq!(worker.await.unwrap(), Outcome::Released);
-    assert!(matches!(world.state(&leased).await, State::Released { next_check_at_ms: None, expires_at_ms: Some(_) }));
+    assert!(matches!(
+        world.state(&leased).await,
+        State::Released { next_check_at_ms: None, expires_at_ms: Some(_) }
+    ));
 }
 
 /// Another connection locks the database. The worker tries again until the lock is gone.
@@ -276,7 +316,10 @@ async fn a_worker_that_lost_its_lease_stores_no_reservation() {
     let leased = world.claim().await;
     let worker = start_worker(world.settler(NEITHER), leased.clone(), Trigger::Request);
     let request = world.booking.next_request().await;
-    let take_over = format!("UPDATE idempotency_key SET lease_token = 'other', lease_until_ms = lease_until_ms + {LEASE_MS}");
+    let take_over = format!(
+        "UPDATE idempotency_key SET lease_token = 'other', lease_until_ms = lease_until_ms + \
+         {LEASE_MS}"
+    );
     world.execute(&take_over).await;
     respond(request, 201, &booking_json(&leased.record.reference, 1)).await;
     assert_eq!(worker.await.unwrap(), Outcome::LeaseLost);
@@ -290,7 +333,10 @@ async fn an_unreadable_request_is_left_to_an_operator() {
     let world = World::new().await;
     let mut leased = world.claim().await;
     std::sync::Arc::make_mut(&mut leased.record).request = b"[]".to_vec();
-    assert_eq!(start_worker(world.settler(NEITHER), leased.clone(), Trigger::Request).await.unwrap(), Outcome::Pending);
+    assert_eq!(
+        start_worker(world.settler(NEITHER), leased.clone(), Trigger::Request).await.unwrap(),
+        Outcome::Pending
+    );
     assert_eq!(world.booking.methods(), [""; 0]);
     assert!(matches!(world.state(&leased).await, State::OutcomeUnknown { .. }));
 }

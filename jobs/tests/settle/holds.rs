@@ -1,4 +1,5 @@
-//! A booking system that first makes a hold and then waits for a confirmation. It gives the results that a test has written down.
+//! A booking system that first makes a hold and then waits for a confirmation. It gives the results
+//! that a test has written down.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex};
@@ -11,7 +12,8 @@ use entity::tables::booking_reference;
 use entity::tables::reservation::Details;
 use jobs::booking::shown::Shown;
 use jobs::booking::{
-    Booking, BookingSystem, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
+    Booking, BookingSystem, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason,
+    Refusal, SendResult, Unknown,
 };
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
@@ -48,7 +50,10 @@ struct Supplier {
 
 impl Supplier {
     fn new(turns: impl IntoIterator<Item = Turn>) -> Arc<Self> {
-        Arc::new(Self { turns: Mutex::new(turns.into_iter().collect()), references: Mutex::default() })
+        Arc::new(Self {
+            turns: Mutex::new(turns.into_iter().collect()),
+            references: Mutex::default(),
+        })
     }
 
     fn next(&self, reference: &str) -> Turn {
@@ -73,12 +78,16 @@ impl BookingSystem for Supplier {
                 assert!(!(new.lease_lasts)());
                 SendResult::NoEffect(NoEffect::NoConnection)
             }
-            (turn, used_before) => panic!("an unexpected hold: {turn:?}, used before: {used_before}"),
+            (turn, used_before) => {
+                panic!("an unexpected hold: {turn:?}, used before: {used_before}")
+            }
         }
     }
 
     async fn confirm(&self, held: &NewBooking<'_>) -> SendResult<Booking> {
-        let Turn::Confirm(result) = self.next(held.reference) else { panic!("an unexpected confirmation") };
+        let Turn::Confirm(result) = self.next(held.reference) else {
+            panic!("an unexpected confirmation")
+        };
         result
     }
 
@@ -88,7 +97,9 @@ impl BookingSystem for Supplier {
     }
 
     async fn cancel(&self, reference: &str, _: &str) -> SendResult {
-        let Turn::Cancel(result) = self.next(reference) else { panic!("an unexpected cancellation") };
+        let Turn::Cancel(result) = self.next(reference) else {
+            panic!("an unexpected cancellation")
+        };
         result
     }
 
@@ -131,7 +142,12 @@ fn settler(world: &World, supplier: &Arc<Supplier>) -> Settler {
 }
 
 /// Runs one worker. Returns its outcome and the reference of each call.
-async fn run(world: &World, leased: LeasedKey, trigger: Trigger, turns: impl IntoIterator<Item = Turn>) -> (Outcome, Vec<String>) {
+async fn run(
+    world: &World,
+    leased: LeasedKey,
+    trigger: Trigger,
+    turns: impl IntoIterator<Item = Turn>,
+) -> (Outcome, Vec<String>) {
     let supplier = Supplier::new(turns);
     let outcome = start_worker(settler(world, &supplier), leased, trigger).await.unwrap();
     (outcome, supplier.references())
@@ -148,7 +164,8 @@ async fn a_hold_is_confirmed_by_its_worker_or_by_the_next_one() {
     for trigger in [Trigger::Request, JOB] {
         let world = World::new().await;
         let leased = world.claim_and_take_over(0).await;
-        let (outcome, _) = run(&world, leased, trigger, [Turn::LookUp(LookupResult::Held), confirmed()]).await;
+        let (outcome, _) =
+            run(&world, leased, trigger, [Turn::LookUp(LookupResult::Held), confirmed()]).await;
         assert!(is_completed(&outcome, 201), "{outcome:?}");
     }
 }
@@ -158,7 +175,13 @@ async fn a_key_with_a_hold_is_never_unclaimed() {
     let world = World::new().await;
     let leased = world.claim().await;
     let busy = Turn::Confirm(SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 }));
-    let (outcome, _) = run(&world, leased, Trigger::Request, [held(), busy, Turn::LookUp(LookupResult::Held), confirmed()]).await;
+    let (outcome, _) = run(
+        &world,
+        leased,
+        Trigger::Request,
+        [held(), busy, Turn::LookUp(LookupResult::Held), confirmed()],
+    )
+    .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
 }
 
@@ -166,20 +189,27 @@ async fn a_key_with_a_hold_is_never_unclaimed() {
 async fn a_spent_reference_is_replaced_once_no_confirmation_can_revive_its_hold() {
     let world = World::new().await;
     let leased = world.claim_and_take_over(SETTLES_AFTER_MS - 5000).await;
-    let (outcome, _) = run(&world, leased, Trigger::Request, [Turn::LookUp(LookupResult::Spent)]).await;
+    let (outcome, _) =
+        run(&world, leased, Trigger::Request, [Turn::LookUp(LookupResult::Spent)]).await;
     assert_eq!(outcome, Outcome::Pending);
 
     let world = World::new().await;
     let leased = world.claim_and_take_over(SETTLES_AFTER_MS + 1000).await;
     let id = leased.record.reservation_id.clone();
-    let (outcome, references) = run(&world, leased, Trigger::Request, [Turn::LookUp(LookupResult::Spent), held(), confirmed()]).await;
+    let (outcome, references) = run(
+        &world,
+        leased,
+        Trigger::Request,
+        [Turn::LookUp(LookupResult::Spent), held(), confirmed()],
+    )
+    .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
     let noted = booking_reference::latest(world.keys.db(), &id).await.unwrap().unwrap();
     assert_eq!(references, [id, noted.clone(), noted]);
 }
 
-/// Some suppliers show an expired hold as if there was none, and refuse its reference for good. Repeating it proves nothing new, so a caller who
-/// retries must not postpone the replacement.
+/// Some suppliers show an expired hold as if there was none, and refuse its reference for good.
+/// Repeating it proves nothing new, so a caller who retries must not postpone the replacement.
 #[tokio::test]
 async fn repeating_a_spent_reference_does_not_postpone_its_replacement() {
     let world = World::new().await;
@@ -191,11 +221,17 @@ async fn repeating_a_spent_reference_does_not_postpone_its_replacement() {
 
     let world = World::new().await;
     let leased = world.claim_and_take_over(SETTLES_AFTER_MS + 1000).await;
-    let turns = [Turn::LookUp(LookupResult::NotFound), Turn::CreateAgain(SendResult::Spent), held(), confirmed()];
+    let turns = [
+        Turn::LookUp(LookupResult::NotFound),
+        Turn::CreateAgain(SendResult::Spent),
+        held(),
+        confirmed(),
+    ];
     assert!(is_completed(&run(&world, leased, Trigger::Request, turns).await.0, 201));
 }
 
-/// A request under the spent reference may still be under way, so "not found" proves nothing soon after the replacement.
+/// A request under the spent reference may still be under way, so "not found" proves nothing soon
+/// after the replacement.
 #[tokio::test]
 async fn under_a_replaced_reference_nothing_is_sent_twice() {
     let world = World::new().await;
@@ -210,12 +246,18 @@ async fn only_the_owner_of_the_lease_replaces_a_reference() {
     let world = World::new().await;
     let leased = world.claim().await;
     let id = leased.record.reservation_id.clone();
-    let note = async |reference: &str| booking_reference::note(world.keys.db(), &leased.lease, &id, reference).await.unwrap();
+    let note = async |reference: &str| {
+        booking_reference::note(world.keys.db(), &leased.lease, &id, reference).await.unwrap()
+    };
     assert!(note("first").await);
     let other = world.take_over(&leased, Some(0)).await;
     assert!(!note("second").await);
-    assert_eq!(booking_reference::latest(world.keys.db(), &id).await.unwrap().as_deref(), Some("first"));
-    let (_, references) = run(&world, other, JOB, [Turn::LookUp(LookupResult::Unknown(Unknown::Undecided))]).await;
+    assert_eq!(
+        booking_reference::latest(world.keys.db(), &id).await.unwrap().as_deref(),
+        Some("first")
+    );
+    let (_, references) =
+        run(&world, other, JOB, [Turn::LookUp(LookupResult::Unknown(Unknown::Undecided))]).await;
     assert_eq!(references, ["first"]);
 }
 
@@ -225,13 +267,23 @@ async fn the_outcome_of_a_refusal_says_why() {
     let sold_out = || Refusal::said(409, Some("sold_out"), Some("Sorry"));
     let world = World::new().await;
     let leased = world.claim().await;
-    let turns = [Turn::Create(SendResult::Refused(sold_out())), Turn::LookUp(LookupResult::NotFound)];
-    assert_eq!(run(&world, leased, Trigger::Request, turns).await.0.reason(), Some(Reason::SoldOut));
+    let turns =
+        [Turn::Create(SendResult::Refused(sold_out())), Turn::LookUp(LookupResult::NotFound)];
+    assert_eq!(
+        run(&world, leased, Trigger::Request, turns).await.0.reason(),
+        Some(Reason::SoldOut)
+    );
 
     let before = world.confirmed_reservation().await;
     let leased = world.claim_cancellation(&before).await;
-    let turns = [Turn::Cancel(SendResult::Refused(sold_out())), Turn::LookUp(LookupResult::Found(booking()))];
-    assert_eq!(run(&world, leased, Trigger::Request, turns).await.0.reason(), Some(Reason::SoldOut));
+    let turns = [
+        Turn::Cancel(SendResult::Refused(sold_out())),
+        Turn::LookUp(LookupResult::Found(booking())),
+    ];
+    assert_eq!(
+        run(&world, leased, Trigger::Request, turns).await.0.reason(),
+        Some(Reason::SoldOut)
+    );
 }
 
 #[tokio::test]
@@ -249,7 +301,8 @@ async fn a_hold_whose_confirmation_is_refused_is_cancelled() {
     assert!(is_completed(&run(&world, leased, Trigger::Request, turns).await.0, 201));
 }
 
-/// A question outlasts most of the lease, and the locked database prevents its renewal. The next worker may soon book, or confirm the hold.
+/// A question outlasts most of the lease, and the locked database prevents its renewal. The next
+/// worker may soon book, or confirm the hold.
 #[tokio::test]
 async fn nothing_is_sent_after_a_question_that_outlasts_the_lease() {
     let late_lookup = Turn::LookUpLate(LookupResult::Held);
@@ -294,12 +347,15 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_remembered() {
     let world = World::new().await;
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
-    let (outcome, _) = run(&world, leased.clone(), JOB, [Turn::Change(SendResult::Unknown(Unknown::NotShown))]).await;
+    let (outcome, _) =
+        run(&world, leased.clone(), JOB, [Turn::Change(SendResult::Unknown(Unknown::NotShown))])
+            .await;
     assert_eq!(outcome, Outcome::Pending);
     assert!(world.record(&leased).await.unwrap().maybe_sent_until_ms.is_some());
 }
 
-/// An earlier recheck would send the change again, and so postpone the moment from which a lookup decides.
+/// An earlier recheck would send the change again, and so postpone the moment from which a lookup
+/// decides.
 #[tokio::test]
 async fn an_accepted_change_that_the_booking_does_not_show_is_rechecked_once_no_copy_can_arrive() {
     let world = World::new().await;
@@ -307,7 +363,9 @@ async fn an_accepted_change_that_the_booking_does_not_show_is_rechecked_once_no_
     let leased = world.claim_change(&before, 7).await;
     run(&world, leased.clone(), JOB, [Turn::Change(SendResult::Unknown(Unknown::NotShown))]).await;
     let record = world.record(&leased).await.unwrap();
-    let State::OutcomeUnknown { next_check_at_ms: Some(next_check_at_ms) } = record.state else { panic!("{record:?}") };
+    let State::OutcomeUnknown { next_check_at_ms: Some(next_check_at_ms) } = record.state else {
+        panic!("{record:?}")
+    };
     assert!(next_check_at_ms >= record.created_at_ms + SETTLES_AFTER_MS, "{record:?}");
 }
 
@@ -334,7 +392,11 @@ async fn a_change_names_the_latest_reference_of_its_booking() {
     let world = World::new().await;
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
-    assert!(booking_reference::note(world.keys.db(), &leased.lease, &before.id, "latest").await.unwrap());
+    assert!(
+        booking_reference::note(world.keys.db(), &leased.lease, &before.id, "latest")
+            .await
+            .unwrap()
+    );
     let applied = Turn::Change(SendResult::Done { status: 200, result: () });
     let (outcome, references) = run(&world, leased, Trigger::Request, [applied]).await;
     assert!(is_completed(&outcome, 200), "{outcome:?}");
@@ -346,8 +408,12 @@ async fn a_hold_that_the_supplier_cancelled_is_a_refusal_once_nothing_can_revive
     for (sent_ms_ago, status) in [(0, None), (SETTLES_AFTER_MS + 1000, Some(422))] {
         let world = World::new().await;
         let leased = world.claim_and_take_over(sent_ms_ago).await;
-        let (outcome, _) = run(&world, leased, JOB, [Turn::LookUp(LookupResult::HoldCancelled)]).await;
-        assert!(status.map_or(outcome == Outcome::Pending, |status| is_completed(&outcome, status)), "{outcome:?}");
+        let (outcome, _) =
+            run(&world, leased, JOB, [Turn::LookUp(LookupResult::HoldCancelled)]).await;
+        assert!(
+            status.map_or(outcome == Outcome::Pending, |status| is_completed(&outcome, status)),
+            "{outcome:?}"
+        );
     }
 }
 
@@ -358,10 +424,16 @@ async fn the_final_check_cancels_a_late_hold() {
     world.keys.release(&leased.lease, Some(0), Some(0), 60_000).await.unwrap();
     let cancelled = Turn::Cancel(SendResult::Done { status: 200, result: () });
     let supplier = Supplier::new([Turn::LookUp(LookupResult::Held), cancelled]);
-    let job = ReleaseStaleLeases { settler: settler(&world, &supplier), calls: 1, time_limit: Duration::from_secs(60) };
+    let job = ReleaseStaleLeases {
+        settler: settler(&world, &supplier),
+        calls: 1,
+        time_limit: Duration::from_secs(60),
+    };
     job.run_once(&CancellationToken::new()).await.unwrap();
     assert_eq!(supplier.references().len(), 2);
-    let State::Released { expires_at_ms: Some(_), .. } = world.state(&leased).await else { panic!("the release is not final") };
+    let State::Released { expires_at_ms: Some(_), .. } = world.state(&leased).await else {
+        panic!("the release is not final")
+    };
 }
 
 /// Otherwise the cancellation could hit the booking that a retry has just confirmed.
@@ -369,14 +441,26 @@ async fn the_final_check_cancels_a_late_hold() {
 async fn a_retry_never_uses_a_hold_that_the_final_check_cancels() {
     let world = World::new().await;
     let leased = world.claim().await;
-    world.keys.release(&leased.lease, Some(SETTLES_AFTER_MS + 1000), Some(0), 60_000).await.unwrap();
+    world
+        .keys
+        .release(&leased.lease, Some(SETTLES_AFTER_MS + 1000), Some(0), 60_000)
+        .await
+        .unwrap();
     let released = world.record(&leased).await.unwrap();
     let id = released.reservation_id.clone();
     assert!(booking_reference::note_released(world.keys.db(), &released, "next").await.unwrap());
     let again = world.claim().await;
-    assert!(!booking_reference::note_released(world.keys.db(), &released, "late").await.unwrap(), "the key is claimed");
-    let (outcome, references) =
-        run(&world, again, Trigger::Request, [Turn::LookUp(LookupResult::NotFound), Turn::CreateAgain(HELD), confirmed()]).await;
+    assert!(
+        !booking_reference::note_released(world.keys.db(), &released, "late").await.unwrap(),
+        "the key is claimed"
+    );
+    let (outcome, references) = run(
+        &world,
+        again,
+        Trigger::Request,
+        [Turn::LookUp(LookupResult::NotFound), Turn::CreateAgain(HELD), confirmed()],
+    )
+    .await;
     assert!(is_completed(&outcome, 201), "{outcome:?}");
     assert_eq!(references, ["next", "next", "next"], "{id}");
 }

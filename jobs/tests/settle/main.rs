@@ -1,7 +1,8 @@
-//! Runs workers against a real SQLite database and a booking system whose responses the tests control.
+//! Runs workers against a real SQLite database and a booking system whose responses the tests
+//! control.
 //!
-//! A test can hold a response back, and so decides what happens first. `entity/tests/it` tests the SQL statements, and
-//! `api/tests/it` tests what callers see.
+//! A test can hold a response back, and so decides what happens first. `entity/tests/it` tests the
+//! SQL statements, and `api/tests/it` tests what callers see.
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test fails by panicking")]
 
 mod booking;

@@ -1,11 +1,13 @@
-//! The OCTO adapter against single responses, which decide what a worker does next. `api/tests/it` tests it against whole suppliers.
+//! The OCTO adapter against single responses, which decide what a worker does next. `api/tests/it`
+//! tests it against whole suppliers.
 
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use jobs::booking::octo::{Items, OctoBookingSystem};
 use jobs::booking::{
-    BookingSystem as _, CheckError, Context, Created, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult, Unknown,
+    BookingSystem as _, CheckError, Context, Created, LookupResult, NewBooking, NoEffect, Reason,
+    Refusal, SendResult, Unknown,
 };
 use jobs::config::{self, BookingArgs, KeyArgs};
 use reqwest::header::HeaderMap;
@@ -18,7 +20,8 @@ const ID: &str = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";
 const NOTHING: &str = "{}";
 const GONE: &str = r#"{"error":"INVALID_BOOKING_UUID"}"#;
 
-/// An item that is booked without a date, one that starts at certain times, one that needs a contact, and one that is open for some hours.
+/// An item that is booked without a date, one that starts at certain times, one that needs a
+/// contact, and one that is open for some hours.
 const ITEMS: &str = r#"
     items.ROOM-101 = { product = "room", option = "o", unit = "u" }
     items.TOUR = { product = "tour", option = "o", unit = "u" }
@@ -45,13 +48,15 @@ impl Supplier {
     async fn unknown() -> Self {
         let server = BookingSystem::listen().await;
         let items = Items::parse(ITEMS).unwrap();
-        let system = OctoBookingSystem::new(&http_settings(&server.url), HeaderMap::new(), items).unwrap();
+        let system =
+            OctoBookingSystem::new(&http_settings(&server.url), HeaderMap::new(), items).unwrap();
         Self { system, server }
     }
 
     async fn new() -> Self {
         let mut supplier = Self::unknown().await;
-        let (checked, ()) = tokio::join!(supplier.system.check(), supplier.server.respond(&[(200, PRODUCTS)]));
+        let (checked, ()) =
+            tokio::join!(supplier.system.check(), supplier.server.respond(&[(200, PRODUCTS)]));
         checked.unwrap();
         supplier
     }
@@ -60,18 +65,39 @@ impl Supplier {
         tokio::join!(self.system.look_up(ID), self.server.respond(responses)).0
     }
 
-    async fn create(&mut self, details: &Details, used_before: bool, responses: &[(u16, &str)]) -> SendResult<Created> {
-        let new = NewBooking { reference: ID, reservation_id: ID, details, used_before, lease_lasts: &|| true };
+    async fn create(
+        &mut self,
+        details: &Details,
+        used_before: bool,
+        responses: &[(u16, &str)],
+    ) -> SendResult<Created> {
+        let new = NewBooking {
+            reference: ID,
+            reservation_id: ID,
+            details,
+            used_before,
+            lease_lasts: &|| true,
+        };
         tokio::join!(self.system.create(&new), self.server.respond(responses)).0
     }
 
     async fn confirm(&mut self, responses: &[(u16, &str)]) -> SendResult<jobs::booking::Booking> {
-        let held = NewBooking { reference: ID, reservation_id: ID, details: &details(1), used_before: false, lease_lasts: &|| true };
+        let held = NewBooking {
+            reference: ID,
+            reservation_id: ID,
+            details: &details(1),
+            used_before: false,
+            lease_lasts: &|| true,
+        };
         tokio::join!(self.system.confirm(&held), self.server.respond(responses)).0
     }
 
     async fn change(&mut self, details: &Details, responses: &[(u16, &str)]) -> SendResult {
-        tokio::join!(self.system.change(ID, "key", details, &|| true), self.server.respond(responses)).0
+        tokio::join!(
+            self.system.change(ID, "key", details, &|| true),
+            self.server.respond(responses)
+        )
+        .0
     }
 
     /// The body of the latest request.
@@ -87,8 +113,11 @@ impl Supplier {
 
 /// A booking of one unit, with other members if `more` has them.
 fn booking(status: &str, more: &Value) -> String {
-    let mut booking = json!({"id": "OC-1", "uuid": ID, "status": status, "productId": "room", "optionId": "o",
-        "unitItems": [{"uuid": "1", "unitId": "u"}], "contact": {"fullName": "taro"}, "notes": null});
+    let mut booking = json!({"id": "OC-1", "uuid": ID, "status": status, "productId": "room",
+        "optionId": "o",
+        "unitItems": [
+            {"uuid": "1", "unitId": "u"}
+        ], "contact": {"fullName": "taro"}, "notes": null});
     booking.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
     booking.to_string()
 }
@@ -135,21 +164,38 @@ async fn a_reference_that_was_used_before_is_looked_up() {
         (true, &[(500, NOTHING), (404, NOTHING)], SendResult::Spent),
         (true, &[(429, NOTHING)], SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 })),
     ] {
-        assert_eq!(supplier.create(&room, used_before, responses).await, expected, "{used_before} {responses:?}");
+        assert_eq!(
+            supplier.create(&room, used_before, responses).await,
+            expected,
+            "{used_before} {responses:?}"
+        );
     }
 }
 
 #[tokio::test]
 async fn a_refused_question_before_the_booking_sends_no_booking() {
-    let tour = Details { item_code: "TOUR".into(), starts_at: at("2031-07-01T10:00:00+01:00"), ..details(1) };
+    let tour = Details {
+        item_code: "TOUR".into(),
+        starts_at: at("2031-07-01T10:00:00+01:00"),
+        ..details(1)
+    };
     let mut supplier = Supplier::new().await;
     let refusal = supplier.create(&tour, false, &[(400, r#"{"error":"INVALID_OPTION_ID"}"#)]).await;
-    assert_eq!(refusal, SendResult::Refused(Refusal { status: None, ..Refusal::said(400, Some("INVALID_OPTION_ID"), None) }));
+    assert_eq!(
+        refusal,
+        SendResult::Refused(Refusal {
+            status: None,
+            ..Refusal::said(400, Some("INVALID_OPTION_ID"), None)
+        })
+    );
     // The products are asked for first, and only once in a second.
     let mut supplier = Supplier::unknown().await;
     let misconfigured = SendResult::NoEffect(NoEffect::Misconfigured { status: 401 });
     assert_eq!(supplier.create(&tour, false, &[(401, NOTHING)]).await, misconfigured);
-    assert_eq!(supplier.create(&tour, false, &[]).await, SendResult::NoEffect(NoEffect::NoConnection));
+    assert_eq!(
+        supplier.create(&tour, false, &[]).await,
+        SendResult::NoEffect(NoEffect::NoConnection)
+    );
 }
 
 /// A bar that is open from six in the evening until two belongs to the day on which it opens.
@@ -157,26 +203,47 @@ async fn a_refused_question_before_the_booking_sends_no_booking() {
 async fn opening_hours_may_last_past_midnight() {
     let mut supplier = Supplier::new().await;
     let night = |day: &str, next: &str| {
-        json!([{"id": day, "localDateTimeStart": format!("{day}T18:00:00+01:00"), "localDateTimeEnd": format!("{next}T02:00:00+01:00")}])
-            .to_string()
+        json!(
+            [
+                {
+                    "id": day,
+                    "localDateTimeStart": format!("{day}T18:00:00+01:00"),
+                    "localDateTimeEnd": format!("{next}T02:00:00+01:00")
+                }
+            ]
+        )
+        .to_string()
     };
     let (first, second) = (night("2031-07-01", "2031-07-02"), night("2031-07-02", "2031-07-03"));
     let held = booking("ON_HOLD", &json!({}));
     let bar = |time| Details { item_code: "MUSEUM".into(), starts_at: at(time), ..details(1) };
     for (time, responses, id) in [
-        ("2031-07-02T01:30:00+01:00", &[(200, &*second), (200, &*first), (200, &*held)][..], "2031-07-01"),
+        (
+            "2031-07-02T01:30:00+01:00",
+            &[(200, &*second), (200, &*first), (200, &*held)][..],
+            "2031-07-01",
+        ),
         ("2031-07-02T19:00:00+01:00", &[(200, &second), (200, &held)], "2031-07-02"),
     ] {
-        assert_eq!(supplier.create(&bar(time), false, responses).await, SendResult::Done { status: 200, result: Created::Held });
+        assert_eq!(
+            supplier.create(&bar(time), false, responses).await,
+            SendResult::Done { status: 200, result: Created::Held }
+        );
         assert_eq!(supplier.last_body()["availabilityId"], id, "{time}");
     }
     let closed = bar("2031-07-02T02:00:00+01:00");
     for before in [(200, &*first), (400, r#"{"error":"BAD_REQUEST"}"#)] {
-        let SendResult::Refused(refusal) = supplier.create(&closed, false, &[(200, &second), before]).await else { panic!("it is closed") };
+        let SendResult::Refused(refusal) =
+            supplier.create(&closed, false, &[(200, &second), before]).await
+        else {
+            panic!("it is closed")
+        };
         assert_eq!((refusal.status, refusal.reason), (None, Some(Reason::NotAvailable)));
     }
     let sold_out = first.replace("\"id\"", "\"available\":false,\"status\":\"SOLD_OUT\",\"id\"");
-    let SendResult::Refused(refusal) = supplier.create(&bar("2031-07-02T01:30:00+01:00"), false, &[(200, &second), (200, &sold_out)]).await
+    let SendResult::Refused(refusal) = supplier
+        .create(&bar("2031-07-02T01:30:00+01:00"), false, &[(200, &second), (200, &sold_out)])
+        .await
     else {
         panic!("it is sold out")
     };
@@ -189,14 +256,20 @@ async fn opening_hours_may_last_past_midnight() {
 async fn a_confirmation_of_a_lost_hold_is_spent() {
     let mut supplier = Supplier::new().await;
     assert_eq!(supplier.confirm(&[(404, NOTHING)]).await, SendResult::Spent);
-    assert_eq!(supplier.confirm(&[(500, NOTHING)]).await, SendResult::Unknown(Unknown::Status(500)));
+    assert_eq!(
+        supplier.confirm(&[(500, NOTHING)]).await,
+        SendResult::Unknown(Unknown::Status(500))
+    );
 }
 
 #[tokio::test]
 async fn a_change_is_done_if_the_booking_shows_its_units() {
     let mut supplier = Supplier::new().await;
     let before = confirmed();
-    let after = booking("CONFIRMED", &json!({"unitItems": [{"uuid": "1", "unitId": "u"}, {"uuid": "2", "unitId": "u"}]}));
+    let after = booking(
+        "CONFIRMED",
+        &json!({"unitItems": [{"uuid": "1", "unitId": "u"}, {"uuid": "2", "unitId": "u"}]}),
+    );
     let done = |status| SendResult::Done { status, result: () };
     for (responses, expected) in [
         (&[(200, &*after)][..], done(200)),
@@ -210,7 +283,8 @@ async fn a_change_is_done_if_the_booking_shows_its_units() {
     }
 }
 
-/// Otherwise the reservation would stay busy until somebody finds out what became of a change that was never sent.
+/// Otherwise the reservation would stay busy until somebody finds out what became of a change that
+/// was never sent.
 #[tokio::test]
 async fn a_change_whose_first_question_is_not_answered_has_no_effect() {
     let mut supplier = Supplier::new().await;
@@ -220,21 +294,39 @@ async fn a_change_whose_first_question_is_not_answered_has_no_effect() {
         ((401, NOTHING), NoEffect::Misconfigured { status: 401 }),
         ((200, &*booking("PENDING", &json!({}))), NoEffect::Busy { retry_after_s: 1 }),
     ] {
-        assert_eq!(supplier.change(&details(2), &[response]).await, SendResult::NoEffect(expected), "{response:?}");
+        assert_eq!(
+            supplier.change(&details(2), &[response]).await,
+            SendResult::NoEffect(expected),
+            "{response:?}"
+        );
     }
-    let nobody = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await.unwrap().local_addr().unwrap();
+    let nobody =
+        tokio::net::TcpListener::bind(("127.0.0.1", 0)).await.unwrap().local_addr().unwrap();
     let url = format!("http://{nobody}");
-    let system = OctoBookingSystem::new(&http_settings(&url), HeaderMap::new(), Items::parse(ITEMS).unwrap()).unwrap();
-    assert_eq!(system.change(ID, "key", &details(2), &|| true).await, SendResult::NoEffect(NoEffect::NoConnection));
+    let system = OctoBookingSystem::new(
+        &http_settings(&url),
+        HeaderMap::new(),
+        Items::parse(ITEMS).unwrap(),
+    )
+    .unwrap();
+    assert_eq!(
+        system.change(ID, "key", &details(2), &|| true).await,
+        SendResult::NoEffect(NoEffect::NoConnection)
+    );
 }
 
-/// Suppliers trim and shorten texts. Some remove a note for an empty text, others for null, and some never.
+/// Suppliers trim and shorten texts. Some remove a note for an empty text, others for null, and
+/// some never.
 #[tokio::test]
 async fn a_note_is_never_unknown() {
     let noted = |note: &str| booking("CONFIRMED", &json!({"notes": note}));
     let (window, aisle, none) = (noted("window"), noted("aisle"), confirmed());
     let done = SendResult::Done { status: 200, result: () };
-    let kept = Refusal { detail: Some("The booking system keeps the old note.".into()), reason: Some(Reason::Other), ..refused(200) };
+    let kept = Refusal {
+        detail: Some("The booking system keeps the old note.".into()),
+        reason: Some(Reason::Other),
+        ..refused(200)
+    };
     let kept = SendResult::Refused(kept);
     for (note, responses, expected, last) in [
         (Some("window \n"), &[(200, &*window)][..], &done, None),
@@ -263,22 +355,38 @@ fn visit(product: &str, start: &str, end: &str) -> String {
 #[tokio::test]
 async fn another_time_is_booked_and_the_same_one_is_not() {
     let mut supplier = Supplier::new().await;
-    let going = |item: &str, time| Details { item_code: item.into(), starts_at: at(time), ..details(1) };
+    let going =
+        |item: &str, time| Details { item_code: item.into(), starts_at: at(time), ..details(1) };
     let done = SendResult::Done { status: 200, result: () };
     // The supplier shows the opening hours instead of the visitor's time.
     let museum = visit("museum", "2031-07-01T09:00:00+01:00", "2031-07-01T17:00:00+01:00");
-    assert_eq!(supplier.change(&going("MUSEUM", "2031-07-01T10:30:00+01:00"), &[(200, &museum)]).await, done);
+    assert_eq!(
+        supplier.change(&going("MUSEUM", "2031-07-01T10:30:00+01:00"), &[(200, &museum)]).await,
+        done
+    );
     // Other tours, and an open date that gets one.
     let next = "2031-07-02T09:00:00+01:00";
     let list = format!(r#"[{{"id": "next", "localDateTimeStart": "{next}"}}, 7]"#);
     let moved = |item: &str| visit(item, "2031-07-02T08:00Z", "2031-07-05T09:00:00+01:00");
     let three_days = visit("tour", "2031-07-01T09:00:00+01:00", "2031-07-04T09:00:00+01:00");
-    for (item, before, after) in [("TOUR", &three_days, moved("tour")), ("ROOM-101", &confirmed(), moved("room"))] {
-        assert_eq!(supplier.change(&going(item, next), &[(200, before), (200, &list), (200, &after)]).await, done, "{item}");
+    for (item, before, after) in
+        [("TOUR", &three_days, moved("tour")), ("ROOM-101", &confirmed(), moved("room"))]
+    {
+        assert_eq!(
+            supplier
+                .change(&going(item, next), &[(200, before), (200, &list), (200, &after)])
+                .await,
+            done,
+            "{item}"
+        );
         assert_eq!(supplier.last_body()["availabilityId"], "next", "{item}");
-        let ignored = supplier.change(&going(item, next), &[(200, before), (200, &list), (200, &three_days)]).await;
+        let ignored = supplier
+            .change(&going(item, next), &[(200, before), (200, &list), (200, &three_days)])
+            .await;
         assert_eq!(ignored, SendResult::Unknown(Unknown::NotShown), "{item}");
-        let SendResult::Refused(refusal) = supplier.change(&going(item, next), &[(200, before), (200, "[]")]).await else {
+        let SendResult::Refused(refusal) =
+            supplier.change(&going(item, next), &[(200, before), (200, "[]")]).await
+        else {
             panic!("{item} cannot be booked then")
         };
         assert_eq!((refusal.status, refusal.reason), (None, Some(Reason::NotAvailable)), "{item}");
@@ -290,25 +398,42 @@ async fn a_change_has_the_limits_of_a_new_booking() {
     let mut supplier = Supplier::new().await;
     let start = "2031-07-01T09:00:00+01:00";
     let more = Details { item_code: "TOUR".into(), starts_at: at(start), ..details(3) };
-    let list = format!(r#"[{{"id": "a", "localDateTimeStart": "{start}", "vacancies": 9, "maxUnits": 2}}]"#);
+    let list = format!(
+        r#"[{{"id": "a", "localDateTimeStart": "{start}", "vacancies": 9, "maxUnits": 2}}]"#
+    );
     let result = supplier.change(&more, &[(200, &visit("tour", start, start)), (200, &list)]).await;
-    assert!(matches!(&result, SendResult::Refused(refusal) if refusal.reason == Some(Reason::TooMany)), "{result:?}");
+    assert!(
+        matches!(&result, SendResult::Refused(refusal) if refusal.reason == Some(Reason::TooMany)),
+        "{result:?}"
+    );
 }
 
 #[tokio::test]
 async fn both_steps_of_a_booking_name_the_parts_of_the_name_if_they_must() {
     let mut supplier = Supplier::new().await;
     let start = "2031-07-01T09:00:00+01:00";
-    let tour = Details { item_code: "TOUR".into(), starts_at: at(start), reserved_by: "Taro Yamada".into(), ..details(1) };
+    let tour = Details {
+        item_code: "TOUR".into(),
+        starts_at: at(start),
+        reserved_by: "Taro Yamada".into(),
+        ..details(1)
+    };
     let list = format!(r#"[{{"id": "a", "localDateTimeStart": "{start}"}}]"#);
     let held = booking("ON_HOLD", &json!({}));
     let contact = json!({"fullName": "Taro Yamada", "firstName": "Taro", "lastName": "Yamada"});
     supplier.create(&tour, false, &[(200, &list), (200, &held)]).await;
     assert_eq!(supplier.last_body()["contact"], contact);
-    let new = NewBooking { reference: ID, reservation_id: ID, details: &tour, used_before: false, lease_lasts: &|| true };
+    let new = NewBooking {
+        reference: ID,
+        reservation_id: ID,
+        details: &tour,
+        used_before: false,
+        lease_lasts: &|| true,
+    };
     let booked = confirmed();
     let responses = [(200, &*booked)];
-    let (confirmed, ()) = tokio::join!(supplier.system.confirm(&new), supplier.server.respond(&responses));
+    let (confirmed, ()) =
+        tokio::join!(supplier.system.confirm(&new), supplier.server.respond(&responses));
     assert!(matches!(confirmed, SendResult::Done { .. }), "{confirmed:?}");
     assert_eq!(supplier.last_body()["contact"], contact);
 }
@@ -317,25 +442,44 @@ async fn both_steps_of_a_booking_name_the_parts_of_the_name_if_they_must() {
 async fn a_required_contact_is_sent_or_nothing_is() {
     let mut supplier = Supplier::new().await;
     let cruise = Details { item_code: "CRUISE".into(), reserved_by: "taro".into(), ..details(1) };
-    let new = NewBooking { reference: ID, reservation_id: ID, details: &cruise, used_before: false, lease_lasts: &|| true };
-    let extras = |contact: Value| serde_json::from_value::<Extras>(json!({"contact": contact})).unwrap();
+    let new = NewBooking {
+        reference: ID,
+        reservation_id: ID,
+        details: &cruise,
+        used_before: false,
+        lease_lasts: &|| true,
+    };
+    let extras =
+        |contact: Value| serde_json::from_value::<Extras>(json!({"contact": contact})).unwrap();
     for (given, missing) in [
         (Value::Null, "`contact.email` and `contact.phone`"),
         (json!({"phone": "110"}), "`contact.email`"),
         (json!({"email": "t@example.com"}), "`contact.phone`"),
     ] {
-        let refusal = Refusal::before_sending(Reason::Other, format!("A booking of this item needs {missing}."));
-        assert_eq!(supplier.system.create_with(&new, &Context::new(ID).or_extras(&extras(given))).await, SendResult::Refused(refusal));
+        let refusal = Refusal::before_sending(
+            Reason::Other,
+            format!("A booking of this item needs {missing}."),
+        );
+        assert_eq!(
+            supplier.system.create_with(&new, &Context::new(ID).or_extras(&extras(given))).await,
+            SendResult::Refused(refusal)
+        );
     }
     let given = extras(json!({"email": "t@example.com", "phone": "110"}));
     let given = Context::new(ID).or_extras(&given);
-    let contact = json!({"fullName": "taro", "emailAddress": "t@example.com", "phoneNumber": "110"});
+    let contact =
+        json!({"fullName": "taro", "emailAddress": "t@example.com", "phoneNumber": "110"});
     let (held, booked) = (booking("ON_HOLD", &json!({})), confirmed());
     let (held, booked) = ([(200, &*held)], [(200, &*booked)]);
-    let (result, ()) = tokio::join!(supplier.system.create_with(&new, &given), supplier.server.respond(&held));
+    let (result, ()) =
+        tokio::join!(supplier.system.create_with(&new, &given), supplier.server.respond(&held));
     assert_eq!(result, SendResult::Done { status: 200, result: Created::Held });
-    assert_eq!((&supplier.last_body()["contact"], &supplier.last_body()["unitItems"][0]["contact"]), (&contact, &contact));
-    let (result, ()) = tokio::join!(supplier.system.confirm_with(&new, &given), supplier.server.respond(&booked));
+    assert_eq!(
+        (&supplier.last_body()["contact"], &supplier.last_body()["unitItems"][0]["contact"]),
+        (&contact, &contact)
+    );
+    let (result, ()) =
+        tokio::join!(supplier.system.confirm_with(&new, &given), supplier.server.respond(&booked));
     assert!(matches!(result, SendResult::Done { .. }), "{result:?}");
     assert_eq!(supplier.last_body()["contact"], contact);
 }
@@ -360,11 +504,20 @@ struct Settings {
 #[tokio::test]
 async fn the_settings_choose_the_protocol_and_its_headers() {
     use clap::Parser as _;
-    let read = |more: &[&str]| Settings::parse_from([&["octo", "--octo-items", "items.toml"][..], more].concat());
+    let read = |more: &[&str]| {
+        Settings::parse_from([&["octo", "--octo-items", "items.toml"][..], more].concat())
+    };
     let forgotten = read(&[]);
     let refused = config::check(&forgotten.booking, &forgotten.keys).unwrap_err();
     assert!(refused.starts_with("OCTO_ITEMS is set, but BOOKING_PROTOCOL is not"), "{refused}");
-    let chosen = read(&["--booking-protocol", "octo", "--octo-env", "test", "--octo-capabilities", "octo/content"]);
+    let chosen = read(&[
+        "--booking-protocol",
+        "octo",
+        "--octo-env",
+        "test",
+        "--octo-capabilities",
+        "octo/content",
+    ]);
     assert_eq!(config::check(&chosen.booking, &chosen.keys), Ok(()));
 
     let mut server = BookingSystem::listen().await;
@@ -373,7 +526,11 @@ async fn the_settings_choose_the_protocol_and_its_headers() {
     let (checked, ()) = tokio::join!(system.check(), server.respond(&[(200, PRODUCTS)]));
     checked.unwrap();
     let request = server.seen().remove(0).to_lowercase();
-    assert!(request.contains("\r\nocto-env: test\r\n") && request.contains("\r\nocto-capabilities: octo/content\r\n"), "{request}");
+    assert!(
+        request.contains("\r\nocto-env: test\r\n")
+            && request.contains("\r\nocto-capabilities: octo/content\r\n"),
+        "{request}"
+    );
 }
 
 #[tokio::test]
@@ -397,7 +554,11 @@ async fn a_cancellation_uses_the_older_address_if_the_newer_one_does_not_exist()
 #[tokio::test]
 async fn an_operator_learns_what_a_booking_says() {
     let mut supplier = Supplier::new().await;
-    let tour = Details { item_code: "TOUR".into(), starts_at: at("2031-07-01T09:00:00+01:00"), ..details(1) };
+    let tour = Details {
+        item_code: "TOUR".into(),
+        starts_at: at("2031-07-01T09:00:00+01:00"),
+        ..details(1)
+    };
     let opaque = booking("CONFIRMED", &json!({"productId": "tour", "availabilityId": "slot 7"}));
     for (booked, expected) in [
         (confirmed(), Some(details(1))),
@@ -407,7 +568,8 @@ async fn an_operator_learns_what_a_booking_says() {
         (opaque, None),
     ] {
         let responses = [(200, &*booked)];
-        let (described, ()) = tokio::join!(supplier.system.describe(ID), supplier.server.respond(&responses));
+        let (described, ()) =
+            tokio::join!(supplier.system.describe(ID), supplier.server.respond(&responses));
         assert_eq!(described, expected, "{booked}");
     }
 }

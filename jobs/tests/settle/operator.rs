@@ -24,8 +24,13 @@ async fn ordered_reservation(world: &World) -> Reservation {
     let leased = world.claim_key(new_key("booked")).await;
     let Record { reservation_id, created_at_ms, .. } = (*leased.record).clone();
     let (account, booking_id) = ("local".into(), "BK-1".into());
-    let new = Reservation::new(reservation_id.clone(), account, ordered(1), booking_id, created_at_ms);
-    world.keys.finalize(&leased.lease, &representation::cancelled(), &Effect::Create(new), 60_000).await.unwrap();
+    let new =
+        Reservation::new(reservation_id.clone(), account, ordered(1), booking_id, created_at_ms);
+    world
+        .keys
+        .finalize(&leased.lease, &representation::cancelled(), &Effect::Create(new), 60_000)
+        .await
+        .unwrap();
     world.reservation(&reservation_id).await.unwrap()
 }
 
@@ -36,7 +41,12 @@ async fn a_key_is_found_by_its_client_reference_before_there_is_a_reservation() 
     let operator = Operator::of(&world.settler(NEITHER));
     let name = KeyName::Any("order-17".into());
     assert!(matches!(operator.find(&name).await, Err(OperatorError::NotFound)));
-    let leased = world.claim_key(entity::lifecycle::NewKey { request: serde_json::to_vec(&ordered(1)).unwrap(), ..new_key("k") }).await;
+    let leased = world
+        .claim_key(entity::lifecycle::NewKey {
+            request: serde_json::to_vec(&ordered(1)).unwrap(),
+            ..new_key("k")
+        })
+        .await;
     for _ in 0..2 {
         let Ok(KeyTrace::Key(key)) = operator.find(&name).await else { panic!("it is not found") };
         assert_eq!(key.reference, leased.record.reference);
@@ -46,16 +56,24 @@ async fn a_key_is_found_by_its_client_reference_before_there_is_a_reservation() 
     assert!(matches!(operator.find(&name).await, Err(OperatorError::SeveralReservations)));
 }
 
-/// A process of the release before claimed the change, and knew no `client_reference`. The stored response must have the bytes, and so the entity tag, of
-/// the reservation.
+/// A process of the release before claimed the change, and knew no `client_reference`. The stored
+/// response must have the bytes, and so the entity tag, of the reservation.
 #[tokio::test]
 async fn a_change_that_an_operator_settles_keeps_the_client_reference() {
     let world = World::new().await;
     let before = ordered_reservation(&world).await;
     let seen = unknown(&world, &world.claim_change(&before, 7).await).await;
-    let action = OperatorAction { said: "changed".into(), reason: "r".into(), operator: "o".into() };
-    Operator::of(&world.settler(NEITHER)).resolve(&seen, &Finding::Booked("BK-1".into()), &action, true).await.unwrap();
-    let State::Completed { response, .. } = world.keys.find(&seen.digest).await.unwrap().unwrap().state else { panic!("it is settled") };
+    let action =
+        OperatorAction { said: "changed".into(), reason: "r".into(), operator: "o".into() };
+    Operator::of(&world.settler(NEITHER))
+        .resolve(&seen, &Finding::Booked("BK-1".into()), &action, true)
+        .await
+        .unwrap();
+    let State::Completed { response, .. } =
+        world.keys.find(&seen.digest).await.unwrap().unwrap().state
+    else {
+        panic!("it is settled")
+    };
     let after = world.reservation(&before.id).await.unwrap();
     assert_eq!(after.details, ordered(7));
     assert_eq!(response, *representation::changed(&after));
@@ -67,7 +85,13 @@ async fn a_list_with_a_hold_that_was_never_confirmed_does_not_say_booked() {
     let world = World::new().await;
     let operator = Operator { booking: None, ..Operator::of(&world.settler(NEITHER)) };
     let seen = unknown(&world, &world.claim().await).await;
-    for (status, is_booked) in [("CONFIRMED", true), ("", true), ("ON_HOLD", false), ("Expired", false), ("rejected by staff", false)] {
+    for (status, is_booked) in [
+        ("CONFIRMED", true),
+        ("", true),
+        ("ON_HOLD", false),
+        ("Expired", false),
+        ("rejected by staff", false),
+    ] {
         let list = format!("reference,booking_id,status\n{},BK-1,{status}\n", seen.reference);
         let list = booking_list::read(list.as_bytes(), &ListFormat::default()).unwrap();
         let evidence = operator.evidence(&list, None).await.unwrap();

@@ -1,4 +1,5 @@
-//! Tests in which time passes during a call: old results prove nothing, and a worker without a lease sends nothing.
+//! Tests in which time passes during a call: old results prove nothing, and a worker without a
+//! lease sends nothing.
 
 use std::time::Duration;
 
@@ -8,10 +9,13 @@ use jobs::engine::settle::policy::Trigger;
 use sea_orm::ConnectionTrait as _;
 
 use super::booking::respond;
-use super::world::{BOTH, LOOKUP, SETTLES_AFTER_MS, World, booking_json, ends_in, is_completed, new_key, start_worker};
+use super::world::{
+    BOTH, LOOKUP, SETTLES_AFTER_MS, World, booking_json, ends_in, is_completed, new_key,
+    start_worker,
+};
 
-/// The lookup reads "not found" while an earlier send may still take effect. Its response arrives when that is no
-/// longer possible, but still proves nothing.
+/// The lookup reads "not found" while an earlier send may still take effect. Its response arrives
+/// when that is no longer possible, but still proves nothing.
 #[tokio::test]
 async fn a_lookup_result_is_as_old_as_the_start_of_the_lookup() {
     let mut world = World::new().await;
@@ -24,8 +28,8 @@ async fn a_lookup_result_is_as_old_as_the_start_of_the_lookup() {
     assert_eq!(world.booking.methods(), ["GET"]);
 }
 
-/// At the takeover, an earlier send may still take effect. By the second lookup that is no longer possible, so the
-/// worker believes "not found" and sends.
+/// At the takeover, an earlier send may still take effect. By the second lookup that is no longer
+/// possible, so the worker believes "not found" and sends.
 #[tokio::test]
 async fn an_earlier_send_grows_older_during_the_attempt() {
     let mut world = World::new().await;
@@ -40,8 +44,9 @@ async fn an_earlier_send_grows_older_during_the_attempt() {
     assert_eq!(world.booking.methods(), ["GET", "GET", "POST"]);
 }
 
-/// When the lookup starts, the booking system still deduplicates. When its response arrives, the key is forgotten. A
-/// new send could now make a second booking, because the earlier one may still take effect.
+/// When the lookup starts, the booking system still deduplicates. When its response arrives, the
+/// key is forgotten. A new send could now make a second booking, because the earlier one may still
+/// take effect.
 #[tokio::test]
 async fn nothing_is_sent_if_the_key_is_forgotten_during_the_lookup() {
     let mut world = World::new().await;
@@ -80,12 +85,17 @@ async fn a_booking_is_sent_again_while_the_booking_system_deduplicates() {
     assert_eq!(world.booking.methods(), ["GET", "POST"]);
 }
 
-/// The lease is too short to connect, and the locked database prevents its renewal. Another worker may soon send.
+/// The lease is too short to connect, and the locked database prevents its renewal. Another worker
+/// may soon send.
 #[tokio::test]
 async fn a_worker_sends_nothing_if_its_lease_is_almost_over() {
     for is_change in [false, true] {
         let world = World::with_short_lock_timeout().await;
-        let leased = if is_change { world.claim_change(&world.confirmed_reservation().await, 7).await } else { world.claim().await };
+        let leased = if is_change {
+            world.claim_change(&world.confirmed_reservation().await, 7).await
+        } else {
+            world.claim().await
+        };
         let writer = world.connect().await;
         writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
         let worker = start_worker(world.settler(LOOKUP), ends_in(leased, 900), Trigger::Request);
@@ -100,7 +110,11 @@ async fn a_worker_stops_once_it_knows_that_its_lease_is_lost() {
     let mut world = World::new().await;
     let lease = Duration::from_secs(3);
     let leased = world.claim_key(NewKey { lease_ms: 3000, ..new_key("k") }).await;
-    let worker = start_worker(world.settler_with(BOTH, |settings| settings.lease = lease), leased, Trigger::Request);
+    let worker = start_worker(
+        world.settler_with(BOTH, |settings| settings.lease = lease),
+        leased,
+        Trigger::Request,
+    );
     let _unanswered = world.booking.next_request().await;
     world.execute("UPDATE idempotency_key SET lease_token = 'another'").await;
     assert_eq!(worker.await.unwrap(), Outcome::LeaseLost);

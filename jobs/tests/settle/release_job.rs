@@ -1,4 +1,5 @@
-//! Tests of one run of the release job: which keys it takes, how many calls it makes at once, and what it reports.
+//! Tests of one run of the release job: which keys it takes, how many calls it makes at once, and
+//! what it reports.
 
 use std::time::Duration;
 
@@ -35,14 +36,23 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
         let job = job(world.settler(LOOKUP), 1);
         async move { job.run_once(&CancellationToken::new()).await }
     });
-    // With one call at a time, the order is fixed: takeovers, rechecks, final checks, and in each the longest due
-    // first.
+    // With one call at a time, the order is fixed: takeovers, rechecks, final checks, and in each
+    // the longest due first.
     for found in [Some(&booked), None, None, Some(&released)] {
-        let (status, body) = found.map_or((404, "{}".into()), |leased| (200, booking_json(&leased.record.reference, 1)));
+        let (status, body) = found
+            .map_or((404, "{}".into()), |leased| (200, booking_json(&leased.record.reference, 1)));
         respond(world.booking.next_request().await, status, &body).await;
     }
     let report = run.await.unwrap().unwrap();
-    let expected = ReleaseReport { taken_over: 2, rechecked: 1, final_checks: 1, completed: 2, released: 1, unclaimed: 0, unknown: 1 };
+    let expected = ReleaseReport {
+        taken_over: 2,
+        rechecked: 1,
+        final_checks: 1,
+        completed: 2,
+        released: 1,
+        unclaimed: 0,
+        unknown: 1,
+    };
     assert_eq!(report, expected, "{:?}", world.booking.methods());
     assert!(matches!(world.state(&booked).await, State::Completed { .. }));
     assert!(matches!(world.state(&absent).await, State::Released { .. }));
@@ -50,7 +60,8 @@ async fn a_run_settles_all_due_keys_and_counts_them() {
     assert!(matches!(world.state(&released).await, State::Completed { .. }));
     assert!(world.reservation(&released.record.reservation_id).await.is_some());
     assert!(matches!(world.state(&in_progress).await, State::InProgress { .. }));
-    let second_report = job(world.settler(LOOKUP), 1).run_once(&CancellationToken::new()).await.unwrap();
+    let second_report =
+        job(world.settler(LOOKUP), 1).run_once(&CancellationToken::new()).await.unwrap();
     assert_eq!(second_report, ReleaseReport::default());
 }
 
@@ -66,7 +77,12 @@ async fn a_run_makes_no_more_calls_at_once_than_configured() {
         }
         let (keys, lease) = (&world.keys, world.claim_key(new_key(&name)).await.lease);
         let sent = Some(SETTLES_AFTER_MS + 1000);
-        if n < 4 { keys.mark_unknown(&lease, sent, Some(0)).await } else { keys.release(&lease, sent, Some(0), 60_000).await }.unwrap();
+        if n < 4 {
+            keys.mark_unknown(&lease, sent, Some(0)).await
+        } else {
+            keys.release(&lease, sent, Some(0), 60_000).await
+        }
+        .unwrap();
     }
     let run = tokio::spawn({
         let job = job(world.settler(LOOKUP), 3);
@@ -76,7 +92,8 @@ async fn a_run_makes_no_more_calls_at_once_than_configured() {
     for _ in 0..3 {
         held.push(world.booking.next_request().await);
     }
-    let fourth = tokio::time::timeout(Duration::from_millis(1500), world.booking.next_request()).await;
+    let fourth =
+        tokio::time::timeout(Duration::from_millis(1500), world.booking.next_request()).await;
     assert!(fourth.is_err(), "a fourth call started while three were under way");
     for request in held {
         respond(request, 404, "{}").await;
@@ -107,9 +124,16 @@ async fn a_run_takes_no_key_if_it_is_stopped_or_out_of_time() {
     let leased = stale_key(&world, "k").await;
     let stop = CancellationToken::new();
     stop.cancel();
-    assert_eq!(job(world.settler(LOOKUP), 1).run_once(&stop).await.unwrap(), ReleaseReport::default());
-    let out_of_time = ReleaseStaleLeases { time_limit: Duration::ZERO, ..job(world.settler(LOOKUP), 1) };
-    assert_eq!(out_of_time.run_once(&CancellationToken::new()).await.unwrap(), ReleaseReport::default());
+    assert_eq!(
+        job(world.settler(LOOKUP), 1).run_once(&stop).await.unwrap(),
+        ReleaseReport::default()
+    );
+    let out_of_time =
+        ReleaseStaleLeases { time_limit: Duration::ZERO, ..job(world.settler(LOOKUP), 1) };
+    assert_eq!(
+        out_of_time.run_once(&CancellationToken::new()).await.unwrap(),
+        ReleaseReport::default()
+    );
     assert_eq!(world.record(&leased).await.unwrap().attempt, 1);
 }
 
@@ -125,14 +149,19 @@ async fn a_stopped_run_finishes_the_keys_that_it_has_taken() {
     let request = world.booking.next_request().await;
     stop.cancel();
     respond(request, 404, "{}").await;
-    assert_eq!(run.await.unwrap().unwrap(), ReleaseReport { taken_over: 1, released: 1, ..ReleaseReport::default() });
+    assert_eq!(
+        run.await.unwrap().unwrap(),
+        ReleaseReport { taken_over: 1, released: 1, ..ReleaseReport::default() }
+    );
     let states = (world.state(&first).await, world.state(&second).await);
     assert!(matches!(states, (State::Released { .. }, State::InProgress { .. })), "{states:?}");
 }
 
 #[tokio::test]
 async fn a_final_check_makes_the_release_final_unless_it_is_inconclusive() {
-    for (capabilities, lookup, is_final) in [(LOOKUP, Some(404), true), (LOOKUP, Some(500), false), (NEITHER, None, true)] {
+    for (capabilities, lookup, is_final) in
+        [(LOOKUP, Some(404), true), (LOOKUP, Some(500), false), (NEITHER, None, true)]
+    {
         let mut world = World::new().await;
         let leased = world.claim_key(new_key("k")).await;
         world.keys.release(&leased.lease, Some(0), Some(0), 60_000).await.unwrap();
@@ -146,8 +175,13 @@ async fn a_final_check_makes_the_release_final_unless_it_is_inconclusive() {
         let report = run.await.unwrap().unwrap();
         assert_eq!((report.final_checks, report.completed), (1, 0));
         let record = world.record(&leased).await.unwrap();
-        let State::Released { next_check_at_ms, expires_at_ms } = record.state else { panic!("not released") };
-        assert_eq!((expires_at_ms.is_some(), next_check_at_ms.is_none(), record.recheck_count), (is_final, is_final, i64::from(!is_final)));
+        let State::Released { next_check_at_ms, expires_at_ms } = record.state else {
+            panic!("not released")
+        };
+        assert_eq!(
+            (expires_at_ms.is_some(), next_check_at_ms.is_none(), record.recheck_count),
+            (is_final, is_final, i64::from(!is_final))
+        );
     }
 }
 

@@ -6,7 +6,8 @@ use std::time::Duration;
 use entity::tables::reservation::Details;
 use jobs::booking::rest::{Mapping, RestBookingSystem};
 use jobs::booking::{
-    BookingSystem as _, Context, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Reason, SendResult, Standing, Unknown,
+    BookingSystem as _, Context, Created, HttpSettings, LookupResult, NewBooking, NoEffect, Reason,
+    SendResult, Standing, Unknown,
 };
 use serde_json::{Value, json};
 
@@ -90,14 +91,30 @@ struct Mapped {
 impl Mapped {
     async fn with(edits: &[(&str, &str)]) -> Self {
         let server = BookingSystem::listen().await;
-        let (url, timeout) = (format!("{}/v1", server.url).parse().unwrap(), Duration::from_secs(10));
-        let settings = HttpSettings { url, token: None, timeout, connect_timeout: timeout, keep_connections: false };
+        let (url, timeout) =
+            (format!("{}/v1", server.url).parse().unwrap(), Duration::from_secs(10));
+        let settings = HttpSettings {
+            url,
+            token: None,
+            timeout,
+            connect_timeout: timeout,
+            keep_connections: false,
+        };
         let mapping = Arc::new(Mapping::parse(&edited(edits)).unwrap());
-        Self { system: RestBookingSystem::new(&settings, mapping, |_| Some("k3y".into())).unwrap(), server }
+        Self {
+            system: RestBookingSystem::new(&settings, mapping, |_| Some("k3y".into())).unwrap(),
+            server,
+        }
     }
 
     async fn create(&mut self, members: &Value, responses: &[(u16, &str)]) -> SendResult<Created> {
-        let new = NewBooking { reference: ID, reservation_id: ID, details: &details(members), used_before: false, lease_lasts: &|| true };
+        let new = NewBooking {
+            reference: ID,
+            reservation_id: ID,
+            details: &details(members),
+            used_before: false,
+            lease_lasts: &|| true,
+        };
         tokio::join!(self.system.create(&new), self.server.respond(responses)).0
     }
 
@@ -111,26 +128,46 @@ impl Mapped {
 
     /// The method and the target of each request so far.
     fn targets(&self) -> Vec<String> {
-        self.server.seen().iter().map(|request| request.split(" HTTP/").next().unwrap().to_owned()).collect()
+        self.server
+            .seen()
+            .iter()
+            .map(|request| request.split(" HTTP/").next().unwrap().to_owned())
+            .collect()
     }
 }
 
 #[tokio::test]
 async fn a_callers_text_stays_text() {
-    let place = "/rooms/{reserved_by}/\"\nquery = { q = \"= reserved_by\", n = [1, 2] }\nheaders.X-Name = \"= note or omit\"";
+    let place = "/rooms/{reserved_by}/\"\nquery = { q = \"= reserved_by\", n = [1, 2] \
+         }\nheaders.X-Name = \"= note or omit\"";
     let mut mapped = Mapped::with(&[("/rooms/{item.room}/\"", place)]).await;
     let name = "../a?b=1&c#%2e\\ {{secret.KEY}}\"";
     mapped.create(&json!({"reserved_by": name, "quantity": 2}), &[(500, "")]).await;
-    let (segment, query) =
-        ("..%2Fa%3Fb=1&c%23%252e%5C%20%7B%7Bsecret.KEY%7D%7D%22", "..%2Fa%3Fb%3D1%26c%23%252e%5C%20%7B%7Bsecret.KEY%7D%7D%22");
+    let (segment, query) = (
+        "..%2Fa%3Fb=1&c%23%252e%5C%20%7B%7Bsecret.KEY%7D%7D%22",
+        "..%2Fa%3Fb%3D1%26c%23%252e%5C%20%7B%7Bsecret.KEY%7D%7D%22",
+    );
     assert_eq!(mapped.targets(), [format!("POST /v1/rooms/{segment}/?n=1&n=2&q={query}")]);
     let request = mapped.server.seen().remove(0);
     let (head, body) = request.split_once("\r\n\r\n").unwrap();
     assert!(head.contains("x-key: k3y") && !head.contains("x-name"), "{head}");
-    assert_eq!(serde_json::from_str::<Value>(body).unwrap(), json!({"ref": ID, "name": name, "seats": [{"room": 7}, {"room": 7}]}));
+    assert_eq!(
+        serde_json::from_str::<Value>(body).unwrap(),
+        json!({"ref": ID, "name": name, "seats": [{"room": 7}, {"room": 7}]})
+    );
 
-    for members in [json!({"reserved_by": ".."}), json!({"reserved_by": ".\t."}), json!({"note": "a\r\nHost: b"})] {
-        assert!(matches!(mapped.create(&members, &[]).await, SendResult::Refused(refusal) if refusal.status.is_none()), "{members}");
+    for members in [
+        json!({"reserved_by": ".."}),
+        json!({"reserved_by": ".\t."}),
+        json!({"note": "a\r\nHost: b"}),
+    ] {
+        assert!(
+            matches!(
+                mapped.create(&members, &[]).await,
+                SendResult::Refused(refusal) if refusal.status.is_none()
+            ),
+            "{members}"
+        );
     }
     assert_eq!(mapped.targets().len(), 1);
 }
@@ -138,14 +175,25 @@ async fn a_callers_text_stays_text() {
 #[tokio::test]
 async fn an_empty_value_of_an_item_is_no_final_refusal() {
     let mut mapped = Mapped::with(&[("room = 7", "room = \"\"")]).await;
-    assert!(matches!(mapped.create(&json!({}), &[]).await, SendResult::NoEffect(NoEffect::Misconfigured { .. })));
+    assert!(matches!(
+        mapped.create(&json!({}), &[]).await,
+        SendResult::NoEffect(NoEffect::Misconfigured { .. })
+    ));
 }
 
 #[tokio::test]
 async fn an_undefined_value_is_never_sent_as_null() {
-    for expression in ["= {'a': metadata.typo}", "= [metadata.typo]", "= metadata.typo", "= 1 if false"] {
+    for expression in
+        ["= {'a': metadata.typo}", "= [metadata.typo]", "= metadata.typo", "= 1 if false"]
+    {
         let mut mapped = Mapped::with(&[("= note or omit", expression)]).await;
-        assert!(matches!(mapped.create(&json!({}), &[]).await, SendResult::NoEffect(NoEffect::Misconfigured { .. })), "{expression}");
+        assert!(
+            matches!(
+                mapped.create(&json!({}), &[]).await,
+                SendResult::NoEffect(NoEffect::Misconfigured { .. })
+            ),
+            "{expression}"
+        );
     }
 }
 
@@ -163,27 +211,51 @@ async fn a_response_without_a_rule_or_with_an_error_in_one_is_unknown() {
         (201, &row(1, "confirmed").to_string(), Unknown::Unreadable),
         (201, &row(1, "pending").to_string(), Unknown::Undecided),
     ] {
-        assert_eq!(mapped.create(&json!({}), &[(status, body)]).await, SendResult::Unknown(expected), "{status} {body}");
+        assert_eq!(
+            mapped.create(&json!({}), &[(status, body)]).await,
+            SendResult::Unknown(expected),
+            "{status} {body}"
+        );
     }
-    let SendResult::Refused(refusal) = mapped.create(&json!({}), &[(400, r#"{"code": "full", "why": "Not enough"}"#)]).await else {
+    let SendResult::Refused(refusal) =
+        mapped.create(&json!({}), &[(400, r#"{"code": "full", "why": "Not enough"}"#)]).await
+    else {
         panic!()
     };
-    assert_eq!((refusal.reason, refusal.reason_text.as_deref()), (Some(Reason::SoldOut), Some("Not enough")));
-    assert_eq!(mapped.create(&json!({}), &[(429, "slow down")]).await, SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 }));
+    assert_eq!(
+        (refusal.reason, refusal.reason_text.as_deref()),
+        (Some(Reason::SoldOut), Some("Not enough"))
+    );
+    assert_eq!(
+        mapped.create(&json!({}), &[(429, "slow down")]).await,
+        SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 })
+    );
 }
 
 #[tokio::test]
 async fn an_id_may_stand_in_a_header() {
-    let mut mapped = Mapped::with(&[("is = \"booked\"", "is = \"booked\", id = \"= headers['content-length']\"")]).await;
-    let SendResult::Done { result: Created::Booked(booking), .. } = mapped.create(&json!({}), &[(201, "")]).await else { panic!() };
+    let mut mapped = Mapped::with(&[(
+        "is = \"booked\"",
+        "is = \"booked\", id = \"= headers['content-length']\"",
+    )])
+    .await;
+    let SendResult::Done { result: Created::Booked(booking), .. } =
+        mapped.create(&json!({}), &[(201, "")]).await
+    else {
+        panic!()
+    };
     assert_eq!(booking.booking_id, "0");
 }
 
 #[tokio::test]
 async fn absent_needs_a_complete_list_in_which_every_row_was_read() {
     let mut mapped = Mapped::with(&[]).await;
-    let (other, unreadable) = (json!({"ref": "theirs", "id": 1, "state": "booked"}), json!({"id": 2}));
-    assert_eq!(mapped.look_up(&[(200, &list(&[other.clone(), json!({"ref": null})]))]).await, LookupResult::NotFound);
+    let (other, unreadable) =
+        (json!({"ref": "theirs", "id": 1, "state": "booked"}), json!({"id": 2}));
+    assert_eq!(
+        mapped.look_up(&[(200, &list(&[other.clone(), json!({"ref": null})]))]).await,
+        LookupResult::NotFound
+    );
     assert_eq!(mapped.look_up(&[(404, "{}")]).await, LookupResult::NotFound);
     for (status, body) in [
         (200, json!({"rows": [], "next": "page 2"}).to_string()),
@@ -192,20 +264,33 @@ async fn absent_needs_a_complete_list_in_which_every_row_was_read() {
         (200, json!({"rows": null, "next": null}).to_string()),
         (200, list(&[other.clone(), unreadable.clone()])),
         (200, list(&[json!({"ref": 478})])),
-        (200, list(&[json!({"ref": null, "more": [{"text": format!("Ref. {}", ID.to_uppercase())}]})])),
+        (
+            200,
+            list(&[
+                json!({"ref": null, "more": [{"text": format!("Ref. {}", ID.to_uppercase())}]}),
+            ]),
+        ),
         (200, list(&[row(1, "booked"), row(2, "booked")])),
         (200, list(&[row(1, "pending")])),
         (404, "<html>a gateway</html>".into()),
         (404, String::new()),
     ] {
-        assert!(matches!(mapped.look_up(&[(status, &body)]).await, LookupResult::Unknown(_)), "{body}");
+        assert!(
+            matches!(mapped.look_up(&[(status, &body)]).await, LookupResult::Unknown(_)),
+            "{body}"
+        );
     }
-    let LookupResult::Found(booking) = mapped.look_up(&[(200, &list(&[other, unreadable, row(3, "cancelled"), row(4, "booked")]))]).await
+    let LookupResult::Found(booking) = mapped
+        .look_up(&[(200, &list(&[other, unreadable, row(3, "cancelled"), row(4, "booked")]))])
+        .await
     else {
         panic!()
     };
     assert_eq!(booking.booking_id, "4");
-    assert!(matches!(mapped.look_up(&[(200, &list(&[row(1, "expired")]))]).await, LookupResult::Refused(_)));
+    assert!(matches!(
+        mapped.look_up(&[(200, &list(&[row(1, "expired")]))]).await,
+        LookupResult::Refused(_)
+    ));
 }
 
 #[tokio::test]
@@ -217,26 +302,45 @@ async fn only_a_booking_that_shows_as_cancelled_or_expired_has_ended() {
         tokio::join!(system.standing(&context), server.respond(&responses)).0
     };
     let ended = Standing::Ended { booking_id: "1".into() };
-    for (state, expected) in [("cancelled", ended.clone()), ("expired", ended), ("pending", Standing::Other), ("refused", Standing::Other)]
-    {
+    for (state, expected) in [
+        ("cancelled", ended.clone()),
+        ("expired", ended),
+        ("pending", Standing::Other),
+        ("refused", Standing::Other),
+    ] {
         assert_eq!(standing(&[row(1, state)]).await, expected, "{state}");
     }
-    assert_eq!(standing(&[json!({"ref": "theirs", "id": 1, "state": "cancelled"})]).await, Standing::NotFound);
-    assert!(matches!(standing(&[row(1, "cancelled"), row(2, "booked")]).await, Standing::Booked(_)));
+    assert_eq!(
+        standing(&[json!({"ref": "theirs", "id": 1, "state": "cancelled"})]).await,
+        Standing::NotFound
+    );
+    assert!(matches!(
+        standing(&[row(1, "cancelled"), row(2, "booked")]).await,
+        Standing::Booked(_)
+    ));
 }
 
 #[tokio::test]
 async fn what_an_item_does_not_allow_is_refused_before_anything_is_sent() {
-    let mut mapped = Mapped::with(&[("room = 7", "room = 7\nrequires = \"client_reference\"\nforbids = [\"note\"]")]).await;
+    let mut mapped = Mapped::with(&[(
+        "room = 7",
+        "room = 7\nrequires = \"client_reference\"\nforbids = [\"note\"]",
+    )])
+    .await;
     for (members, expected) in [
         (json!({"item_code": "B"}), "There is no item `B`."),
         (json!({"quantity": 4}), "The largest quantity of this item is 3."),
         (json!({}), "This item needs `client_reference`."),
         (json!({"client_reference": "1", "note": "x"}), "This item cannot be booked with `note`."),
         // The mapping does not send it.
-        (json!({"client_reference": "1", "starts_at": "2031-07-01T10:00:00Z"}), "This item cannot be booked with `starts_at`."),
+        (
+            json!({"client_reference": "1", "starts_at": "2031-07-01T10:00:00Z"}),
+            "This item cannot be booked with `starts_at`.",
+        ),
     ] {
-        let SendResult::Refused(refusal) = mapped.create(&members, &[]).await else { panic!("{members}") };
+        let SendResult::Refused(refusal) = mapped.create(&members, &[]).await else {
+            panic!("{members}")
+        };
         assert_eq!((refusal.status, refusal.detail.as_deref()), (None, Some(expected)));
     }
 }
@@ -246,30 +350,50 @@ async fn a_change_sends_only_what_the_system_can_change() {
     let Mapped { system, mut server } = Mapped::with(&[]).await;
     let before = details(&json!({}));
     let context = Context::of(ID, Some(&before), None);
-    let SendResult::Refused(refusal) = system.change_with(&context, "key", &details(&json!({"quantity": 2}))).await else { panic!() };
+    let SendResult::Refused(refusal) =
+        system.change_with(&context, "key", &details(&json!({"quantity": 2}))).await
+    else {
+        panic!()
+    };
     assert_eq!(refusal.detail.as_deref(), Some("The booking system cannot change `quantity`."));
     let (after, found) = (details(&json!({"note": "aisle"})), list(&[row(9, "booked")]));
     let responses = [(200, &*found), (200, "{}")];
-    let (changed, ()) = tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses));
+    let (changed, ()) =
+        tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses));
     assert_eq!(changed, SendResult::Done { status: 200, result: () });
     let request = server.seen().remove(1);
-    assert!(request.starts_with("PUT /v1/bookings/9 ") && request.ends_with(r#"{"note":"aisle","version":4}"#), "{request}");
+    assert!(
+        request.starts_with("PUT /v1/bookings/9 ")
+            && request.ends_with(r#"{"note":"aisle","version":4}"#),
+        "{request}"
+    );
 }
 
 #[tokio::test]
 async fn a_change_that_the_response_contradicts_is_not_done() {
     let Mapped { system, mut server } = Mapped::with(&[]).await;
     let (before, after) = (details(&json!({})), details(&json!({"note": "aisle"})));
-    let (context, found, unchanged) = (Context::of(ID, Some(&before), None), list(&[row(9, "booked")]), row(9, "booked").to_string());
+    let (context, found, unchanged) = (
+        Context::of(ID, Some(&before), None),
+        list(&[row(9, "booked")]),
+        row(9, "booked").to_string(),
+    );
     let responses = [(200, &*found), (200, &*unchanged)];
-    let (changed, ()) = tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses));
+    let (changed, ()) =
+        tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses));
     assert_eq!(changed, SendResult::Unknown(Unknown::NotShown));
 }
 
 #[tokio::test]
 async fn a_search_by_period_makes_the_period_required() {
-    let edits = [("\"/search\"", "\"/search/{window.start}\""), ("name = ", "at = \"= starts_at\", name = ")];
-    let SendResult::Refused(refusal) = Mapped::with(&edits).await.create(&json!({}), &[]).await else { panic!() };
+    let edits = [
+        ("\"/search\"", "\"/search/{window.start}\""),
+        ("name = ", "at = \"= starts_at\", name = "),
+    ];
+    let SendResult::Refused(refusal) = Mapped::with(&edits).await.create(&json!({}), &[]).await
+    else {
+        panic!()
+    };
     assert_eq!(refusal.detail.as_deref(), Some("This item needs `starts_at`."));
 }
 
@@ -279,8 +403,14 @@ async fn a_new_booking_that_no_search_shows_yet_is_not_cancelled() {
     assert!(matches!(mapped.cancel(&context, &[(200, &list(&[]))]).await, SendResult::Done { .. }));
     assert!(matches!(mapped.cancel(&context, &[(500, "")]).await, SendResult::NoEffect(_)));
     context.is_recent = true;
-    assert_eq!(mapped.cancel(&context, &[(200, &list(&[]))]).await, SendResult::NoEffect(NoEffect::NoConnection));
-    assert!(matches!(mapped.cancel(&context, &[(200, &list(&[row(1, "cancelled")]))]).await, SendResult::Done { .. }));
+    assert_eq!(
+        mapped.cancel(&context, &[(200, &list(&[]))]).await,
+        SendResult::NoEffect(NoEffect::NoConnection)
+    );
+    assert!(matches!(
+        mapped.cancel(&context, &[(200, &list(&[row(1, "cancelled")]))]).await,
+        SendResult::Done { .. }
+    ));
     assert_eq!(mapped.server.methods(), ["GET"; 4]);
 }
 
@@ -295,44 +425,73 @@ async fn a_new_booking_that_no_search_shows_yet_is_not_absent() {
 #[tokio::test]
 async fn a_list_of_bare_ids_does_not_show_absence() {
     let mut mapped = Mapped::with(&[("= row.ref", "= row.ref | default(none)")]).await;
-    assert!(matches!(mapped.look_up(&[(200, &list(&[json!(1), json!(2)]))]).await, LookupResult::Unknown(_)));
+    assert!(matches!(
+        mapped.look_up(&[(200, &list(&[json!(1), json!(2)]))]).await,
+        LookupResult::Unknown(_)
+    ));
 }
 
 #[tokio::test]
 async fn a_refusal_shows_no_secret_that_the_system_quotes() {
-    let mut mapped =
-        Mapped::with(&[("= secret.KEY", "= 'Basic ' ~ ('a?>:' ~ secret.KEY ~ '?>?') | base64"), ("= body.why", "= text")]).await;
+    let mut mapped = Mapped::with(&[
+        ("= secret.KEY", "= 'Basic ' ~ ('a?>:' ~ secret.KEY ~ '?>?') | base64"),
+        ("= body.why", "= text"),
+    ])
+    .await;
     let quoted = r#"{"code":"full","key":"k3y","room":"Ak3y","sent":"YT8+OmszeT8+Pw=="}"#;
-    let SendResult::Refused(refusal) = mapped.create(&json!({}), &[(400, quoted)]).await else { panic!() };
-    assert_eq!(refusal.reason_text.as_deref(), Some(r#"{"code":"full","key":"***","room":"Ak3y","sent":"***"}"#));
+    let SendResult::Refused(refusal) = mapped.create(&json!({}), &[(400, quoted)]).await else {
+        panic!()
+    };
+    assert_eq!(
+        refusal.reason_text.as_deref(),
+        Some(r#"{"code":"full","key":"***","room":"Ak3y","sent":"***"}"#)
+    );
 }
 
 #[tokio::test]
 async fn a_time_that_the_system_would_take_for_another_is_refused() {
-    let mut mapped = Mapped::with(&[("name = ", "at = \"= starts_at | time('%F %R', 'Europe/Berlin')\", name = ")]).await;
-    let SendResult::Refused(refusal) = mapped.create(&json!({"starts_at": "2031-10-26T01:30:00Z"}), &[]).await else { panic!() };
+    let mut mapped = Mapped::with(&[(
+        "name = ",
+        "at = \"= starts_at | time('%F %R', 'Europe/Berlin')\", name = ",
+    )])
+    .await;
+    let SendResult::Refused(refusal) =
+        mapped.create(&json!({"starts_at": "2031-10-26T01:30:00Z"}), &[]).await
+    else {
+        panic!()
+    };
     assert!(refusal.detail.unwrap().contains("occurs twice"));
 }
 
 #[tokio::test]
 async fn a_change_needs_no_contact_because_it_may_be_erased() {
-    let Mapped { system, mut server } = Mapped::with(&[("room = 7", "room = 7\nrequires = \"contact.email\"")]).await;
-    let (before, after, found) = (details(&json!({})), details(&json!({"note": "aisle"})), list(&[row(9, "booked")]));
-    let (context, responses) = (Context::of(ID, Some(&before), None), [(200, &*found), (200, "{}")]);
-    assert!(matches!(tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses)).0, SendResult::Done { .. }));
+    let Mapped { system, mut server } =
+        Mapped::with(&[("room = 7", "room = 7\nrequires = \"contact.email\"")]).await;
+    let (before, after, found) =
+        (details(&json!({})), details(&json!({"note": "aisle"})), list(&[row(9, "booked")]));
+    let (context, responses) =
+        (Context::of(ID, Some(&before), None), [(200, &*found), (200, "{}")]);
+    assert!(matches!(
+        tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses)).0,
+        SendResult::Done { .. }
+    ));
 }
 
 #[tokio::test]
 async fn nothing_is_sent_after_the_lease_has_ended() {
     let (mut mapped, mut context) = (Mapped::with(&[]).await, Context::new(ID));
     context.lease_lasts = &|| false;
-    assert_eq!(mapped.cancel(&context, &[(200, &list(&[row(1, "booked")]))]).await, SendResult::NoEffect(NoEffect::NoConnection));
+    assert_eq!(
+        mapped.cancel(&context, &[(200, &list(&[row(1, "booked")]))]).await,
+        SendResult::NoEffect(NoEffect::NoConnection)
+    );
 }
 
 #[tokio::test]
 async fn a_token_is_kept_until_it_ends_or_is_rejected() {
     let mut mapped = Mapped::with(&[("= secret.KEY", "= login.access_token"), LOGIN]).await;
-    let token = |name: &str, seconds: u32| json!({"access_token": name, "expires_in": seconds}).to_string();
+    let token =
+        |name: &str, seconds: u32| json!({"access_token": name, "expires_in": seconds}).to_string();
     let absent = (404, "{}");
     for responses in [
         &[(200, &*token("one", 0)), absent][..],
@@ -343,24 +502,36 @@ async fn a_token_is_kept_until_it_ends_or_is_rejected() {
         assert_eq!(mapped.look_up(responses).await, LookupResult::NotFound);
     }
     let seen = mapped.server.seen();
-    assert!(seen[0].contains("Basic bWU6azN5\r\n") && seen[0].ends_with("grant_type=client_credentials&scope=a%20b%26c"), "{}", seen[0]);
-    let tokens: Vec<_> = seen.iter().filter_map(|request| request.split_once("x-key: ")?.1.lines().next()).collect();
+    assert!(
+        seen[0].contains("Basic bWU6azN5\r\n")
+            && seen[0].ends_with("grant_type=client_credentials&scope=a%20b%26c"),
+        "{}",
+        seen[0]
+    );
+    let tokens: Vec<_> =
+        seen.iter().filter_map(|request| request.split_once("x-key: ")?.1.lines().next()).collect();
     assert_eq!(tokens, ["one", "two", "two", "two", "three"]);
-    let rejected = mapped.create(&json!({}), &[(401, ""), (400, r#"{"error": "invalid_client"}"#)]).await;
+    let rejected =
+        mapped.create(&json!({}), &[(401, ""), (400, r#"{"error": "invalid_client"}"#)]).await;
     assert_eq!(rejected, SendResult::NoEffect(NoEffect::Misconfigured { status: 400 }));
 }
 
 /// Bookings in the system are found by this form, so it must never change.
 #[tokio::test]
 async fn a_short_reference_is_a_hash_of_the_whole_uuid() {
-    let mapped =
-        Mapped::with(&[("[items.A]", "[reference]\nalphabet = \"ABCDEFGHJKLMNPQRSTUVWXYZ0123456789\"\nlength = 16\n[items.A]")]).await;
+    let mapped = Mapped::with(&[(
+        "[items.A]",
+        "[reference]\nalphabet = \"ABCDEFGHJKLMNPQRSTUVWXYZ0123456789\"\nlength = 16\n[items.A]",
+    )])
+    .await;
     assert_eq!(mapped.system.form_of(ID), "0Y4GWBLY6LU9NW3Q");
 }
 
 #[test]
 fn a_mistake_in_the_file_names_its_line() {
-    let reference = |alphabet, length| format!("[reference]\nalphabet = \"{alphabet}\"\nlength = {length}\n[items.A]");
+    let reference = |alphabet, length| {
+        format!("[reference]\nalphabet = \"{alphabet}\"\nlength = {length}\n[items.A]")
+    };
     for (old, new, expected) in [
         ("deduplicates = false\n", "", "line 1: the file lacks `deduplicates`"),
         ("absent_after = \"60s\"\n", "", "line 1: the file lacks `absent_after`"),
@@ -371,39 +542,90 @@ fn a_mistake_in_the_file_names_its_line() {
         ("[items.A]", &reference("abcABC", 40), "line 7: `reference.alphabet` must have"),
         ("max_quantity", "max_quantiy", "line 8: `items.A.max_quantiy` is used by no expression"),
         ("room = 7\n", "", "line 6: `items.A` lacks `room`, which line"),
-        ("room = 7", "room = 7\nrequires = \"starts_at\"", "line 6: `items.A` requires `starts_at`, but"),
+        (
+            "room = 7",
+            "room = 7\nrequires = \"starts_at\"",
+            "line 6: `items.A` requires `starts_at`, but",
+        ),
         (" * quantity", "", "line 6: `items.A` has a `max_quantity`, but"),
-        ("= reserved_by", "reserved_by", "line 12: `create.json.name` must be an expression: write \"= reserved_by\""),
+        (
+            "= reserved_by",
+            "reserved_by",
+            "line 12: `create.json.name` must be an expression: write \"= reserved_by\"",
+        ),
         ("= reference", "= 'reference'", "line 9: `create` does not send `reference`"),
         ("= reserved_by", "= contact.mail", "line 12: `create.json.name` uses `contact.mail`"),
         ("= reserved_by", "= reserved_by |", "line 12: `create.json.name` is no expression"),
         ("= reserved_by", "Mx {{ reserved_by }}", "line 12: `create.json.name` has a placeholder"),
         ("= reserved_by", "{item.room}", "line 12: `create.json.name` has a placeholder"),
-        ("= reserved_by", "=\u{a0}reserved_by", "line 12: `create.json.name` is no expression: a space here is a no-break space"),
+        (
+            "= reserved_by",
+            "=\u{a0}reserved_by",
+            "line 12: `create.json.name` is no expression: a space here is a no-break space",
+        ),
         ("= reserved_by", "= now()", "line 12: `create.json.name` uses `now`"),
-        ("\"/rooms", "\"https://elsewhere.example/rooms", "line 11: `create.path` must begin with /"),
+        (
+            "\"/rooms",
+            "\"https://elsewhere.example/rooms",
+            "line 11: `create.path` must begin with /",
+        ),
         ("{item.room}/", "{secret.KEY}", "line 11: `create.path` uses `secret`"),
         ("X-Key", "Host", "line 4: `headers.Host` is no header"),
         ("= body.why", "= secret.KEY", "line 15: `create.rules.text` uses `secret`"),
         ("[400, 422]", "[400, 409]", "line 16: `create.rules` says that 409 is `refused`"),
         ("[400, 422]", "500", "line 16: `create.rules` says that 500 is `refused`"),
-        ("= body.code == 'full'", "= status == 400", "line 15: `create.rules.when` must read `body`"),
-        ("\"/search\"", "\"/search/{note}\"", "line 28: `change.members` has `note`, by which [find] searches"),
+        (
+            "= body.code == 'full'",
+            "= status == 400",
+            "line 15: `create.rules.when` must read `body`",
+        ),
+        (
+            "\"/search\"",
+            "\"/search/{note}\"",
+            "line 28: `change.members` has `note`, by which [find] searches",
+        ),
         ("\"/search\"", "\"/search/{reserved_by}\"", "line 20: `find.path` uses `reserved_by`"),
         ("429", "503", "line 5: `rules` says that 503 is `busy`"),
-        ("429,", "503, when = \"= 'later' in text\",", "line 5: `rules` says that 503 is `busy`, but a booking may precede"),
-        ("= note or omit", "= 'Note: ' ~ note", "line 12: `create.json.note` joins `note`, which may be none"),
-        ("\"DELETE\"", "\"DELETE\"\nquery.a = \"= metadata.a\"", "line 35: `cancel.query.a` uses `metadata`"),
+        (
+            "429,",
+            "503, when = \"= 'later' in text\",",
+            "line 5: `rules` says that 503 is `busy`, but a booking may precede",
+        ),
+        (
+            "= note or omit",
+            "= 'Note: ' ~ note",
+            "line 12: `create.json.note` joins `note`, which may be none",
+        ),
+        (
+            "\"DELETE\"",
+            "\"DELETE\"\nquery.a = \"= metadata.a\"",
+            "line 35: `cancel.query.a` uses `metadata`",
+        ),
         ("404, is", "200, is", "line 21: `find.rules` says that 200 is `absent`"),
         (", complete = \"= body.next is none\"", "", "line 21: `find.rules` lacks `complete`"),
-        ("= body.rows", "= body.rows | selectattr('ref')", "line 21: `find.rules.rows` has the unknown filter `selectattr`"),
+        (
+            "= body.rows",
+            "= body.rows | selectattr('ref')",
+            "line 21: `find.rules.rows` has the unknown filter `selectattr`",
+        ),
         ("= row.ref", "row.ref", "line 23: `booking.reference` must be an expression"),
         ("= row.ref", "= reference", "line 23: `booking.reference` uses `reference`"),
-        ("[\"note\"]", "[\"quantity\"]", "line 28: `change.members` has `quantity`, which the request does not send"),
-        ("note = \"= row.note | default(none)\"\n", "", "line 27: `change.members` has `note`, which [booking] does not read"),
+        (
+            "[\"note\"]",
+            "[\"quantity\"]",
+            "line 28: `change.members` has `quantity`, which the request does not send",
+        ),
+        (
+            "note = \"= row.note | default(none)\"\n",
+            "",
+            "line 27: `change.members` has `note`, which [booking] does not read",
+        ),
         ("[cancel]", "[cancle]", "line 33: `cancle` is unknown"),
     ] {
-        let mistake = Mapping::parse(&edited(&[(old, new)])).err().map(|mistake| mistake.to_string()).unwrap_or_default();
+        let mistake = Mapping::parse(&edited(&[(old, new)]))
+            .err()
+            .map(|mistake| mistake.to_string())
+            .unwrap_or_default();
         assert!(mistake.starts_with(expected), "{expected}: {mistake}");
     }
 }
@@ -415,11 +637,17 @@ fn a_file_saved_on_windows_is_the_same_mapping() {
         std::fs::write(folder.path().join("mapping.toml"), bytes).unwrap();
         Mapping::read(&folder.path().join("mapping.toml")).map(|mapping| format!("{mapping:?}"))
     };
-    let file = edited(&[("items.A", "items.\"Süd\""), ("[change]", "[change]\nheaders.X = \"\"\"\none\ntwo\"\"\"")]);
+    let file = edited(&[
+        ("items.A", "items.\"Süd\""),
+        ("[change]", "[change]\nheaders.X = \"\"\"\none\ntwo\"\"\""),
+    ]);
     let windows = format!("\u{feff}{}", file.replace('\n', "\r\n"));
     let clean = read(file.as_bytes()).unwrap();
     assert_eq!(read(windows.as_bytes()).unwrap(), clean);
-    assert_eq!(read(&windows.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap(), clean);
+    assert_eq!(
+        read(&windows.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>()).unwrap(),
+        clean
+    );
     let latin_1: Vec<_> = file.chars().map(|c| u8::try_from(c).unwrap()).collect();
     assert_eq!(read(&latin_1).unwrap_err(), "line 6 is not UTF-8; save the file as UTF-8");
 }

@@ -9,11 +9,17 @@ use jobs::gate::{Gate, GateSettings, Kind, Lane, Priority};
 use jobs::operator::{Finding, Operator};
 use sea_orm::ConnectionTrait as _;
 
-use super::world::{DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, ends_in, start_worker};
+use super::world::{
+    DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, ends_in, start_worker,
+};
 
 /// Gives the world a gate whose only turn is taken for two seconds.
 fn block_the_gate(world: &mut World) {
-    let gate = Gate::new(&GateSettings { concurrency: "1".parse().unwrap(), rate: None, timeout: Duration::from_secs(10) });
+    let gate = Gate::new(&GateSettings {
+        concurrency: "1".parse().unwrap(),
+        rate: None,
+        timeout: Duration::from_secs(10),
+    });
     let ticket = gate.line_up(Lane::new("other", "item", Kind::Send), Priority::New);
     tokio::spawn(async move {
         tokio::time::sleep(Duration::from_secs(2)).await;
@@ -52,7 +58,11 @@ async fn nothing_is_sent_if_the_key_is_forgotten_during_the_wait() {
     let mut world = World::new().await;
     let leased = world.claim_and_take_over(100).await;
     block_the_gate(&mut world);
-    let worker = start_worker(world.settler_with_key_retention(DEDUPLICATION, SETTLES_AFTER_MS + 1500), leased, JOB);
+    let worker = start_worker(
+        world.settler_with_key_retention(DEDUPLICATION, SETTLES_AFTER_MS + 1500),
+        leased,
+        JOB,
+    );
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), [""; 0]);
 }
@@ -65,8 +75,11 @@ async fn an_operator_is_not_believed_if_the_check_got_no_turn() {
     world.keys.mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS * 2), None).await.unwrap();
     let seen = world.record(&leased).await.unwrap();
     block_the_gate(&mut world);
-    let operator = Operator::of(&world.settler_with(NEITHER, |settings| settings.answer_within = Duration::from_millis(10)));
-    let action = OperatorAction { said: "not booked".into(), reason: "r".into(), operator: "o".into() };
+    let operator = Operator::of(
+        &world.settler_with(NEITHER, |settings| settings.answer_within = Duration::from_millis(10)),
+    );
+    let action =
+        OperatorAction { said: "not booked".into(), reason: "r".into(), operator: "o".into() };
     let refused = operator.resolve(&seen, &Finding::NotBooked, &action, false).await.unwrap_err();
     assert!(refused.to_string().contains("no response in time"), "{refused}");
 }

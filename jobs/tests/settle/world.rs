@@ -53,7 +53,13 @@ impl World {
         // A busy disk may take seconds to create the file.
         let db = open(&file, Duration::from_secs(60)).await;
         db.migrate().await.unwrap();
-        Self { keys: Keys::new(db), booking: BookingSystem::listen().await, gate: None, file, _folder: folder }
+        Self {
+            keys: Keys::new(db),
+            booking: BookingSystem::listen().await,
+            gate: None,
+            file,
+            _folder: folder,
+        }
     }
 
     /// The worker waits only one second for a locked database, and then tries again.
@@ -79,11 +85,21 @@ impl World {
     }
 
     /// A settler for a booking system that forgets a key after `retention_ms`.
-    pub fn settler_with_key_retention(&self, capabilities: Capabilities, retention_ms: i64) -> Settler {
-        self.settler_with(capabilities, |settings| settings.timing.booking_key_retention_ms = retention_ms)
+    pub fn settler_with_key_retention(
+        &self,
+        capabilities: Capabilities,
+        retention_ms: i64,
+    ) -> Settler {
+        self.settler_with(capabilities, |settings| {
+            settings.timing.booking_key_retention_ms = retention_ms
+        })
     }
 
-    pub fn settler_with(&self, capabilities: Capabilities, change: impl FnOnce(&mut SettleSettings)) -> Settler {
+    pub fn settler_with(
+        &self,
+        capabilities: Capabilities,
+        change: impl FnOnce(&mut SettleSettings),
+    ) -> Settler {
         let system = HttpBookingSystem::new(&http_settings(&self.booking.url)).unwrap();
         self.settler_for(Arc::new(system), capabilities, change)
     }
@@ -111,7 +127,14 @@ impl World {
         change(&mut settings);
         let journal = Journal::start(self.keys.db().clone(), "test".into());
         match self.gate.clone() {
-            Some(gate) => Settler::with_gate(self.keys.clone(), booking, gate, settings, journal, TaskTracker::new()),
+            Some(gate) => Settler::with_gate(
+                self.keys.clone(),
+                booking,
+                gate,
+                settings,
+                journal,
+                TaskTracker::new(),
+            ),
             None => Settler::new(self.keys.clone(), booking, settings, journal, TaskTracker::new()),
         }
     }
@@ -128,14 +151,15 @@ impl World {
         }
     }
 
-    /// Claims a key and takes it over from a worker that sent a request `sent_ms_ago` and does not know its effect.
+    /// Claims a key and takes it over from a worker that sent a request `sent_ms_ago` and does not
+    /// know its effect.
     pub async fn claim_and_take_over(&self, sent_ms_ago: i64) -> LeasedKey {
         let leased = self.claim().await;
         self.take_over(&leased, Some(sent_ms_ago)).await
     }
 
-    /// Ends the lease of the first worker and takes the key over. `sent_ms_ago`: when that worker last sent a request
-    /// without knowing its effect; `None` if it never did.
+    /// Ends the lease of the first worker and takes the key over. `sent_ms_ago`: when that worker
+    /// last sent a request without knowing its effect; `None` if it never did.
     pub async fn take_over(&self, leased: &LeasedKey, sent_ms_ago: Option<i64>) -> LeasedKey {
         self.keys.end_lease(&leased.lease, sent_ms_ago).await.unwrap();
         self.keys.take_over_stale(&Uuid::new_v4().to_string(), LEASE_MS, 1).await.unwrap().remove(0)
@@ -152,7 +176,10 @@ impl World {
             leased.record.created_at_ms,
         ));
         // No test reads the response.
-        self.keys.finalize(&leased.lease, &representation::cancelled(), &effect, 60_000).await.unwrap();
+        self.keys
+            .finalize(&leased.lease, &representation::cancelled(), &effect, 60_000)
+            .await
+            .unwrap();
         self.reservation(&leased.record.reservation_id).await.unwrap()
     }
 
@@ -160,12 +187,24 @@ impl World {
     pub async fn claim_change(&self, before: &Reservation, quantity: i32) -> LeasedKey {
         let change_to = serde_json::to_vec(&details(quantity)).unwrap();
         let precondition = Some(Precondition::Change { version: before.version, change_to });
-        self.claim_key(NewKey { reservation_id: before.id.clone(), operation: Operation::Change, precondition, ..new_key("change") }).await
+        self.claim_key(NewKey {
+            reservation_id: before.id.clone(),
+            operation: Operation::Change,
+            precondition,
+            ..new_key("change")
+        })
+        .await
     }
 
     pub async fn claim_cancellation(&self, before: &Reservation) -> LeasedKey {
         let precondition = Some(Precondition::Cancel { version: None });
-        self.claim_key(NewKey { reservation_id: before.id.clone(), operation: Operation::Cancel, precondition, ..new_key("cancel") }).await
+        self.claim_key(NewKey {
+            reservation_id: before.id.clone(),
+            operation: Operation::Cancel,
+            precondition,
+            ..new_key("cancel")
+        })
+        .await
     }
 
     pub async fn reservation(&self, id: &str) -> Option<Reservation> {

@@ -32,30 +32,41 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
         return Err(write_manual(command, folder.as_ref()));
     }
     if let Some(name) = quoted_setting(&command, std::env::vars_os()) {
-        print_error(format_args!("the value of {name} is in quotes, which `docker --env-file` keeps as a part of it: remove them"));
+        print_error(format_args!(
+            "the value of {name} is in quotes, which `docker --env-file` keeps as a part of it: \
+             remove them"
+        ));
         return Err(ExitCode::from(2));
     }
     let matches = command.try_get_matches_from_mut(std::env::args_os());
-    let arguments = matches.and_then(|matches| T::from_arg_matches(&matches)).map_err(|error| explain(&error, &mut command))?;
+    let arguments = matches
+        .and_then(|matches| T::from_arg_matches(&matches))
+        .map_err(|error| explain(&error, &mut command))?;
     let environment = std::env::vars_os().filter_map(|(name, _)| name.into_string().ok()).collect();
     for (name, meant) in misspelt_settings(&command, &environment) {
         if protects_bookings(&meant) {
             print_error(format_args!("{name} is not a setting; did you mean {meant}?"));
             return Err(ExitCode::from(2));
         }
-        print_error(format_args!("warning: {name} is not a setting and is ignored; did you mean {meant}?"));
+        print_error(format_args!(
+            "warning: {name} is not a setting and is ignored; did you mean {meant}?"
+        ));
     }
     Ok(arguments)
 }
 
-/// Prints the help that was asked for, the commands of a group that was named alone, or the mistake.
+/// Prints the help that was asked for, the commands of a group that was named alone, or the
+/// mistake.
 fn explain(error: &clap::Error, command: &mut Command) -> ExitCode {
     if !error.use_stderr() {
         let _ = error.print();
         return ExitCode::SUCCESS;
     }
-    if matches!(error.kind(), ErrorKind::MissingSubcommand | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand)
-        && let Err(help) = command.try_get_matches_from_mut(std::env::args_os().chain(["-h".into()]))
+    if matches!(
+        error.kind(),
+        ErrorKind::MissingSubcommand | ErrorKind::DisplayHelpOnMissingArgumentOrSubcommand
+    ) && let Err(help) =
+        command.try_get_matches_from_mut(std::env::args_os().chain(["-h".into()]))
         && help.kind() == ErrorKind::DisplayHelp
     {
         let _ = write!(std::io::stderr(), "{help}");
@@ -65,34 +76,46 @@ fn explain(error: &clap::Error, command: &mut Command) -> ExitCode {
     ExitCode::from(2)
 }
 
-/// Lets the help of each command show only the settings that it `uses`, and that of a group none. `uses` gets the words of the command and the name of
-/// the setting. Every command still accepts all settings, so that a script can pass the same flags to each.
+/// Lets the help of each command show only the settings that it `uses`, and that of a group none.
+/// `uses` gets the words of the command and the name of the setting. Every command still accepts
+/// all settings, so that a script can pass the same flags to each.
 #[must_use]
 pub fn show_used_settings(program: Command, uses: impl Fn(&[&str], &str) -> bool) -> Command {
-    fn show_in(command: Command, group: &[&str], settings: &[Arg], uses: &dyn Fn(&[&str], &str) -> bool) -> Command {
+    fn show_in(
+        command: Command,
+        group: &[&str],
+        settings: &[Arg],
+        uses: &dyn Fn(&[&str], &str) -> bool,
+    ) -> Command {
         let name = command.get_name().to_owned();
         let words = [group, &[&name]].concat();
         let is_group = command.has_subcommands();
-        let is_used = |setting: &Arg| !is_group && setting.get_env().and_then(OsStr::to_str).is_some_and(|name| uses(&words, name));
+        let is_used = |setting: &Arg| {
+            !is_group
+                && setting.get_env().and_then(OsStr::to_str).is_some_and(|name| uses(&words, name))
+        };
         // A command that has its own copy of a global argument does not inherit it.
         let copies = settings.iter().map(|setting| setting.clone().hide(!is_used(setting)));
         command.args(copies).mut_subcommands(|inner| show_in(inner, &words, settings, uses))
     }
-    let settings: Vec<Arg> = program.get_arguments().filter(|argument| argument.is_global_set()).cloned().collect();
+    let settings: Vec<Arg> =
+        program.get_arguments().filter(|argument| argument.is_global_set()).cloned().collect();
     program.mut_subcommands(|command| show_in(command, &[], &settings, &uses))
 }
 
 /// clap's message in one line, without the value of a secret setting.
 fn one_line(error: &clap::Error, command: &Command) -> String {
     let text = error.to_string();
-    let first: Vec<_> = text.lines().take_while(|line| !line.trim().is_empty()).map(str::trim).collect();
+    let first: Vec<_> =
+        text.lines().take_while(|line| !line.trim().is_empty()).map(str::trim).collect();
     let line = first.join(" ").trim_start_matches("error: ").to_owned();
     let (Some(ContextValue::String(name)), Some(ContextValue::String(value))) =
         (error.get(ContextKind::InvalidArg), error.get(ContextKind::InvalidValue))
     else {
         return line;
     };
-    let secret = command.get_arguments().any(|a| a.is_hide_env_values_set() && a.to_string() == *name);
+    let secret =
+        command.get_arguments().any(|a| a.is_hide_env_values_set() && a.to_string() == *name);
     if !secret {
         return line;
     }
@@ -102,37 +125,57 @@ fn one_line(error: &clap::Error, command: &Command) -> String {
     }
 }
 
-/// Finds a setting whose value begins and ends with a quote. No setting needs that, but `docker --env-file` keeps the quotes of a shell.
-fn quoted_setting(command: &Command, environment: impl Iterator<Item = (OsString, OsString)>) -> Option<String> {
+/// Finds a setting whose value begins and ends with a quote. No setting needs that, but
+/// `docker --env-file` keeps the quotes of a shell.
+fn quoted_setting(
+    command: &Command,
+    environment: impl Iterator<Item = (OsString, OsString)>,
+) -> Option<String> {
     let settings: BTreeSet<&OsStr> = command.get_arguments().filter_map(Arg::get_env).collect();
-    let is_setting =
-        |name: &str| settings.contains(OsStr::new(name)) || name.starts_with("OTEL_") || matches!(name, "LOG_FORMAT" | "RUST_LOG");
-    let is_quoted = |value: &str| value.len() > 1 && ['"', '\''].iter().any(|quote| value.starts_with(*quote) && value.ends_with(*quote));
-    let texts = environment.filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
+    let is_setting = |name: &str| {
+        settings.contains(OsStr::new(name))
+            || name.starts_with("OTEL_")
+            || matches!(name, "LOG_FORMAT" | "RUST_LOG")
+    };
+    let is_quoted = |value: &str| {
+        value.len() > 1
+            && ['"', '\''].iter().any(|quote| value.starts_with(*quote) && value.ends_with(*quote))
+    };
+    let texts = environment
+        .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     texts.filter(|(name, value)| is_setting(name) && is_quoted(value)).map(|(name, _)| name).min()
 }
 
-/// Whether the default of this setting can lose or repeat a booking: with `BOOKING_ULR`, the service would book in its sandbox. A name close to any
-/// other setting, such as `API_TOKEN`, may well belong to another program.
+/// Whether the default of this setting can lose or repeat a booking: with `BOOKING_ULR`, the
+/// service would book in its sandbox. A name close to any other setting, such as `API_TOKEN`, may
+/// well belong to another program.
 fn protects_bookings(setting: &str) -> bool {
-    setting.starts_with("BOOKING_") || setting.starts_with("OCTO_") || matches!(setting, "DATABASE_URL" | "ABSENT_AFTER" | "KEY_RETENTION")
+    setting.starts_with("BOOKING_")
+        || setting.starts_with("OCTO_")
+        || matches!(setting, "DATABASE_URL" | "ABSENT_AFTER" | "KEY_RETENTION")
 }
 
-/// Finds the variables that differ in one letter from a setting that is not set. That setting would silently keep its default.
+/// Finds the variables that differ in one letter from a setting that is not set. That setting would
+/// silently keep its default.
 fn misspelt_settings(command: &Command, environment: &BTreeSet<String>) -> Vec<(String, String)> {
-    let settings: BTreeSet<&str> = command.get_arguments().filter_map(|argument| argument.get_env()?.to_str()).collect();
-    let (set, unset): (Vec<&str>, Vec<&str>) = settings.iter().partition(|setting| environment.contains(**setting));
+    let settings: BTreeSet<&str> =
+        command.get_arguments().filter_map(|argument| argument.get_env()?.to_str()).collect();
+    let (set, unset): (Vec<&str>, Vec<&str>) =
+        settings.iter().partition(|setting| environment.contains(**setting));
     environment
         .iter()
         .filter(|name| !set.contains(&name.as_str()))
         .filter_map(|name| {
-            let meant = unset.iter().find(|setting| name.len().abs_diff(setting.len()) <= 1 && strsim::osa_distance(name, setting) == 1)?;
+            let meant = unset.iter().find(|setting| {
+                name.len().abs_diff(setting.len()) <= 1 && strsim::osa_distance(name, setting) == 1
+            })?;
             Some((name.clone(), (*meant).to_owned()))
         })
         .collect()
 }
 
-/// Writes manual pages and shell completions for packages, in which every program has the prefix `reservation-`.
+/// Writes manual pages and shell completions for packages, in which every program has the prefix
+/// `reservation-`.
 fn write_manual(command: Command, folder: &Path) -> ExitCode {
     let name = match command.get_name() {
         "api" => "reservation-api",
@@ -141,11 +184,13 @@ fn write_manual(command: Command, folder: &Path) -> ExitCode {
         _ => "reservation-migration",
     };
     let mut command = command.name(name).bin_name(name);
-    let written = std::fs::create_dir_all(folder).and_then(|()| clap_mangen::generate_to(command.clone(), folder)).and_then(|()| {
-        [Shell::Bash, Shell::Zsh, Shell::Fish]
-            .into_iter()
-            .try_for_each(|shell| clap_complete::generate_to(shell, &mut command, name, folder).map(drop))
-    });
+    let written = std::fs::create_dir_all(folder)
+        .and_then(|()| clap_mangen::generate_to(command.clone(), folder))
+        .and_then(|()| {
+            [Shell::Bash, Shell::Zsh, Shell::Fish].into_iter().try_for_each(|shell| {
+                clap_complete::generate_to(shell, &mut command, name, folder).map(drop)
+            })
+        });
     match written {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
@@ -162,13 +207,23 @@ mod tests {
     #[test]
     fn a_value_in_quotes_is_found() {
         let command = Command::new("api").arg(Arg::new("token").long("token").env("BOOKING_TOKEN"));
-        let found = |name: &str, value: &str| quoted_setting(&command, [(name.into(), value.into())].into_iter());
-        for (name, value) in
-            [("BOOKING_TOKEN", "\"abc123\""), ("BOOKING_TOKEN", "'abc123'"), ("LOG_FORMAT", "\"json\""), ("OTEL_SERVICE_NAME", "'a'")]
-        {
+        let found = |name: &str, value: &str| {
+            quoted_setting(&command, [(name.into(), value.into())].into_iter())
+        };
+        for (name, value) in [
+            ("BOOKING_TOKEN", "\"abc123\""),
+            ("BOOKING_TOKEN", "'abc123'"),
+            ("LOG_FORMAT", "\"json\""),
+            ("OTEL_SERVICE_NAME", "'a'"),
+        ] {
             assert_eq!(found(name, value).as_deref(), Some(name), "{value}");
         }
-        for (name, value) in [("BOOKING_TOKEN", "abc123"), ("BOOKING_TOKEN", "\""), ("BOOKING_TOKEN", "\"abc"), ("PS1", "'$ '")] {
+        for (name, value) in [
+            ("BOOKING_TOKEN", "abc123"),
+            ("BOOKING_TOKEN", "\""),
+            ("BOOKING_TOKEN", "\"abc"),
+            ("PS1", "'$ '"),
+        ] {
             assert_eq!(found(name, value), None, "{name}={value}");
         }
     }

@@ -1,4 +1,5 @@
-//! What `api`, `jobs` and `migration` need as programs: arguments, a terminal, signals and a runtime. It knows no database.
+//! What `api`, `jobs` and `migration` need as programs: arguments, a terminal, signals and a
+//! runtime. It knows no database.
 
 use std::process::ExitCode;
 
@@ -8,13 +9,17 @@ pub mod terminal;
 
 pub use signals::{StopSignal, Stopped};
 
-/// Runs a program. Its end does not wait for blocking calls: a name lookup may take half a minute and cannot be interrupted.
+/// Runs a program. Its end does not wait for blocking calls: a name lookup may take half a minute
+/// and cannot be interrupted.
 ///
 /// # Panics
 /// The operating system gives the process no thread.
 #[expect(clippy::expect_used, reason = "nothing can run without threads")]
 pub fn run(program: impl Future<Output = ExitCode>) -> ExitCode {
-    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().expect("threads for the program");
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .enable_all()
+        .build()
+        .expect("threads for the program");
     let code = runtime.block_on(program);
     runtime.shutdown_background();
     code
@@ -26,7 +31,8 @@ pub fn spawn(task: impl Future<Output = ()> + Send + 'static) {
     tokio::spawn(task);
 }
 
-/// Tells systemd that the service is ready. `systemctl start` waits for this, and fails if the process exits first. Does nothing without systemd.
+/// Tells systemd that the service is ready. `systemctl start` waits for this, and fails if the
+/// process exits first. Does nothing without systemd.
 pub fn tell_systemd_ready() {
     if let Err(error) = sd_notify::notify(&[sd_notify::NotifyState::Ready]) {
         tracing::warn!(%error, "cannot tell systemd that the service is ready");

@@ -6,8 +6,8 @@ use std::io;
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// Receives SIGTERM and SIGINT. A process with id 1, such as the first one in a container, ignores these signals unless
-/// it receives them. So create this before anything else.
+/// Receives SIGTERM and SIGINT. A process with id 1, such as the first one in a container, ignores
+/// these signals unless it receives them. So create this before anything else.
 #[derive(Debug)]
 pub struct StopSignal {
     terminate: Signal,
@@ -21,7 +21,10 @@ pub struct Stopped(String);
 impl StopSignal {
     /// From now on, the signals no longer end the process by themselves.
     pub fn receive() -> io::Result<Self> {
-        Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
+        Ok(Self {
+            terminate: signal(SignalKind::terminate())?,
+            interrupt: signal(SignalKind::interrupt())?,
+        })
     }
 
     /// Returns at the next signal, or immediately if one has arrived since the last call.
@@ -32,7 +35,8 @@ impl StopSignal {
         }
     }
 
-    /// Does `work` unless a signal arrives first. `awaited` tells the user what the program is waiting for.
+    /// Does `work` unless a signal arrives first. `awaited` tells the user what the program is
+    /// waiting for.
     ///
     /// # Errors
     /// [`Stopped`], or the error of the work.

@@ -7,7 +7,8 @@ use std::path::PathBuf;
 use std::sync::mpsc;
 use std::time::Duration;
 
-/// How long a line may wait for its reader. A pipe that nobody reads must stop neither a server nor its end.
+/// How long a line may wait for its reader. A pipe that nobody reads must stop neither a server nor
+/// its end.
 const READ_WITHIN: Duration = Duration::from_secs(1);
 
 /// Does something that may block for ever, and waits for it only briefly.
@@ -22,22 +23,27 @@ pub fn briefly(work: impl FnOnce() + Send + 'static) {
     }
 }
 
-/// Escapes control characters (`\n`, `\u{1b}`) and characters that change the direction of the text.
+/// Escapes control characters (`\n`, `\u{1b}`) and characters that change the direction of the
+/// text.
 #[must_use]
 pub fn printable(text: &str) -> Cow<'_, str> {
     if !text.contains(controls_terminal) {
         return Cow::Borrowed(text);
     }
-    let escaped = |c: char| if controls_terminal(c) { c.escape_default().collect::<String>() } else { c.to_string() };
+    let escaped = |c: char| {
+        if controls_terminal(c) { c.escape_default().collect::<String>() } else { c.to_string() }
+    };
     Cow::Owned(text.chars().map(escaped).collect())
 }
 
 fn controls_terminal(c: char) -> bool {
-    // The ranges are line and paragraph separators, and the controls of Unicode's bidirectional algorithm.
+    // The ranges are line and paragraph separators, and the controls of Unicode's bidirectional
+    // algorithm.
     c.is_control() || matches!(c, '\u{2028}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }
 
-/// Prints one line on standard error, after the name under which the program was started. A closed or full pipe and a full disk are ignored.
+/// Prints one line on standard error, after the name under which the program was started. A closed
+/// or full pipe and a full disk are ignored.
 pub fn print_error(line: impl Display) {
     let path = std::env::args_os().next().map(PathBuf::from).unwrap_or_default();
     let program = path.file_name().unwrap_or_default().to_string_lossy();
@@ -52,7 +58,8 @@ const SYSLOG_ERROR: &str = "<3>";
 /// Whether standard error goes to the journal of systemd (`JOURNAL_STREAM` in systemd.exec(5)).
 #[must_use]
 pub fn logs_to_journal() -> bool {
-    let stream = rustix::fs::fstat(std::io::stderr()).map(|file| format!("{}:{}", file.st_dev, file.st_ino));
+    let stream =
+        rustix::fs::fstat(std::io::stderr()).map(|file| format!("{}:{}", file.st_dev, file.st_ino));
     std::env::var("JOURNAL_STREAM").is_ok_and(|journal| Ok(journal) == stream)
 }
 
@@ -62,7 +69,8 @@ pub fn say(line: impl Display) {
     briefly(move || _ = std::io::stdout().write_all(line.as_bytes()));
 }
 
-/// Prints the result of a command on standard output, however slowly it is read. A closed pipe and a full disk are ignored.
+/// Prints the result of a command on standard output, however slowly it is read. A closed pipe and
+/// a full disk are ignored.
 pub fn show(text: &str) {
     for line in text.lines() {
         let _ = writeln!(std::io::stdout(), "{}", printable(line));

@@ -1,5 +1,6 @@
-//! The table `attempt_journal` holds the calls of attempts to the booking system, with result and duration. It has no foreign
-//! key, because the entries of a key stay for a while after the key is deleted.
+//! The table `attempt_journal` holds the calls of attempts to the booking system, with result and
+//! duration. It has no foreign key, because the entries of a key stay for a while after the key is
+//! deleted.
 
 use sea_orm_migration::prelude::*;
 

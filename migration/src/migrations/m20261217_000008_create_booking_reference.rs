@@ -1,4 +1,5 @@
-//! The table `booking_reference` holds later references of a booking. Only some booking systems need them (OCTO).
+//! The table `booking_reference` holds later references of a booking. Only some booking systems
+//! need them (OCTO).
 
 use sea_orm_migration::prelude::*;
 
@@ -17,7 +18,8 @@ impl MigrationTrait for Migration {
                     reservation_id text NOT NULL,
                     created_at_ms  {int} NOT NULL
                 ){table_end}",
-                "CREATE INDEX booking_reference_reservation_idx ON booking_reference (reservation_id)",
+                "CREATE INDEX booking_reference_reservation_idx ON booking_reference \
+                 (reservation_id)",
             ],
         )
         .await

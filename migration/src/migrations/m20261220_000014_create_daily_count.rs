@@ -1,5 +1,5 @@
-//! The table `daily_count` holds how often things happened on each day. The attempt journal learns which request made an attempt, and which key an
-//! attempt without effect had.
+//! The table `daily_count` holds how often things happened on each day. The attempt journal learns
+//! which request made an attempt, and which key an attempt without effect had.
 
 use sea_orm_migration::prelude::*;
 use sea_orm_migration::sea_orm::DatabaseBackend;
@@ -12,7 +12,8 @@ impl MigrationTrait for Migration {
     async fn up(&self, manager: &SchemaManager) -> Result<(), DbErr> {
         let is_postgres = manager.get_database_backend() == DatabaseBackend::Postgres;
         if is_postgres {
-            // The journals of running processes queue behind this lock while it waits for a long reader, so it waits briefly, and `up` tries again.
+            // The journals of running processes queue behind this lock while it waits for a long
+            // reader, so it waits briefly, and `up` tries again.
             crate::run(manager, &["SET LOCAL lock_timeout = '500ms'"]).await?;
         }
         crate::run(
@@ -29,6 +30,10 @@ impl MigrationTrait for Migration {
             ],
         )
         .await?;
-        if is_postgres { crate::run(manager, &["SET LOCAL lock_timeout TO DEFAULT"]).await } else { Ok(()) }
+        if is_postgres {
+            crate::run(manager, &["SET LOCAL lock_timeout TO DEFAULT"]).await
+        } else {
+            Ok(())
+        }
     }
 }

@@ -15,7 +15,8 @@ impl MigrationTrait for Migration {
             return crate::run(
                 manager,
                 &[
-                    "CREATE INDEX reservation_cancelled_idx ON reservation (account, id) WHERE status = 'cancelled'",
+                    "CREATE INDEX reservation_cancelled_idx ON reservation (account, id) WHERE \
+                     status = 'cancelled'",
                     "DROP INDEX reservation_account_status_idx",
                 ],
             )
@@ -24,11 +25,13 @@ impl MigrationTrait for Migration {
         crate::run(
             manager,
             &[
-                // Requests queue behind this lock while it waits for a long reader, so it waits briefly, and `up` tries again.
+                // Requests queue behind this lock while it waits for a long reader, so it waits
+                // briefly, and `up` tries again.
                 "SET LOCAL lock_timeout = '500ms'",
                 "DROP INDEX reservation_account_status_c_idx",
                 "SET LOCAL lock_timeout TO DEFAULT",
-                "CREATE INDEX reservation_cancelled_idx ON reservation (account COLLATE \"C\", id COLLATE \"C\") WHERE status = 'cancelled'",
+                "CREATE INDEX reservation_cancelled_idx ON reservation (account COLLATE \"C\", id \
+                 COLLATE \"C\") WHERE status = 'cancelled'",
             ],
         )
         .await

@@ -1,4 +1,5 @@
-//! The column `mapping` of `booking_system` is NULL unless the bookings of this database are made with `BOOKING_PROTOCOL=rest`.
+//! The column `mapping` of `booking_system` is NULL unless the bookings of this database are made
+//! with `BOOKING_PROTOCOL=rest`.
 
 use sea_orm_migration::prelude::*;
 

@@ -35,7 +35,12 @@ pub struct Callers {
 
 impl Callers {
     pub fn new(ports: impl Iterator<Item = u16>, respond_async: bool, began: Instant) -> Arc<Self> {
-        Arc::new(Self { ports: Mutex::new(ports.map(Some).collect()), respond_async, began, counts: Mutex::default() })
+        Arc::new(Self {
+            ports: Mutex::new(ports.map(Some).collect()),
+            respond_async,
+            began,
+            counts: Mutex::default(),
+        })
     }
 
     pub fn counts(&self) -> MutexGuard<'_, Counts> {
@@ -61,7 +66,8 @@ impl Callers {
         let body = format!(r#"{{"item_code":"CONCERT","quantity":1,"reserved_by":"guest-{key}"}}"#);
         let prefer = if self.respond_async { "Prefer: respond-async\r\n" } else { "" };
         let request = format!(
-            "POST /reservations HTTP/1.1\r\nHost: 127.0.0.1\r\nIdempotency-Key: \"{key}\"\r\nContent-Type: application/json\r\n\
+            "POST /reservations HTTP/1.1\r\nHost: 127.0.0.1\r\nIdempotency-Key: \
+             \"{key}\"\r\nContent-Type: application/json\r\n\
              {prefer}Content-Length: {}\r\n\r\n{body}",
             body.len()
         );
@@ -82,9 +88,13 @@ impl Callers {
                 counts.requests += 1;
                 match (reply.status, retry_after) {
                     (201, _) => counts.confirmed_at.push(self.began.elapsed()),
-                    (202, Some(_)) => counts.accepted += usize::from(!std::mem::replace(&mut was_accepted, true)),
+                    (202, Some(_)) => {
+                        counts.accepted += usize::from(!std::mem::replace(&mut was_accepted, true))
+                    }
                     (409 | 429 | 503, Some(_)) => {}
-                    (409, None) if reply.code().as_deref() == Some("outcome-unknown") => counts.gave_up += 1,
+                    (409, None) if reply.code().as_deref() == Some("outcome-unknown") => {
+                        counts.gave_up += 1
+                    }
                     _ => return Err(format!("a caller got {reply:?}").into()),
                 }
             }

@@ -66,7 +66,12 @@ const fn seconds(count: u64) -> Duration {
 
 impl Name {
     pub fn case(self) -> Case {
-        let limits = Limits { workers: Some(4), takes: Duration::from_millis(200), trouble: None, quota: None };
+        let limits = Limits {
+            workers: Some(4),
+            takes: Duration::from_millis(200),
+            trouble: None,
+            quota: None,
+        };
         let usual = Case {
             callers: 600,
             repeats: false,
@@ -90,18 +95,41 @@ impl Name {
             Self::Tenfold => Case { callers: 6000, limit: seconds(345), ..usual },
             Self::Tenth | Self::Hang => {
                 let trouble = if self == Self::Hang { Trouble::Hang } else { Trouble::Tenth };
-                let limits = Limits { trouble: Some((trouble, seconds(10)..seconds(70))), ..limits };
-                Case { callers: 1500, limits, window: seconds(90)..seconds(100), limit: seconds(240), ..usual }
+                let limits =
+                    Limits { trouble: Some((trouble, seconds(10)..seconds(70))), ..limits };
+                Case {
+                    callers: 1500,
+                    limits,
+                    window: seconds(90)..seconds(100),
+                    limit: seconds(240),
+                    ..usual
+                }
             }
             Self::Rate | Self::RateSet => {
-                let limits = Limits { quota: Some(Quota { calls: 120, per: seconds(60) }), ..limits };
-                // Whole minutes, so that a burst at the start of a minute counts as much as an even pace.
+                let limits =
+                    Limits { quota: Some(Quota { calls: 120, per: seconds(60) }), ..limits };
+                // Whole minutes, so that a burst at the start of a minute counts as much as an even
+                // pace.
                 let window = Duration::ZERO..seconds(180);
-                Case { callers: 480, limits, sets_rate: self == Self::RateSet, window, limit: seconds(310), ..usual }
+                Case {
+                    callers: 480,
+                    limits,
+                    sets_rate: self == Self::RateSet,
+                    window,
+                    limit: seconds(310),
+                    ..usual
+                }
             }
             Self::Wide => {
                 let limits = Limits { workers: None, takes: seconds(2), ..limits };
-                Case { callers: 1000, repeats: true, limits, window: seconds(15)..seconds(25), limit: seconds(25), ..usual }
+                Case {
+                    callers: 1000,
+                    repeats: true,
+                    limits,
+                    window: seconds(15)..seconds(25),
+                    limit: seconds(25),
+                    ..usual
+                }
             }
         }
     }
@@ -131,16 +159,27 @@ impl Case {
         if self.kills {
             settings.push(("LEASE", "4s"));
         }
-        Self { callers: 12, repeats: false, limits, settings, window: Duration::ZERO..Duration::MAX, limit: seconds(120), ..self }
+        Self {
+            callers: 12,
+            repeats: false,
+            limits,
+            settings,
+            window: Duration::ZERO..Duration::MAX,
+            limit: seconds(120),
+            ..self
+        }
     }
 
     /// Bookings per second that the booking system can make while it is well.
     pub fn full_rate(&self) -> f64 {
         let by_quota = self.limits.quota.map(|quota| quota.calls as f64 / quota.per.as_secs_f64());
-        by_quota.unwrap_or_else(|| self.limits.workers.unwrap_or(self.callers) as f64 / self.limits.takes.as_secs_f64())
+        by_quota.unwrap_or_else(|| {
+            self.limits.workers.unwrap_or(self.callers) as f64 / self.limits.takes.as_secs_f64()
+        })
     }
 
-    /// The least time in which the booking system can serve all callers, or `None` if they never stop.
+    /// The least time in which the booking system can serve all callers, or `None` if they never
+    /// stop.
     pub fn least_time(&self) -> Option<Duration> {
         (!self.repeats).then(|| self.limits.least_time(self.callers))
     }

@@ -50,11 +50,16 @@ pub struct Second {
 }
 
 impl Figures {
-    /// Fails if a promise was broken. With `all_served`, every caller must also have its final response.
+    /// Fails if a promise was broken. With `all_served`, every caller must also have its final
+    /// response.
     pub fn check(&self, case: &Case, all_served: bool) -> Outcome<()> {
         let (confirmed, booked) = (self.callers.confirmed_at.len(), self.system.booked_at.len());
         if self.system.booked_twice > 0 || confirmed > booked {
-            return Err(format!("{confirmed} confirmed, {booked} booked, {} of them twice", self.system.booked_twice).into());
+            return Err(format!(
+                "{confirmed} confirmed, {booked} booked, {} of them twice",
+                self.system.booked_twice
+            )
+            .into());
         }
         let served = confirmed + if case.kills { self.callers.gave_up } else { 0 };
         if all_served && served != case.callers {
@@ -64,24 +69,39 @@ impl Figures {
     }
 }
 
-pub async fn run(case: &Case, arguments: &Arguments, api: &Path, database: &Database, folder: &Path) -> Outcome<Figures> {
+pub async fn run(
+    case: &Case,
+    arguments: &Arguments,
+    api: &Path,
+    database: &Database,
+    folder: &Path,
+) -> Outcome<Figures> {
     let listener = system::listen()?;
     let mut settings = settings(case);
-    settings.extend([("DATABASE_URL".into(), database.url(None)), ("BOOKING_URL".into(), format!("http://{}", listener.local_addr()?))]);
+    settings.extend([
+        ("DATABASE_URL".into(), database.url(None)),
+        ("BOOKING_URL".into(), format!("http://{}", listener.local_addr()?)),
+    ]);
     settings.extend(arguments.set.iter().cloned());
     let api = || program(api.to_owned(), settings.clone(), folder);
-    let mut processes = (0..case.processes).map(|_| Process::start(api())).collect::<Outcome<Vec<_>>>()?;
+    let mut processes =
+        (0..case.processes).map(|_| Process::start(api())).collect::<Outcome<Vec<_>>>()?;
     let memory_before = peak_mib(&processes);
 
     let began = Instant::now();
     let system = System::new(case.kind, case.limits.clone(), began);
-    let callers = Callers::new(processes.iter().map(|process| process.port), arguments.respond_async, began);
-    let mut calling: JoinSet<_> = (0..case.callers).map(|number| Arc::clone(&callers).call(number, case.repeats)).collect();
+    let callers =
+        Callers::new(processes.iter().map(|process| process.port), arguments.respond_async, began);
+    let mut calling: JoinSet<_> =
+        (0..case.callers).map(|number| Arc::clone(&callers).call(number, case.repeats)).collect();
     let (mut kill, mut seconds, mut memory_of_killed) = (None, Vec::new(), 0.0);
     let rush = async {
         while let Some(ended) = calling.join_next().await {
             ended??;
-            if case.kills && kill.is_none() && callers.counts().confirmed_at.len() >= case.callers / 6 {
+            if case.kills
+                && kill.is_none()
+                && callers.counts().confirmed_at.len() >= case.callers / 6
+            {
                 memory_of_killed = peak_mib(&processes);
                 kill = Some(kill_and_restart(&mut processes, api(), &callers, &system).await?);
             }
@@ -91,7 +111,9 @@ pub async fn run(case: &Case, arguments: &Arguments, api: &Path, database: &Data
     tokio::select! {
         ended = rush => ended?,
         () = tokio::time::sleep(case.limit) => {}
-        error = system.serve(listener) => return Err(format!("the booking system stopped: {error}").into()),
+        error = system.serve(listener) => return Err(
+            format!("the booking system stopped: {error}").into()
+        ),
         () = watch(case, began, &callers, &system, &mut seconds), if arguments.timeline => {}
     }
     // In this order, every confirmation has its booking.
@@ -99,8 +121,13 @@ pub async fn run(case: &Case, arguments: &Arguments, api: &Path, database: &Data
     let system = system.counts();
     let memory_mib = (memory_before, peak_mib(&processes).max(memory_of_killed));
     drop((calling, processes));
-    let keys = async |state: &str| database.number(&format!("SELECT count(*) AS n FROM idempotency_key WHERE state = '{state}'")).await;
-    let (unknown_keys, keys_in_progress) = (keys("outcome_unknown").await, keys("in_progress").await);
+    let keys = async |state: &str| {
+        database
+            .number(&format!("SELECT count(*) AS n FROM idempotency_key WHERE state = '{state}'"))
+            .await
+    };
+    let (unknown_keys, keys_in_progress) =
+        (keys("outcome_unknown").await, keys("in_progress").await);
     Ok(Figures { took, callers, system, unknown_keys, keys_in_progress, memory_mib, kill, seconds })
 }
 
@@ -112,7 +139,10 @@ fn settings(case: &Case) -> BTreeMap<String, String> {
         ("BOOKING_LOOKUP", (case.kind != Kind::Neither).to_string()),
     ];
     if let Some(quota) = case.limits.quota.filter(|_| case.sets_rate) {
-        settings.push(("BOOKING_RATE", format!("{}/{}", quota.calls, if quota.per.as_secs() == 1 { "s" } else { "m" })));
+        settings.push((
+            "BOOKING_RATE",
+            format!("{}/{}", quota.calls, if quota.per.as_secs() == 1 { "s" } else { "m" }),
+        ));
     }
     settings.extend(case.settings.iter().map(|&(name, value)| (name, value.to_owned())));
     settings.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
@@ -122,26 +152,43 @@ fn peak_mib(processes: &[Process]) -> f64 {
     processes.iter().map(Process::peak_mib).fold(f64::NAN, f64::max)
 }
 
-async fn kill_and_restart(processes: &mut Vec<Process>, api: Program, callers: &Callers, system: &System) -> Outcome<Kill> {
+async fn kill_and_restart(
+    processes: &mut Vec<Process>,
+    api: Program,
+    callers: &Callers,
+    system: &System,
+) -> Outcome<Kill> {
     *callers.ports() = vec![None];
     processes.clear();
-    // The booking system and the callers go on meanwhile, and read what the process had sent before it died.
+    // The booking system and the callers go on meanwhile, and read what the process had sent before
+    // it died.
     let process = tokio::task::spawn_blocking(move || Process::start(api)).await??;
     let seen = callers.counts().clone();
-    let kill = Kill { sends: system.counts().sends, confirmed: seen.confirmed_at.len(), accepted: seen.accepted };
+    let kill = Kill {
+        sends: system.counts().sends,
+        confirmed: seen.confirmed_at.len(),
+        accepted: seen.accepted,
+    };
     *callers.ports() = vec![Some(process.port)];
     processes.push(process);
     Ok(kill)
 }
 
 /// Adds a line every second, and never ends.
-async fn watch(case: &Case, began: Instant, callers: &Callers, system: &System, seconds: &mut Vec<Second>) {
+async fn watch(
+    case: &Case,
+    began: Instant,
+    callers: &Callers,
+    system: &System,
+    seconds: &mut Vec<Second>,
+) {
     let second = Duration::from_secs(1);
     let mut ticks = tokio::time::interval_at(began + second, second);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Skip);
     loop {
         ticks.tick().await;
-        let (at, confirmed, counts) = (began.elapsed(), callers.counts().confirmed_at.len(), system.counts());
+        let (at, confirmed, counts) =
+            (began.elapsed(), callers.counts().confirmed_at.len(), system.counts());
         let served = counts.under_way.min(case.limits.workers.unwrap_or(usize::MAX));
         let ports = callers.ports().clone();
         seconds.push(Second {
@@ -160,10 +207,16 @@ async fn watch(case: &Case, began: Instant, callers: &Callers, system: &System, 
 async fn gate(ports: &[Option<u16>]) -> [Option<f64>; 2] {
     let mut metrics = String::new();
     for port in ports {
-        metrics.extend(exchange(*port, "GET /metrics HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").await.map(|reply| reply.text()));
+        metrics.extend(
+            exchange(*port, "GET /metrics HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
+                .await
+                .map(|reply| reply.text()),
+        );
     }
     ["reservation_api_booking_gate_limit", "reservation_api_booking_gate_waiting"].map(|name| {
         let samples = metrics.lines().filter(|line| line.split([' ', '{']).next() == Some(name));
-        samples.filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok()).reduce(|sum, value| sum + value)
+        samples
+            .filter_map(|line| line.rsplit(' ').next()?.parse::<f64>().ok())
+            .reduce(|sum, value| sum + value)
     })
 }

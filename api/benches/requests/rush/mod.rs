@@ -1,6 +1,7 @@
 //! Measures a rush: all callers come at once, and the booking system has limits.
 //!
-//! Each row is measured by a process of its own. Side by side, the rows would need more connections than one process may open.
+//! Each row is measured by a process of its own. Side by side, the rows would need more connections
+//! than one process may open.
 
 mod callers;
 mod case;
@@ -23,7 +24,8 @@ use crate::arguments::{Arguments, Build};
 use crate::common::database::{Database, Engine};
 use crate::{Outcome, database, unless_stopped};
 
-/// Cases side by side begin this long after each other, so that their first requests do not compete for the processors.
+/// Cases side by side begin this long after each other, so that their first requests do not compete
+/// for the processors.
 const HEAD_START: Duration = Duration::from_secs(2);
 
 struct Row {
@@ -33,7 +35,11 @@ struct Row {
 }
 
 fn rows(arguments: &Arguments) -> Vec<Row> {
-    let chosen = arguments.rush.as_deref().filter(|names| !names.is_empty()).unwrap_or(Name::value_variants());
+    let chosen = arguments
+        .rush
+        .as_deref()
+        .filter(|names| !names.is_empty())
+        .unwrap_or(Name::value_variants());
     let mut rows = Vec::new();
     for &engine in &arguments.database {
         for build in arguments.builds() {
@@ -55,7 +61,10 @@ pub async fn run(arguments: &Arguments) -> Outcome<()> {
     println!("{}", report::HEAD);
     let mut timelines = String::new();
     let together = |a: &Row, b: &Row| {
-        arguments.side_by_side && (a.engine, &a.build.name) == (b.engine, &b.build.name) && a.name.mostly_waits() && b.name.mostly_waits()
+        arguments.side_by_side
+            && (a.engine, &a.build.name) == (b.engine, &b.build.name)
+            && a.name.mostly_waits()
+            && b.name.mostly_waits()
     };
     for group in rows.chunk_by(|(_, a), (_, b)| together(a, b)) {
         let mut children = Vec::new();
@@ -87,16 +96,23 @@ fn output_of(mut child: Child) -> Outcome<String> {
     // Waiting would close it, and the child would stop.
     let _input = child.stdin.take();
     let output = child.wait_with_output()?;
-    if output.status.success() { Ok(String::from_utf8(output.stdout)?) } else { Err("a case of the rush failed".into()) }
+    if output.status.success() {
+        Ok(String::from_utf8(output.stdout)?)
+    } else {
+        Err("a case of the rush failed".into())
+    }
 }
 
-/// Prints the row and its timeline. It stops early if the process that started it ends, which closes its input.
+/// Prints the row and its timeline. It stops early if the process that started it ends, which
+/// closes its input.
 async fn measure_row(arguments: &Arguments, row: &Row) -> Outcome<()> {
     // Each caller has a connection, and many systems allow 1,024 unless a process asks for more.
     let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum })?;
     let (closed, input_closed) = oneshot::channel();
-    std::thread::spawn(move || closed.send(std::io::copy(&mut std::io::stdin(), &mut std::io::sink())));
+    std::thread::spawn(move || {
+        closed.send(std::io::copy(&mut std::io::stdin(), &mut std::io::sink()))
+    });
     let case = if arguments.check { row.name.case().tiny() } else { row.name.case() };
     let case = Case { limit: arguments.stop_after.unwrap_or(case.limit), ..case };
     let label = [row.name.to_string(), row.engine.name().to_owned(), row.build.name.clone()];
@@ -104,11 +120,14 @@ async fn measure_row(arguments: &Arguments, row: &Row) -> Outcome<()> {
     let folder = TempDir::with_prefix("reservation-bench-")?;
     let store = Database::create(row.engine, folder.path()).await;
     let figures = tokio::select! {
-        figures = unless_stopped(measure::run(&case, arguments, &row.build.program, &store, folder.path())) => figures,
+        figures = unless_stopped(
+            measure::run(&case, arguments, &row.build.program, &store, folder.path())
+        ) => figures,
         _ = input_closed => Err("interrupted".into()),
     };
     store.remove().await;
-    let checked = figures.and_then(|figures| figures.check(&case, arguments.check).map(|()| figures));
+    let checked =
+        figures.and_then(|figures| figures.check(&case, arguments.check).map(|()| figures));
     let figures = checked.map_err(|error| format!("{}: {error}", label.join(", ")))?;
     println!("| {} | {} |", label.join(" | "), report::cells(&case, &figures).join(" | "));
     if arguments.timeline {

@@ -5,8 +5,10 @@ use std::time::Duration;
 use super::case::Case;
 use super::measure::{Figures, Kill, Second};
 
-pub const HEAD: &str = "| case | database | server | confirmed | booked | time, s | ÷ least | sends + lookups | calls per booking | 429s \
-    | unknown | in progress | in seconds | 201/s | ÷ full rate | bookings/s | requests of callers | MiB of api, before and peak | at the kill |\n\
+pub const HEAD: &str = "| case | database | server | confirmed | booked | time, s | ÷ least | \
+     sends + lookups | calls per booking | 429s \
+    | unknown | in progress | in seconds | 201/s | ÷ full rate | bookings/s | requests of callers \
+    | MiB of api, before and peak | at the kill |\n\
     |---|---|---|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---:|---|";
 
 /// The cells of a row, from "confirmed" on.
@@ -20,20 +22,32 @@ pub fn cells(case: &Case, figures: &Figures) -> Vec<String> {
         (!window.is_empty()).then(|| count as f64 / (window.end - window.start).as_secs_f64())
     };
     vec![
-        if case.repeats { confirmed.to_string() } else { format!("{confirmed} of {}", case.callers) },
+        if case.repeats {
+            confirmed.to_string()
+        } else {
+            format!("{confirmed} of {}", case.callers)
+        },
         booked.to_string(),
         format!("{:.1}", took.as_secs_f64()),
         number(least.map(|least| took.div_duration_f64(least)), 2),
         format!("{} + {}", system.sends, system.lookups),
         // Calls that are still under way at the end of an endless case would count as wasted.
         number(
-            (booked > 0).then(|| (system.sends + system.lookups - if case.repeats { system.under_way } else { 0 }) as f64 / booked as f64),
+            (booked > 0).then(|| {
+                (system.sends + system.lookups - if case.repeats { system.under_way } else { 0 })
+                    as f64
+                    / booked as f64
+            }),
             2,
         ),
         system.refused_with_429.to_string(),
         figures.unknown_keys.to_string(),
         figures.keys_in_progress.to_string(),
-        if window.is_empty() { "-".to_owned() } else { format!("{}..{}", window.start.as_secs(), window.end.as_secs()) },
+        if window.is_empty() {
+            "-".to_owned()
+        } else {
+            format!("{}..{}", window.start.as_secs(), window.end.as_secs())
+        },
         number(rate(&callers.confirmed_at), 1),
         number(rate(&callers.confirmed_at).map(|rate| rate / case.full_rate()), 2),
         number(rate(&system.booked_at), 1),
@@ -44,15 +58,33 @@ pub fn cells(case: &Case, figures: &Figures) -> Vec<String> {
 }
 
 fn kill(&Kill { sends, confirmed, accepted }: &Kill) -> String {
-    format!("{sends} sends, {} of them without a 201; {accepted} keys had a 202", sends.saturating_sub(confirmed))
+    format!(
+        "{sends} sends, {} of them without a 201; {accepted} keys had a 202",
+        sends.saturating_sub(confirmed)
+    )
 }
 
 pub fn timeline(seconds: &[Second]) -> String {
-    let mut lines = vec!["second confirmed  booked  served  queued lookups    429s   limit waiting".to_owned()];
-    lines.extend(seconds.iter().map(|Second { at, confirmed, booked, being_served, queued, lookups, refused_with_429, gate }| {
-        let (at, [limit, waiting]) = (at.as_secs(), gate.map(|value| number(value, 0)));
-        format!("{at:6} {confirmed:9} {booked:7} {being_served:7} {queued:7} {lookups:7} {refused_with_429:7} {limit:>7} {waiting:>7}")
-    }));
+    let mut lines =
+        vec!["second confirmed  booked  served  queued lookups    429s   limit waiting".to_owned()];
+    lines.extend(seconds.iter().map(
+        |Second {
+             at,
+             confirmed,
+             booked,
+             being_served,
+             queued,
+             lookups,
+             refused_with_429,
+             gate,
+         }| {
+            let (at, [limit, waiting]) = (at.as_secs(), gate.map(|value| number(value, 0)));
+            format!(
+                "{at:6} {confirmed:9} {booked:7} {being_served:7} {queued:7} {lookups:7} \
+             {refused_with_429:7} {limit:>7} {waiting:>7}"
+            )
+        },
+    ));
     lines.join("\n")
 }
 

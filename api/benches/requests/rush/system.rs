@@ -68,7 +68,8 @@ impl Limits {
     }
 }
 
-/// Decides at its arrival when a call ends. So a late timer on a busy machine does not lower the capacity.
+/// Decides at its arrival when a call ends. So a late timer on a busy machine does not lower the
+/// capacity.
 #[derive(Default)]
 struct Schedule {
     /// When each worker that has had a call is free again.
@@ -88,7 +89,9 @@ impl Schedule {
             self.accepted.push_back(now);
         }
         self.free_at.resize(limits.workers.unwrap_or(0), Duration::ZERO);
-        let Some(free_at) = self.free_at.iter_mut().min() else { return Ok(limits.end_of_call(now)) };
+        let Some(free_at) = self.free_at.iter_mut().min() else {
+            return Ok(limits.end_of_call(now));
+        };
         *free_at = limits.end_of_call(now.max(*free_at));
         Ok(*free_at)
     }
@@ -123,7 +126,8 @@ pub struct System {
     state: Mutex<State>,
 }
 
-/// Opens a port whose backlog takes a whole rush: connections must wait in the simulated queue, not be dropped before it.
+/// Opens a port whose backlog takes a whole rush: connections must wait in the simulated queue, not
+/// be dropped before it.
 pub fn listen() -> std::io::Result<TcpListener> {
     let socket = TcpSocket::new_v4()?;
     socket.bind(([127, 0, 0, 1], 0).into())?;
@@ -148,7 +152,8 @@ impl System {
             };
             let system = Arc::clone(self);
             tokio::spawn(async move {
-                // Nothing reads from the connection during a call, so the call goes on if its sender hangs up.
+                // Nothing reads from the connection during a call, so the call goes on if its
+                // sender hangs up.
                 while let Ok(request) = wire.read(Unframed::Empty).await {
                     if wire.write(&system.answer(&request).await).await.is_err() {
                         break;
@@ -159,19 +164,34 @@ impl System {
     }
 
     async fn answer(&self, request: &Message) -> Vec<u8> {
-        let looked_up = request.start_line.strip_prefix("GET /bookings/").and_then(|rest| rest.split(' ').next());
+        let looked_up = request
+            .start_line
+            .strip_prefix("GET /bookings/")
+            .and_then(|rest| rest.split(' ').next());
         match self.arrive(looked_up.is_some()) {
             Ok(end) => tokio::time::sleep_until(self.began + end).await,
-            Err(wait) => return response(429, "application/json", &[("Retry-After", &wait.as_secs_f64().ceil().to_string())], b"{}"),
+            Err(wait) => {
+                return response(
+                    429,
+                    "application/json",
+                    &[("Retry-After", &wait.as_secs_f64().ceil().to_string())],
+                    b"{}",
+                );
+            }
         }
         let mut state = self.state();
         state.counts.under_way -= 1;
         let (status, body) = match looked_up {
-            None => (201, self.book(&mut state, &serde_json::from_slice(&request.body).unwrap_or_default())),
-            Some(reference) => match state.bookings.get(reference).filter(|_| self.kind != Kind::Neither) {
-                Some(id) => (200, booking(*id, reference)),
-                None => (404, json!({})),
-            },
+            None => (
+                201,
+                self.book(&mut state, &serde_json::from_slice(&request.body).unwrap_or_default()),
+            ),
+            Some(reference) => {
+                match state.bookings.get(reference).filter(|_| self.kind != Kind::Neither) {
+                    Some(id) => (200, booking(*id, reference)),
+                    None => (404, json!({})),
+                }
+            }
         };
         response(status, "application/json", &[], body.to_string().as_bytes())
     }
@@ -185,7 +205,8 @@ impl System {
     }
 
     fn book(&self, state: &mut State, request: &Value) -> Value {
-        let [reference, guest] = ["reference", "reserved_by"].map(|name| request[name].as_str().unwrap_or_default());
+        let [reference, guest] =
+            ["reference", "reserved_by"].map(|name| request[name].as_str().unwrap_or_default());
         if let Some(id) = state.bookings.get(reference).filter(|_| self.kind == Kind::Both) {
             return booking(*id, reference);
         }

@@ -8,13 +8,21 @@ pub(super) fn frame(retry: Retry) -> Frame {
         retry: "Can I retry?",
         advice: match retry {
             Retry::SameKey => {
-                "Yes. Wait for the seconds in `Retry-After`, then send the same request again. If it has an `Idempotency-Key`, keep the same key."
+                "Yes. Wait for the seconds in `Retry-After`, then send the same request again. If \
+                 it has an `Idempotency-Key`, keep the same key."
             }
-            Retry::Corrected => "Yes, after you have corrected the request. Its key is not used up: the corrected request may have it.",
-            Retry::NewKey => "Not with this key, because it belongs to another request. A new request needs a new key.",
+            Retry::Corrected => {
+                "Yes, after you have corrected the request. Its key is not used up: the corrected \
+                 request may have it."
+            }
+            Retry::NewKey => {
+                "Not with this key, because it belongs to another request. A new request needs a \
+                 new key."
+            }
             Retry::Never => "No. The request was refused, and sending it again does not help.",
             Retry::Ask => {
-                "Do not create a new key. The booking may exist, and a new key could book it twice. Ask again with this key, or ask the operator."
+                "Do not create a new key. The booking may exist, and a new key could book it \
+                 twice. Ask again with this key, or ask the operator."
             }
         },
         happened: "What happened",
@@ -28,62 +36,94 @@ pub(super) fn frame(retry: Retry) -> Frame {
 pub(super) fn text(code: Code) -> Text {
     match code {
         Code::KeyMissing => Text {
-            happened: "The request has no `Idempotency-Key` header. `POST` and `PATCH` need one, so that a retry cannot book twice. Nothing was done.",
-            to_do: "Create one random key, such as a UUID, for each new request. Store it, and send it with the request and with every retry.",
+            happened: "The request has no `Idempotency-Key` header. `POST` and `PATCH` need one, \
+                 so that a retry cannot book twice. Nothing was done.",
+            to_do: "Create one random key, such as a UUID, for each new request. Store it, and \
+                 send it with the request and with every retry.",
         },
         Code::KeyMalformed => Text {
-            happened: "The request does not have exactly one valid key. The header was sent twice, contains a list, has no closing quote, is empty, is longer than 255 characters, or contains characters that are not visible ASCII. Nothing was done.",
-            to_do: "Send one header line with the key in double quotes: `Idempotency-Key: \"8e03978e-40d5-43e8-bc93-6894a57f9324\"`. Inside the quotes, write `\\\"` for a quote and `\\\\` for a backslash.",
+            happened: "The request does not have exactly one valid key. The header was sent twice, \
+                 contains a list, has no closing quote, is empty, is longer than 255 characters, \
+                 or contains characters that are not visible ASCII. Nothing was done.",
+            to_do: "Send one header line with the key in double quotes: `Idempotency-Key: \
+                 \"8e03978e-40d5-43e8-bc93-6894a57f9324\"`. Inside the quotes, write `\\\"` for a \
+                 quote and `\\\\` for a backslash.",
         },
         Code::RequestInvalid => Text {
-            happened: "The body, a query parameter or a header does not match the API description. `errors` lists everything that is wrong, with a JSON Pointer to the place. Nothing was done.",
-            to_do: "Correct everything in `errors`. JSON is read strictly: unknown and duplicate members are errors, and an integer has no fraction, exponent or quotes.",
+            happened: "The body, a query parameter or a header does not match the API description. \
+                 `errors` lists everything that is wrong, with a JSON Pointer to the place. \
+                 Nothing was done.",
+            to_do: "Correct everything in `errors`. JSON is read strictly: unknown and duplicate \
+                 members are errors, and an integer has no fraction, exponent or quotes.",
         },
         Code::Unauthenticated => Text {
             happened: "The token is missing, unknown or revoked. Nothing was done.",
             to_do: "Send `Authorization: Bearer TOKEN` with a valid token.",
         },
         Code::Forbidden => Text {
-            happened: "The server runs without tokens, so it accepts only requests from its own machine, and this request may come from elsewhere. Or the address is for operators, and the token is not an operator's. Nothing was done.",
-            to_do: "Call the server directly as `localhost` or `127.0.0.1`. To call it from elsewhere, create a token with `reservation-ctl token create` (in the repository: `cargo run --bin api token create`), start the server again, and send the token. An operator's token needs `--role operator`.",
+            happened: "The server runs without tokens, so it accepts only requests from its own \
+                 machine, and this request may come from elsewhere. Or the address is for \
+                 operators, and the token is not an operator's. Nothing was done.",
+            to_do: "Call the server directly as `localhost` or `127.0.0.1`. To call it from \
+                 elsewhere, create a token with `reservation-ctl token create` (in the repository: \
+                 `cargo run --bin api token create`), start the server again, and send the token. \
+                 An operator's token needs `--role operator`.",
         },
         Code::NotFound => Text {
-            happened: "This address does not exist, or it belongs to another account. A reservation also disappears if nothing was booked and its key became free again.",
-            to_do: "Check the address. If you were retrying a request, send that request again with its key.",
+            happened: "This address does not exist, or it belongs to another account. A \
+                 reservation also disappears if nothing was booked and its key became free again.",
+            to_do: "Check the address. If you were retrying a request, send that request again \
+                 with its key.",
         },
         Code::AnswerErased => Text {
-            happened: "The request was carried out earlier, but its stored response held personal data that the operator has erased since.",
+            happened: "The request was carried out earlier, but its stored response held personal \
+                 data that the operator has erased since.",
             to_do: "Do not send it again. The reservation itself can still be read by its id.",
         },
         Code::MethodNotAllowed => Text {
             happened: "The address exists, but it does not support this method.",
             to_do: "Use one of the methods in the `Allow` header.",
         },
-        Code::RequestTimeout => {
-            Text { happened: "The request did not arrive completely in time. Nothing was done.", to_do: "Send it again." }
-        }
+        Code::RequestTimeout => Text {
+            happened: "The request did not arrive completely in time. Nothing was done.",
+            to_do: "Send it again.",
+        },
         Code::TooManyRequests => Text {
-            happened: "The account creates new keys faster than it may, or the service is handling as many requests as it can. Nothing was done, and the key is unchanged. Replays of stored responses do not count.",
+            happened: "The account creates new keys faster than it may, or the service is handling \
+                 as many requests as it can. Nothing was done, and the key is unchanged. Replays \
+                 of stored responses do not count.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
         Code::KeyInProgress => Text {
-            happened: "The first request with this key is still in progress, or waits for its turn. Once it has begun, it continues even if its caller has disconnected.",
-            to_do: "Wait for the seconds in `Retry-After`, then send the request again to get the response. With `Prefer: wait=10` the service waits up to 10 seconds for it.",
+            happened: "The first request with this key is still in progress, or waits for its \
+                 turn. Once it has begun, it continues even if its caller has disconnected.",
+            to_do: "Wait for the seconds in `Retry-After`, then send the request again to get the \
+                 response. With `Prefer: wait=10` the service waits up to 10 seconds for it.",
         },
         Code::ReservationBusy => Text {
-            happened: "The reservation is still being created, or another change to it is not finished. Your request was not started.",
-            to_do: "Wait for the seconds in `Retry-After`, read the reservation again, then send your request again.",
+            happened: "The reservation is still being created, or another change to it is not \
+                 finished. Your request was not started.",
+            to_do: "Wait for the seconds in `Retry-After`, read the reservation again, then send \
+                 your request again.",
         },
         Code::OutcomeUnknown => Text {
-            happened: "The request was sent to the booking system, but it is not known yet whether it was booked.",
-            to_do: "Keep this key. A new key could book twice. If the response has `Retry-After`, the service will check again, so send the same request again later. If it has none, an operator must settle the key.",
+            happened: "The request was sent to the booking system, but it is not known yet whether \
+                 it was booked.",
+            to_do: "Keep this key. A new key could book twice. If the response has `Retry-After`, \
+                 the service will check again, so send the same request again later. If it has \
+                 none, an operator must settle the key.",
         },
         Code::VersionStale => Text {
-            happened: "The reservation has changed since you read it: `If-Match` does not name its current `ETag`. Nothing was changed.",
-            to_do: "Read the reservation again and decide whether you still want the change. Then send it with the new `ETag`. If your tag begins with `W/`, a proxy has weakened it: send it without `W/`.",
+            happened: "The reservation has changed since you read it: `If-Match` does not name its \
+                 current `ETag`. Nothing was changed.",
+            to_do: "Read the reservation again and decide whether you still want the change. Then \
+                 send it with the new `ETag`. If your tag begins with `W/`, a proxy has weakened \
+                 it: send it without `W/`.",
         },
         Code::IfMatchMissing => Text {
-            happened: "The request has no `If-Match` header. A change must name the version that it changes, so that it cannot overwrite a change by somebody else. Nothing was changed.",
+            happened: "The request has no `If-Match` header. A change must name the version that \
+                 it changes, so that it cannot overwrite a change by somebody else. Nothing was \
+                 changed.",
             to_do: "Read the reservation and send its `ETag` in `If-Match`.",
         },
         Code::BodyTooLarge => Text {
@@ -95,39 +135,58 @@ pub(super) fn text(code: Code) -> Text {
             to_do: "Send `Content-Type: application/json` and no `Content-Encoding`.",
         },
         Code::KeyReused => Text {
-            happened: "This key was used before, with different content or for another reservation. `mismatch` lists the members that differ; it is empty if only the reservation differs. Nothing was done.",
+            happened: "This key was used before, with different content or for another \
+                 reservation. `mismatch` lists the members that differ; it is empty if only the \
+                 reservation differs. Nothing was done.",
             to_do: "For a retry, send exactly the first request. For a new request, create a new key.",
         },
         Code::ReferenceReused => Text {
-            happened: "This `client_reference` already has a reservation, or a request under way, with different content. `mismatch` lists the members that differ, and `reservation` shows the reservation if it is booked or cancelled. Nothing was done.",
-            to_do: "Do not send the order under another reference, because that would book twice. Change or cancel the reservation that exists. Only a really new order needs a new reference.",
+            happened: "This `client_reference` already has a reservation, or a request under way, \
+                 with different content. `mismatch` lists the members that differ, and \
+                 `reservation` shows the reservation if it is booked or cancelled. Nothing was \
+                 done.",
+            to_do: "Do not send the order under another reference, because that would book twice. \
+                 Change or cancel the reservation that exists. Only a really new order needs a new \
+                 reference.",
         },
         Code::BookingRejected => Text {
-            happened: "The booking system refused the request, for example because the item is sold out, or the reservation can no longer be changed. `reason` and `reason_text` say why, if the booking system does. If it refuses a `POST` or `PATCH`, the refusal is stored with the key.",
+            happened: "The booking system refused the request, for example because the item is \
+                 sold out, or the reservation can no longer be changed. `reason` and `reason_text` \
+                 say why, if the booking system does. If it refuses a `POST` or `PATCH`, the \
+                 refusal is stored with the key.",
             to_do: "Do not retry. If you decide to send another request, give it another key.",
         },
         Code::Internal => Text {
             happened: "The service failed. The key records whether anything was booked.",
-            to_do: "Send the request again with the same key. If this happens repeatedly, tell the operator.",
+            to_do: "Send the request again with the same key. If this happens repeatedly, tell the \
+                 operator.",
         },
         Code::BookingSystemMisconfigured => Text {
-            happened: "The booking system does not accept calls from this service (401, 403, 404 or 405). Nothing was booked, and you can retry with the same key.",
-            to_do: "The operator must correct the settings. After that, send the request again with the same key.",
+            happened: "The booking system does not accept calls from this service (401, 403, 404 \
+                 or 405). Nothing was booked, and you can retry with the same key.",
+            to_do: "The operator must correct the settings. After that, send the request again \
+                 with the same key.",
         },
         Code::BookingSystemUnavailable => Text {
-            happened: "The service could not connect to the booking system. Nothing was booked, and you can retry with the same key.",
+            happened: "The service could not connect to the booking system. Nothing was booked, \
+                 and you can retry with the same key.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
         Code::BookingSystemBusy => Text {
-            happened: "The booking system accepts no more requests at the moment. Nothing was booked, and you can retry with the same key.",
+            happened: "The booking system accepts no more requests at the moment. Nothing was \
+                 booked, and you can retry with the same key.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
         Code::OutcomePending => Text {
-            happened: "The request was sent to the booking system, but its outcome was not known in time. It may have been booked. The service continues to check.",
-            to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key. You get the response as soon as the outcome is known. Do not create a new key.",
+            happened: "The request was sent to the booking system, but its outcome was not known \
+                 in time. It may have been booked. The service continues to check.",
+            to_do: "Wait for the seconds in `Retry-After`, then send the request again with the \
+                 same key. You get the response as soon as the outcome is known. Do not create a \
+                 new key.",
         },
         Code::StorageUnavailable => Text {
-            happened: "The service cannot reach its database. Until it can, it sends nothing to the booking system.",
+            happened: "The service cannot reach its database. Until it can, it sends nothing to \
+                 the booking system.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
     }

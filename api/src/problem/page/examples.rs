@@ -13,26 +13,46 @@ pub(super) fn curl(code: Code, server: &str) -> String {
 fn command(code: Code) -> String {
     let room = data("ROOM-101");
     match code {
-        Code::KeyMissing => format!("curl -i {SERVER}/reservations -H 'Content-Type: application/json' \\\n  {room}"),
+        Code::KeyMissing => format!(
+            "curl -i {SERVER}/reservations -H 'Content-Type: application/json' \\\n  {room}"
+        ),
         Code::KeyMalformed => post("\"no closing quote", &room),
         Code::RequestInvalid => post(KEY, r#"-d '{"item_code":"ROOM-101","quantity":1.0}'"#),
-        Code::Unauthenticated => format!("curl -i {SERVER}/reservations -H 'Authorization: Bearer wrong'"),
+        Code::Unauthenticated => {
+            format!("curl -i {SERVER}/reservations -H 'Authorization: Bearer wrong'")
+        }
         Code::Forbidden => format!("curl -i {SERVER}/reservations -H 'Host: example.com'"),
         Code::NotFound => format!("curl -i {SERVER}/reservations/nothing-here"),
         Code::MethodNotAllowed => format!("curl -i -X PUT {SERVER}/reservations"),
         Code::RequestTimeout => format!("(printf '{{'; sleep 15) | {}", post(KEY, "-X POST -T -")),
-        Code::KeyInProgress => format!("for i in 1 2; do {} & done; wait", post("\"two-at-once\"", &data("SLOW-5"))),
-        Code::ReservationBusy => format!("# while another request changes the reservation\ncurl -i -X DELETE {SERVER}/reservations/$ID"),
+        Code::KeyInProgress => {
+            format!("for i in 1 2; do {} & done; wait", post("\"two-at-once\"", &data("SLOW-5")))
+        }
+        Code::ReservationBusy => format!(
+            "# while another request changes the reservation\ncurl -i -X DELETE \
+             {SERVER}/reservations/$ID"
+        ),
         Code::OutcomeUnknown => {
-            format!("curl -i '{SERVER}/idempotency-keys/8e03978e-40d5-43e8-bc93-6894a57f9324?operation=createReservation'")
+            format!(
+                "curl -i \
+                 '{SERVER}/idempotency-keys/8e03978e-40d5-43e8-bc93-6894a57f9324?operation=createReservation'"
+            )
         }
         Code::VersionStale => patch("-H 'If-Match: \"an-old-one\"' "),
         Code::IfMatchMissing => patch(""),
-        Code::BodyTooLarge => format!("head -c 100000 /dev/zero | {}", post(KEY, "--data-binary @-")),
-        Code::MediaTypeUnsupported => post(KEY, "-d '{}'").replace("application/json", "text/plain"),
-        Code::KeyReused => format!("for n in 1 2; do {}; done", post("\"one-key\"", &room.replace(":1,", ":'$n',"))),
+        Code::BodyTooLarge => {
+            format!("head -c 100000 /dev/zero | {}", post(KEY, "--data-binary @-"))
+        }
+        Code::MediaTypeUnsupported => {
+            post(KEY, "-d '{}'").replace("application/json", "text/plain")
+        }
+        Code::KeyReused => format!(
+            "for n in 1 2; do {}; done",
+            post("\"one-key\"", &room.replace(":1,", ":'$n',"))
+        ),
         Code::ReferenceReused => format!(
-            "for n in 1 2; do curl -i {SERVER}/reservations/ensure -H 'Content-Type: application/json' \\\n  {}; done",
+            "for n in 1 2; do curl -i {SERVER}/reservations/ensure -H 'Content-Type: \
+             application/json' \\\n  {}; done",
             room.replace(":1,", r#":'$n',"client_reference":"order-17","#)
         ),
         Code::BookingRejected => post("\"sold-out\"", &data("SOLD-OUT")),
@@ -52,11 +72,15 @@ fn data(item_code: &str) -> String {
 }
 
 fn post(key: &str, arguments: &str) -> String {
-    format!("curl -i {SERVER}/reservations -H 'Content-Type: application/json' \\\n  -H 'Idempotency-Key: {key}' {arguments}")
+    format!(
+        "curl -i {SERVER}/reservations -H 'Content-Type: application/json' \\\n  -H \
+         'Idempotency-Key: {key}' {arguments}"
+    )
 }
 
 fn patch(if_match: &str) -> String {
     format!(
-        "curl -i -X PATCH {SERVER}/reservations/$ID -H 'Content-Type: application/json' \\\n  -H 'Idempotency-Key: \"a-change\"' {if_match}-d '{{\"quantity\":2}}'"
+        "curl -i -X PATCH {SERVER}/reservations/$ID -H 'Content-Type: application/json' \\\n  -H \
+         'Idempotency-Key: \"a-change\"' {if_match}-d '{{\"quantity\":2}}'"
     )
 }

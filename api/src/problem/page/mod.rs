@@ -1,4 +1,5 @@
-//! The page at a problem's `type`. It says what happened and what to do, and has a command that shows the problem.
+//! The page at a problem's `type`. It says what happened and what to do, and has a command that
+//! shows the problem.
 
 mod english;
 mod examples;
@@ -24,12 +25,17 @@ struct Frame {
     other_language: &'static str,
 }
 
-/// Returns a self-contained HTML page without scripts. Its relative links work under any sub-path. `server` is the address in its command.
+/// Returns a self-contained HTML page without scripts. Its relative links work under any sub-path.
+/// `server` is the address in its command.
 #[must_use]
 pub fn page(code: Code, language: Language, server: &str) -> String {
     let (text, frame, other) = match language {
-        Language::English => (english::text(code), english::frame(code.retry()), Language::Japanese),
-        Language::Japanese => (japanese::text(code), japanese::frame(code.retry()), Language::English),
+        Language::English => {
+            (english::text(code), english::frame(code.retry()), Language::Japanese)
+        }
+        Language::Japanese => {
+            (japanese::text(code), japanese::frame(code.retry()), Language::English)
+        }
     };
     let status = code.status();
     format!(
@@ -89,7 +95,11 @@ nav {{ margin-top: 2rem; }}
 
 /// Escapes the text and shows words between backticks as code.
 fn marked(text: &str) -> String {
-    escape(text).split('`').enumerate().map(|(i, part)| if i % 2 == 1 { format!("<code>{part}</code>") } else { part.to_owned() }).collect()
+    escape(text)
+        .split('`')
+        .enumerate()
+        .map(|(i, part)| if i % 2 == 1 { format!("<code>{part}</code>") } else { part.to_owned() })
+        .collect()
 }
 
 pub(crate) fn escape(text: &str) -> String {
@@ -104,15 +114,36 @@ mod tests {
     #[test]
     fn every_code_has_a_complete_page_in_both_languages() {
         for &code in Code::VARIANTS {
-            for (language, text) in [(Language::English, english::text(code)), (Language::Japanese, japanese::text(code))] {
+            for (language, text) in [
+                (Language::English, english::text(code)),
+                (Language::Japanese, japanese::text(code)),
+            ] {
                 let html = page(code, language, "https://shop.example/booking");
-                assert!(html.starts_with("<!doctype html>") && html.contains(&format!("<html lang=\"{}\">", language.tag())));
-                assert!(html.contains(code.title(language)) && html.contains(code.as_str()) && html.contains(code.status().as_str()));
-                assert!(html.contains("https://shop.example/booking/") && !html.contains("://127.0.0.1"), "{code:?}");
-                assert!(html.contains("curl ") && !html.contains("<script") && !html.contains("src="), "{code:?}");
+                assert!(
+                    html.starts_with("<!doctype html>")
+                        && html.contains(&format!("<html lang=\"{}\">", language.tag()))
+                );
+                assert!(
+                    html.contains(code.title(language))
+                        && html.contains(code.as_str())
+                        && html.contains(code.status().as_str())
+                );
+                assert!(
+                    html.contains("https://shop.example/booking/")
+                        && !html.contains("://127.0.0.1"),
+                    "{code:?}"
+                );
+                assert!(
+                    html.contains("curl ") && !html.contains("<script") && !html.contains("src="),
+                    "{code:?}"
+                );
                 for words in [text.happened, text.to_do] {
                     assert!(words.matches('`').count() % 2 == 0, "{code:?}: {words}");
-                    assert_eq!(words.is_ascii(), language == Language::English, "{code:?}: {words}");
+                    assert_eq!(
+                        words.is_ascii(),
+                        language == Language::English,
+                        "{code:?}: {words}"
+                    );
                 }
             }
         }

@@ -1,4 +1,5 @@
-//! How the API description shows the request bodies. A test compares its limits with those in `validate`.
+//! How the API description shows the request bodies. A test compares its limits with those in
+//! `validate`.
 
 use std::collections::BTreeMap;
 
@@ -87,6 +88,11 @@ pub struct ChangeReservationBody {
 
 impl Example for ChangeReservationBody {
     fn example() -> Self {
-        Self { quantity: Some(2), starts_at: None, ends_at: None, note: Some("two of us".to_owned()) }
+        Self {
+            quantity: Some(2),
+            starts_at: None,
+            ends_at: None,
+            note: Some("two of us".to_owned()),
+        }
     }
 }

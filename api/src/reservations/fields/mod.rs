@@ -1,5 +1,5 @@
-//! The fields of a reservation in a request: `validate` checks them by hand, and `document` describes them. `ARCHITECTURE.md` lists where else a new
-//! field belongs.
+//! The fields of a reservation in a request: `validate` checks them by hand, and `document`
+//! describes them. `ARCHITECTURE.md` lists where else a new field belongs.
 
 mod change;
 mod creation;
@@ -50,27 +50,49 @@ mod tests {
     use super::*;
     use crate::body::StrictJson;
 
-    /// The compiler leads a new member as far as the response. These places are not Rust, or need not name it to compile.
+    /// The compiler leads a new member as far as the response. These places are not Rust, or need
+    /// not name it to compile.
     #[test]
     fn every_member_of_a_reservation_is_accepted_described_and_labelled() {
         let schemas = &crate::openapi::document::document()["components"]["schemas"];
-        let sandbox: Value = serde_json::from_str(include_str!("../../sandbox/openapi.json")).unwrap();
-        let contract = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/contract.md")).unwrap();
+        let sandbox: Value =
+            serde_json::from_str(include_str!("../../sandbox/openapi.json")).unwrap();
+        let contract =
+            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/contract.md"))
+                .unwrap();
         let in_table = |name| {
-            contract.lines().filter_map(|row| row.strip_prefix('|')?.split('|').next()).any(|cell| cell.contains(&format!("`{name}`")))
+            contract
+                .lines()
+                .filter_map(|row| row.strip_prefix('|')?.split('|').next())
+                .any(|cell| cell.contains(&format!("`{name}`")))
         };
         let mut lacking = Vec::new();
         let members = schemas["Reservation"]["properties"].as_object().unwrap().keys();
-        for name in members.filter(|name| !["id", "status", "booking_id", "created_at", "updated_at"].contains(&name.as_str())) {
-            let is_sent =
-                |schema: &str| name == "client_reference" || sandbox["components"]["schemas"][schema]["properties"][name].is_object();
+        for name in members.filter(|name| {
+            !["id", "status", "booking_id", "created_at", "updated_at"].contains(&name.as_str())
+        }) {
+            let is_sent = |schema: &str| {
+                name == "client_reference"
+                    || sandbox["components"]["schemas"][schema]["properties"][name].is_object()
+            };
             let places = [
-                ("api/src/reservations/fields/document.rs", schemas["CreateReservation"]["properties"][name].is_object()),
-                ("api/src/console/texts.js", include_str!("../../console/texts.js").contains(&format!(" {name}: ["))),
+                (
+                    "api/src/reservations/fields/document.rs",
+                    schemas["CreateReservation"]["properties"][name].is_object(),
+                ),
+                (
+                    "api/src/console/texts.js",
+                    include_str!("../../console/texts.js").contains(&format!(" {name}: [")),
+                ),
                 ("api/src/sandbox/openapi.json", is_sent("NewBooking") && is_sent("Booking")),
                 ("docs/contract.md", in_table(name)),
             ];
-            lacking.extend(places.iter().filter(|(_, has_it)| !has_it).map(|(file, _)| format!("{file} lacks `{name}`")));
+            lacking.extend(
+                places
+                    .iter()
+                    .filter(|(_, has_it)| !has_it)
+                    .map(|(file, _)| format!("{file} lacks `{name}`")),
+            );
         }
         assert_eq!(lacking, [""; 0]);
     }
@@ -86,7 +108,10 @@ mod tests {
         assert_eq!(create["properties"]["item_code"]["maxLength"], validate::ITEM_CODE_MAX);
         assert_eq!(create["properties"]["reserved_by"]["maxLength"], validate::RESERVED_BY_MAX);
         assert_eq!(create["properties"]["metadata"]["maxProperties"], validate::METADATA_PAIRS_MAX);
-        assert_eq!(create["properties"]["metadata"]["additionalProperties"]["maxLength"], validate::METADATA_VALUE_MAX);
+        assert_eq!(
+            create["properties"]["metadata"]["additionalProperties"]["maxLength"],
+            validate::METADATA_VALUE_MAX
+        );
         let contact = serde_json::to_value(&registry.schemas["CreateContact"]).unwrap();
         assert_eq!(contact["properties"]["email"]["maxLength"], validate::EMAIL_MAX);
         assert_eq!(contact["properties"]["phone"]["maxLength"], validate::PHONE_MAX);

@@ -22,6 +22,9 @@ impl StrictBody for Order {
             errors.extend((value.is_object() && value["client_reference"].is_null()).then(missing));
             errors
         })?;
-        Ok(Self { reference: creation.details.client_reference.clone().ok_or_else(|| vec![missing()])?, creation })
+        Ok(Self {
+            reference: creation.details.client_reference.clone().ok_or_else(|| vec![missing()])?,
+            creation,
+        })
     }
 }

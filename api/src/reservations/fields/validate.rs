@@ -1,4 +1,5 @@
-//! Reads and validates the fields of a create or change body. The limits are in section 3 of the contract.
+//! Reads and validates the fields of a create or change body. The limits are in section 3 of the
+//! contract.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;
@@ -32,10 +33,16 @@ static CONTACT: LazyLock<Vec<&str>> = LazyLock::new(members_of::<NewContactBody>
 static CHANGE: LazyLock<Vec<&str>> = LazyLock::new(members_of::<ChangeReservationBody>);
 
 fn members_of<Schema: Type>() -> Vec<&'static str> {
-    Registry::new().create_fake_schema::<Schema>().properties.into_iter().map(|(name, _)| name).collect()
+    Registry::new()
+        .create_fake_schema::<Schema>()
+        .properties
+        .into_iter()
+        .map(|(name, _)| name)
+        .collect()
 }
 
-/// Validates the body of `POST /reservations`. An optional member may be absent or null; both mean the same.
+/// Validates the body of `POST /reservations`. An optional member may be absent or null; both mean
+/// the same.
 ///
 /// # Errors
 /// Every error in the body; the list is never empty.
@@ -47,14 +54,29 @@ pub fn creation(value: &Value) -> Result<Creation, Vec<FieldError>> {
     let starts_at = members.nullable("starts_at", instant).flatten();
     let ends_at = members.nullable("ends_at", instant).flatten();
     let note = members.nullable("note", |v| text(v, 0, NOTE_MAX)).flatten();
-    let reference = members.nullable("client_reference", |v| client_reference(v.as_str().unwrap_or_default())).flatten();
-    let extras = Extras { contact: members.object("contact", contact), metadata: members.object("metadata", metadata) };
+    let reference = members
+        .nullable("client_reference", |v| client_reference(v.as_str().unwrap_or_default()))
+        .flatten();
+    let extras = Extras {
+        contact: members.object("contact", contact),
+        metadata: members.object("metadata", metadata),
+    };
     members.check_period(starts_at, ends_at);
     match (item_code, quantity, reserved_by) {
-        (Some(item_code), Some(quantity), Some(reserved_by)) if members.errors.is_empty() => Ok(Creation {
-            details: Details { item_code, quantity, reserved_by, starts_at, ends_at, note, client_reference: reference },
-            extras,
-        }),
+        (Some(item_code), Some(quantity), Some(reserved_by)) if members.errors.is_empty() => {
+            Ok(Creation {
+                details: Details {
+                    item_code,
+                    quantity,
+                    reserved_by,
+                    starts_at,
+                    ends_at,
+                    note,
+                    client_reference: reference,
+                },
+                extras,
+            })
+        }
         _ => Err(members.errors),
     }
 }
@@ -65,24 +87,39 @@ pub fn creation(value: &Value) -> Result<Creation, Vec<FieldError>> {
 /// Every error in the body; the list is never empty.
 pub fn create(value: &Value) -> Result<Details, Vec<FieldError>> {
     let Creation { details, extras } = creation(value)?;
-    if extras.is_empty() { Ok(details) } else { Err(vec![FieldError::new("", "this request has no contact or metadata")]) }
+    if extras.is_empty() {
+        Ok(details)
+    } else {
+        Err(vec![FieldError::new("", "this request has no contact or metadata")])
+    }
 }
 
 /// Generated clients send an empty object for a contact that was not set, so that means none.
 fn contact(value: &Value) -> Result<Option<Contact>, Vec<FieldError>> {
     let mut members = Members::of(value, &CONTACT)?;
     let email = members.nullable("email", email).flatten();
-    let contact = Contact { email, phone: members.nullable("phone", |v| line(v, PHONE_MAX)).flatten() };
-    if members.errors.is_empty() { Ok(Some(contact).filter(|contact| *contact != Contact::default())) } else { Err(members.errors) }
+    let contact =
+        Contact { email, phone: members.nullable("phone", |v| line(v, PHONE_MAX)).flatten() };
+    if members.errors.is_empty() {
+        Ok(Some(contact).filter(|contact| *contact != Contact::default()))
+    } else {
+        Err(members.errors)
+    }
 }
 
 fn metadata(value: &Value) -> Result<BTreeMap<String, String>, Vec<FieldError>> {
     let object = value.as_object().filter(|object| object.len() <= METADATA_PAIRS_MAX);
-    let object = object.ok_or_else(|| vec![FieldError::new("", format!("must be an object of at most {METADATA_PAIRS_MAX} strings"))])?;
+    let object = object.ok_or_else(|| {
+        vec![FieldError::new(
+            "",
+            format!("must be an object of at most {METADATA_PAIRS_MAX} strings"),
+        )]
+    })?;
     let mut members = Members { object, errors: Vec::new() };
     let pairs = object.keys().filter_map(|name| {
         let value = members.present(name, |value| {
-            line(&name.as_str().into(), METADATA_NAME_MAX).map_err(|rule| format!("its name {rule}"))?;
+            line(&name.as_str().into(), METADATA_NAME_MAX)
+                .map_err(|rule| format!("its name {rule}"))?;
             text(value, 0, METADATA_VALUE_MAX)
         });
         Some((name.clone(), value?))
@@ -91,9 +128,11 @@ fn metadata(value: &Value) -> Result<BTreeMap<String, String>, Vec<FieldError>> 
     if members.errors.is_empty() { Ok(pairs) } else { Err(members.errors) }
 }
 
-/// Validates the body of `PATCH /reservations/{id}`. An absent member keeps its value, and null clears it.
+/// Validates the body of `PATCH /reservations/{id}`. An absent member keeps its value, and null
+/// clears it.
 ///
-/// If only one end of the period changes, call [`check_period`] again with the other end from the reservation.
+/// If only one end of the period changes, call [`check_period`] again with the other end from the
+/// reservation.
 ///
 /// # Errors
 /// Every error in the body; the list is never empty. A body that changes nothing is an error too.
@@ -118,7 +157,9 @@ pub fn change(value: &Value) -> Result<Change, Vec<FieldError>> {
 /// An error at `/ends_at`.
 pub fn check_period(starts: Option<Timestamp>, ends: Option<Timestamp>) -> Result<(), FieldError> {
     match (starts, ends) {
-        (Some(starts), Some(ends)) if ends <= starts => Err(FieldError::new("/ends_at", "must be after starts_at")),
+        (Some(starts), Some(ends)) if ends <= starts => {
+            Err(FieldError::new("/ends_at", "must be after starts_at"))
+        }
         _ => Ok(()),
     }
 }
@@ -131,17 +172,23 @@ struct Members<'v> {
 
 impl<'v> Members<'v> {
     fn of(value: &'v Value, known: &[&str]) -> Result<Self, Vec<FieldError>> {
-        let object = value.as_object().ok_or_else(|| vec![FieldError::new("", "must be a JSON object")])?;
+        let object =
+            value.as_object().ok_or_else(|| vec![FieldError::new("", "must be a JSON object")])?;
         let mut members = Self { object, errors: Vec::new() };
         for name in object.keys().filter(|name| !known.contains(&name.as_str())) {
             members.report(&to_member(name), "this request has no such member");
         }
-        // Errors in known members come later and are always reported, however many unknown members there are.
+        // Errors in known members come later and are always reported, however many unknown members
+        // there are.
         members.errors.truncate(MAX_ERRORS);
         Ok(members)
     }
 
-    fn required<T>(&mut self, name: &str, read: impl FnOnce(&Value) -> Result<T, String>) -> Option<T> {
+    fn required<T>(
+        &mut self,
+        name: &str,
+        read: impl FnOnce(&Value) -> Result<T, String>,
+    ) -> Option<T> {
         if !self.object.contains_key(name) {
             self.report(&to_member(name), "is required");
         }
@@ -149,7 +196,11 @@ impl<'v> Members<'v> {
     }
 
     /// Reads a member that may be absent, but not null.
-    fn present<T>(&mut self, name: &str, read: impl FnOnce(&Value) -> Result<T, String>) -> Option<T> {
+    fn present<T>(
+        &mut self,
+        name: &str,
+        read: impl FnOnce(&Value) -> Result<T, String>,
+    ) -> Option<T> {
         match read(self.object.get(name)?) {
             Ok(value) => Some(value),
             Err(detail) => {
@@ -160,7 +211,11 @@ impl<'v> Members<'v> {
     }
 
     /// Reads a member that may be absent (`None`) or null (`Some(None)`).
-    fn nullable<T>(&mut self, name: &str, read: impl FnOnce(&Value) -> Result<T, String>) -> Option<Option<T>> {
+    fn nullable<T>(
+        &mut self,
+        name: &str,
+        read: impl FnOnce(&Value) -> Result<T, String>,
+    ) -> Option<Option<T>> {
         match self.object.get(name)? {
             Value::Null => Some(None),
             _ => self.present(name, read).map(Some),
@@ -168,10 +223,18 @@ impl<'v> Members<'v> {
     }
 
     /// Reads a member that has members of its own. Absent and null mean the default.
-    fn object<T: Default>(&mut self, name: &str, read: impl FnOnce(&Value) -> Result<T, Vec<FieldError>>) -> T {
-        let Some(value) = self.object.get(name).filter(|value| !value.is_null()) else { return T::default() };
+    fn object<T: Default>(
+        &mut self,
+        name: &str,
+        read: impl FnOnce(&Value) -> Result<T, Vec<FieldError>>,
+    ) -> T {
+        let Some(value) = self.object.get(name).filter(|value| !value.is_null()) else {
+            return T::default();
+        };
         read(value).unwrap_or_else(|errors| {
-            errors.iter().for_each(|error| self.report(&format!("{}{}", to_member(name), error.pointer), &error.detail));
+            errors.iter().for_each(|error| {
+                self.report(&format!("{}{}", to_member(name), error.pointer), &error.detail)
+            });
             T::default()
         })
     }
@@ -187,36 +250,54 @@ impl<'v> Members<'v> {
 
 fn text(value: &Value, min: usize, max: usize) -> Result<String, String> {
     let fits = |text: &&str| (min..=max).contains(&text.chars().count());
-    value.as_str().filter(fits).map(str::to_owned).ok_or_else(|| format!("must be a string of {min} to {max} characters"))
+    value
+        .as_str()
+        .filter(fits)
+        .map(str::to_owned)
+        .ok_or_else(|| format!("must be a string of {min} to {max} characters"))
 }
 
 /// A text that may end up in a header or a line of the booking system.
 fn line(value: &Value, max: usize) -> Result<String, String> {
     let line = text(value, 1, max).ok().filter(|text| !text.contains(char::is_control));
-    line.ok_or_else(|| format!("must be a string of 1 to {max} characters, none of them a control character"))
+    line.ok_or_else(|| {
+        format!("must be a string of 1 to {max} characters, none of them a control character")
+    })
 }
 
 /// Catches a value in the wrong member. The booking system decides which addresses it takes.
 fn email(value: &Value) -> Result<String, String> {
-    let has_both_parts = |address: &str| address.rsplit_once('@').is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty());
-    let address = line(value, EMAIL_MAX).ok().filter(|address| has_both_parts(address) && !address.contains(char::is_whitespace));
-    address.ok_or_else(|| format!("must be an e-mail address of at most {EMAIL_MAX} characters, such as hanako@example.com"))
+    let has_both_parts = |address: &str| {
+        address
+            .rsplit_once('@')
+            .is_some_and(|(local, domain)| !local.is_empty() && !domain.is_empty())
+    };
+    let address = line(value, EMAIL_MAX)
+        .ok()
+        .filter(|address| has_both_parts(address) && !address.contains(char::is_whitespace));
+    address.ok_or_else(|| {
+        format!(
+            "must be an e-mail address of at most {EMAIL_MAX} characters, such as \
+             hanako@example.com"
+        )
+    })
 }
 
-/// Accepts integer literals only: for `serde_json`, `1.0`, `1e0` and `-0` are floating-point numbers.
+/// Accepts integer literals only: for `serde_json`, `1.0`, `1e0` and `-0` are floating-point
+/// numbers.
 fn quantity(value: &Value) -> Result<i32, String> {
-    value
-        .as_i64()
-        .and_then(|n| i32::try_from(n).ok())
-        .filter(|n| *n >= 1)
-        .ok_or_else(|| format!("must be an integer from 1 to {}, written without a fraction or an exponent", i32::MAX))
+    value.as_i64().and_then(|n| i32::try_from(n).ok()).filter(|n| *n >= 1).ok_or_else(|| {
+        format!(
+            "must be an integer from 1 to {}, written without a fraction or an exponent",
+            i32::MAX
+        )
+    })
 }
 
 fn instant(value: &Value) -> Result<Timestamp, String> {
-    value
-        .as_str()
-        .and_then(|text| Timestamp::parse(text).ok())
-        .ok_or_else(|| "must be an RFC 3339 date-time with an offset, such as 2030-01-02T10:00:00+09:00".to_owned())
+    value.as_str().and_then(|text| Timestamp::parse(text).ok()).ok_or_else(|| {
+        "must be an RFC 3339 date-time with an offset, such as 2030-01-02T10:00:00+09:00".to_owned()
+    })
 }
 
 #[cfg(test)]
@@ -238,15 +319,18 @@ mod tests {
 
     #[test]
     fn lengths_count_characters_and_null_means_absent() {
-        let body =
-            base(&json!({"item_code": "予".repeat(64), "reserved_by": "約".repeat(128), "note": "😀".repeat(1000), "quantity": 2147483647,
+        let body = base(&json!({"item_code": "予".repeat(64), "reserved_by": "約".repeat(128),
+                "note": "😀".repeat(1000), "quantity": 2147483647,
             "starts_at": null, "ends_at": "2030-01-02T10:00:00+09:00"}));
         let details = create(&body).unwrap();
         assert_eq!((details.quantity, details.starts_at), (i32::MAX, None));
         assert_eq!(details.ends_at.unwrap().to_string(), "2030-01-02T01:00:00Z");
         assert_eq!(create(&base(&json!({"note": ""}))).unwrap().note.as_deref(), Some(""));
         assert_eq!(create(&base(&json!({"note": null}))), create(&base(&json!({}))));
-        assert_eq!(create(&base(&json!({"client_reference": "番".repeat(255)}))).unwrap().client_reference, Some("番".repeat(255)));
+        assert_eq!(
+            create(&base(&json!({"client_reference": "番".repeat(255)}))).unwrap().client_reference,
+            Some("番".repeat(255))
+        );
         assert_eq!(create(&base(&json!({"client_reference": null}))), create(&base(&json!({}))));
     }
 
@@ -268,14 +352,35 @@ mod tests {
             (json!({"extra/": 1}), "/extra~1"),
             (json!({"starts_at": "2030-01-02"}), "/starts_at"),
             (json!({"starts_at": 1}), "/starts_at"),
-            (json!({"starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T19:00:00+09:00"}), "/ends_at"),
+            (
+                json!(
+                    {"starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T19:00:00+09:00"}
+                ),
+                "/ends_at",
+            ),
         ] {
             assert_eq!(pointers(create(&base(&over))), [want], "{over}");
         }
-        for literal in
-            ["1.0", "1e0", "10E-1", "\"1\"", "0", "-1", "-0", "null", "true", "[1]", "2147483648", "18446744073709551617", "1e300"]
-        {
-            let value = parse_strict(format!("{{\"item_code\":\"A\",\"reserved_by\":\"b\",\"quantity\":{literal}}}").as_bytes()).unwrap();
+        for literal in [
+            "1.0",
+            "1e0",
+            "10E-1",
+            "\"1\"",
+            "0",
+            "-1",
+            "-0",
+            "null",
+            "true",
+            "[1]",
+            "2147483648",
+            "18446744073709551617",
+            "1e300",
+        ] {
+            let value = parse_strict(
+                format!("{{\"item_code\":\"A\",\"reserved_by\":\"b\",\"quantity\":{literal}}}")
+                    .as_bytes(),
+            )
+            .unwrap();
             assert_eq!(pointers(create(&value)), ["/quantity"], "{literal}");
         }
         for value in [json!(null), json!([]), json!("x"), json!(1), json!([base(&json!({}))])] {
@@ -285,13 +390,21 @@ mod tests {
 
     #[test]
     fn contact_and_metadata_have_limits() {
-        let pairs = |count: usize| -> Value { (0..count).map(|n| (format!("{n:字>40}"), json!("値".repeat(500)))).collect() };
+        let pairs = |count: usize| -> Value {
+            (0..count).map(|n| (format!("{n:字>40}"), json!("値".repeat(500)))).collect()
+        };
         let email = |length: usize| format!("{}@b", "a".repeat(length - 2));
-        let largest = json!({"contact": {"email": email(254), "phone": "０".repeat(32)}, "metadata": pairs(50)});
+        let largest = json!(
+            {"contact": {"email": email(254), "phone": "０".repeat(32)}, "metadata": pairs(50)}
+        );
         assert_eq!(json!(creation(&base(&largest)).unwrap().extras), largest);
         assert!(create(&base(&largest)).is_err(), "they are never dropped silently");
         for wrong in ["", "a", "@b", "a@", "a b@c", "a@b\r\n", &email(255)] {
-            assert_eq!(pointers(creation(&base(&json!({"contact": {"email": wrong}})))), ["/contact/email"], "{wrong}");
+            assert_eq!(
+                pointers(creation(&base(&json!({"contact": {"email": wrong}})))),
+                ["/contact/email"],
+                "{wrong}"
+            );
         }
         for (over, want) in [
             (json!({"contact": "a@b"}), "/contact"),
@@ -312,11 +425,18 @@ mod tests {
         }
     }
 
-    /// Stored fingerprints cover these bytes, and the triggers of the database expect `client_reference` first.
+    /// Stored fingerprints cover these bytes, and the triggers of the database expect
+    /// `client_reference` first.
     #[test]
     fn the_canonical_form_of_extras_never_changes() {
-        let extras =
-            json!({"client_reference": "o", "note": "n", "contact": {"phone": "1", "email": "a@b"}, "metadata": {"ａ": "1", "😀": "2"}});
+        let extras = json!(
+            {
+                "client_reference": "o",
+                "note": "n",
+                "contact": {"phone": "1", "email": "a@b"},
+                "metadata": {"ａ": "1", "😀": "2"}
+            }
+        );
         let canonical = r#"{"client_reference":"o","contact":{"email":"a@b","phone":"1"},"item_code":"A","metadata":{"😀":"2","ａ":"1"},"note":"n","quantity":1,"reserved_by":"b"}"#;
         assert_eq!(str::from_utf8(&creation(&base(&extras)).unwrap().canonical()), Ok(canonical));
     }
@@ -324,8 +444,14 @@ mod tests {
     #[test]
     fn all_errors_are_reported_at_once() {
         let body = json!({"x": 1, "quantity": 0, "note": [], "starts_at": "?", "item_code": "A"});
-        assert_eq!(pointers(create(&body)), ["/x", "/quantity", "/reserved_by", "/starts_at", "/note"]);
-        assert_eq!(create(&json!({"item_code": "A", "quantity": 1})).unwrap_err(), [FieldError::new("/reserved_by", "is required")]);
+        assert_eq!(
+            pointers(create(&body)),
+            ["/x", "/quantity", "/reserved_by", "/starts_at", "/note"]
+        );
+        assert_eq!(
+            create(&json!({"item_code": "A", "quantity": 1})).unwrap_err(),
+            [FieldError::new("/reserved_by", "is required")]
+        );
         let unknown: Map<String, Value> = (0..100).map(|n| (format!("m{n}"), json!(n))).collect();
         assert_eq!(pointers(create(&Value::Object(unknown))).len(), MAX_ERRORS + 3);
     }
@@ -333,13 +459,22 @@ mod tests {
     #[test]
     fn a_change_distinguishes_null_from_absent() {
         let change_of = |body: Value| change(&body);
-        assert_eq!(change_of(json!({"note": null})).unwrap(), Change { note: Some(None), ..Change::default() });
-        assert_eq!(change_of(json!({"quantity": 2})).unwrap(), Change { quantity: Some(2), ..Change::default() });
+        assert_eq!(
+            change_of(json!({"note": null})).unwrap(),
+            Change { note: Some(None), ..Change::default() }
+        );
+        assert_eq!(
+            change_of(json!({"quantity": 2})).unwrap(),
+            Change { quantity: Some(2), ..Change::default() }
+        );
         for (body, want) in [
             (json!({}), vec![""]),
             (json!({"quantity": null}), vec!["/quantity"]),
             (json!({"item_code": "A", "reserved_by": "b"}), vec!["/item_code", "/reserved_by"]),
-            (json!({"starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T10:00:00Z"}), vec!["/ends_at"]),
+            (
+                json!({"starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T10:00:00Z"}),
+                vec!["/ends_at"],
+            ),
         ] {
             assert_eq!(pointers(change_of(body)), want);
         }

@@ -63,9 +63,16 @@ impl Bookings {
 
     /// Units that are held or booked at this availability.
     pub(super) fn units_at(&self, product: &str, availability: &str, now_ms: i64) -> usize {
-        let here =
-            |booking: &&Booking| booking.product == product && booking.availability.as_ref().is_some_and(|a| a["id"] == availability);
-        self.by_uuid.values().filter(here).filter(|b| b.is_live(now_ms)).map(|b| b.units.len()).sum()
+        let here = |booking: &&Booking| {
+            booking.product == product
+                && booking.availability.as_ref().is_some_and(|a| a["id"] == availability)
+        };
+        self.by_uuid
+            .values()
+            .filter(here)
+            .filter(|b| b.is_live(now_ms))
+            .map(|b| b.units.len())
+            .sum()
     }
 }
 
@@ -93,7 +100,8 @@ impl Booking {
         let since_confirmed = self.confirmed_at_ms.map(|at| now_ms - at);
         match (self.cancelled_at_ms, since_confirmed, Behaviour::of(&self.product)) {
             (Some(_), ..) => "CANCELLED",
-            (None, Some(..10_000), Some(Behaviour::Pending)) | (None, Some(..2_000), Some(Behaviour::Rejected)) => "PENDING",
+            (None, Some(..10_000), Some(Behaviour::Pending))
+            | (None, Some(..2_000), Some(Behaviour::Rejected)) => "PENDING",
             (None, Some(_), Some(Behaviour::Rejected)) => "REJECTED",
             (None, Some(_), _) => "CONFIRMED",
             (None, None, _) if self.expires_at_ms <= now_ms => "EXPIRED",
@@ -109,20 +117,36 @@ impl Booking {
         let status = self.status(now_ms);
         let at = |ms: Option<i64>| ms.map(|ms| Timestamp::from_millis(ms).to_string());
         let unit = |uuid: &String| {
-            json!({"uuid": uuid, "resellerReference": null, "supplierReference": null, "unitId": "person", "status": status,
+            json!({"uuid": uuid, "resellerReference": null, "supplierReference": null,
+                "unitId": "person", "status": status,
                 "utcRedeemedAt": null, "contact": {}, "ticket": null})
         };
         json!({
-            "id": self.id, "uuid": self.uuid, "testMode": true, "resellerReference": self.reseller_reference, "supplierReference": self.id,
-            "status": status, "utcCreatedAt": at(Some(self.created_at_ms)), "utcUpdatedAt": at(Some(self.created_at_ms)),
-            "utcExpiresAt": at((status == "ON_HOLD").then_some(self.expires_at_ms)), "utcRedeemedAt": null,
-            "utcConfirmedAt": at(self.confirmed_at_ms.filter(|_| !matches!(status, "PENDING" | "REJECTED"))),
+            "id": self.id, "uuid": self.uuid, "testMode": true,
+            "resellerReference": self.reseller_reference, "supplierReference": self.id,
+            "status": status, "utcCreatedAt": at(
+                Some(self.created_at_ms)
+            ), "utcUpdatedAt": at(Some(self.created_at_ms)),
+            "utcExpiresAt": at(
+                (status == "ON_HOLD").then_some(self.expires_at_ms)
+            ), "utcRedeemedAt": null,
+            "utcConfirmedAt": at(
+                self.confirmed_at_ms.filter(|_| !matches!(status, "PENDING" | "REJECTED"))
+            ),
             "productId": self.product, "optionId": "DEFAULT", "cancellable": true,
-            "cancellation": self.cancelled_at_ms.map(|ms| json!({"refund": "FULL", "reason": null, "utcCancelledAt": at(Some(ms))})),
-            "freesale": self.availability.is_none(), "availabilityId": self.availability.as_ref().map(|a| a["id"].clone()),
+            "cancellation": self.cancelled_at_ms.map(
+                |ms| json!({"refund": "FULL", "reason": null, "utcCancelledAt": at(Some(ms))})
+            ),
+            "freesale": self.availability.is_none(),
+            "availabilityId": self.availability.as_ref().map(|a| a["id"].clone()),
             "availability": self.availability, "notes": self.notes,
-            "contact": {"fullName": self.full_name, "emailAddress": self.email_address, "phoneNumber": self.phone_number},
-            "deliveryMethods": ["VOUCHER"], "voucher": null, "unitItems": self.units.iter().map(unit).collect::<Vec<_>>(),
+            "contact": {
+                "fullName": self.full_name,
+                "emailAddress": self.email_address,
+                "phoneNumber": self.phone_number
+            },
+            "deliveryMethods": ["VOUCHER"], "voucher": null,
+            "unitItems": self.units.iter().map(unit).collect::<Vec<_>>(),
         })
     }
 }

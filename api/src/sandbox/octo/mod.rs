@@ -1,7 +1,7 @@
 //! The OCTO sandbox: a supplier for trying out `BOOKING_PROTOCOL=octo`.
 //!
-//! Suppliers read the standard differently, so it speaks two dialects. Below `/` it does what the standard says. Below `/variant` it does what
-//! some real servers do:
+//! Suppliers read the standard differently, so it speaks two dialects. Below `/` it does what the
+//! standard says. Below `/variant` it does what some real servers do:
 //!
 //! | | `/` | `/variant` |
 //! |---|---|---|
@@ -25,7 +25,9 @@ use std::time::Duration;
 use chrono::NaiveDate;
 use poem::http::{StatusCode, header};
 use poem::web::{Data, Path, Query};
-use poem::{Body, Endpoint, EndpointExt, IntoResponse, Request, Response, Result, Route, get, handler, post};
+use poem::{
+    Body, Endpoint, EndpointExt, IntoResponse, Request, Response, Result, Route, get, handler, post,
+};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
@@ -50,7 +52,10 @@ enum Dialect {
 
 /// # Errors
 /// The file of bookings cannot be opened or read.
-pub(super) async fn endpoint(storage: Storage, loopback_only: bool) -> io::Result<impl Endpoint<Output = Response> + 'static> {
+pub(super) async fn endpoint(
+    storage: Storage,
+    loopback_only: bool,
+) -> io::Result<impl Endpoint<Output = Response> + 'static> {
     let log: Log = Arc::new(EventLog::new(storage));
     // This read makes an unusable file stop the start instead of the first booking.
     transact(&log, |_, _| ((), None)).await?;
@@ -66,7 +71,10 @@ pub(super) async fn endpoint(storage: Storage, loopback_only: bool) -> io::Resul
             .at("/bookings/:uuid/cancel", post(cancel))
             .data(dialect)
     };
-    let all = Route::new().nest("/variant", routes(Dialect::Variant)).nest("/", routes(Dialect::Standard)).data(log);
+    let all = Route::new()
+        .nest("/variant", routes(Dialect::Variant))
+        .nest("/", routes(Dialect::Standard))
+        .data(log);
     let local = all.before(move |request| async move {
         if loopback_only {
             check_is_local(&request)?;
@@ -82,10 +90,15 @@ async fn transact<T: Send + 'static>(
     decide: impl FnOnce(&Bookings, i64) -> (T, Option<Booking>) + Send + 'static,
 ) -> io::Result<T> {
     let log = Arc::clone(log);
-    tokio::task::spawn_blocking(move || log.transact(|bookings| decide(bookings, now_ms()))).await.map_err(io::Error::other)?
+    tokio::task::spawn_blocking(move || log.transact(|bookings| decide(bookings, now_ms())))
+        .await
+        .map_err(io::Error::other)?
 }
 
-#[expect(clippy::disallowed_methods, reason = "holds expire by the clock of the supplier, also after a restart")]
+#[expect(
+    clippy::disallowed_methods,
+    reason = "holds expire by the clock of the supplier, also after a restart"
+)]
 fn now_ms() -> i64 {
     chrono::Utc::now().timestamp_millis()
 }
@@ -101,7 +114,8 @@ fn error(code: &str, message: &str) -> Answer {
 }
 
 fn unknown(dialect: Dialect) -> Answer {
-    let (status, body) = error("INVALID_BOOKING_UUID", "The uuid was missing, invalid or used already");
+    let (status, body) =
+        error("INVALID_BOOKING_UUID", "The uuid was missing, invalid or used already");
     (if dialect == Dialect::Standard { StatusCode::NOT_FOUND } else { status }, body)
 }
 
@@ -111,16 +125,28 @@ fn answer((status, body): Answer) -> Response {
 
 #[handler]
 fn overview() -> Response {
-    let list: String = products::PRODUCTS.iter().map(|(id, _, note)| format!("{id:<14}{note}\n")).collect();
+    let list: String =
+        products::PRODUCTS.iter().map(|(id, _, note)| format!("{id:<14}{note}\n")).collect();
     Response::builder().content_type("text/plain; charset=utf-8").body(format!(
-        "An OCTO supplier to try with. Below /variant it behaves like some real suppliers that deviate from the standard.\n\n\
+        "An OCTO supplier to try with. Below /variant it behaves like some real suppliers that \
+         deviate from the standard.\n\n\
          GET /products, GET /bookings\n\n{list}"
     ))
 }
 
 #[handler]
 fn supplier() -> Response {
-    answer((StatusCode::OK, json!({"id": "sandbox", "name": "Sandbox", "endpoint": "/", "contact": {"website": null, "email": null}})))
+    answer((
+        StatusCode::OK,
+        json!(
+            {
+                "id": "sandbox",
+                "name": "Sandbox",
+                "endpoint": "/",
+                "contact": {"website": null, "email": null}
+            }
+        ),
+    ))
 }
 
 #[derive(Deserialize)]
@@ -147,14 +173,28 @@ struct Dates {
 }
 
 #[handler]
-async fn check_availability(request: &Request, body: Body, Data(log): Data<&Log>, Data(dialect): Data<&Dialect>) -> Result<Response> {
+async fn check_availability(
+    request: &Request,
+    body: Body,
+    Data(log): Data<&Log>,
+    Data(dialect): Data<&Dialect>,
+) -> Result<Response> {
     let dialect = *dialect;
     let Dates { product_id, local_date_start, local_date_end } = read(request, body).await?;
     if Behaviour::of(&product_id).is_none() {
         return Ok(answer(error("INVALID_PRODUCT_ID", "The productId was missing or invalid")));
     }
     let found = transact(log, move |bookings, now_ms| {
-        (products::availabilities((bookings, now_ms), dialect, &product_id, local_date_start, local_date_end), None)
+        (
+            products::availabilities(
+                (bookings, now_ms),
+                dialect,
+                &product_id,
+                local_date_start,
+                local_date_end,
+            ),
+            None,
+        )
     });
     Ok(answer((StatusCode::OK, found.await.map_err(failed)?.into())))
 }
@@ -193,7 +233,12 @@ struct Contact {
 
 impl Members {
     /// Returns the answer, and the booking if it is to be stored.
-    fn apply_to(self, mut booking: Booking, now: (&Bookings, i64), dialect: Dialect) -> (Answer, Option<Booking>) {
+    fn apply_to(
+        self,
+        mut booking: Booking,
+        now: (&Bookings, i64),
+        dialect: Dialect,
+    ) -> (Answer, Option<Booking>) {
         match self.write_to(&mut booking, now, dialect) {
             Ok(()) => (ok(&booking, now.1), Some(booking)),
             Err(refused) => (refused, None),
@@ -202,7 +247,12 @@ impl Members {
 
     /// # Errors
     /// The answer to a request that cannot be fulfilled.
-    fn write_to(self, booking: &mut Booking, now: (&Bookings, i64), dialect: Dialect) -> Result<(), Answer> {
+    fn write_to(
+        self,
+        booking: &mut Booking,
+        now: (&Bookings, i64),
+        dialect: Dialect,
+    ) -> Result<(), Answer> {
         let before = booking.units.len();
         if let Some(units) = self.unit_items {
             if units.is_empty() {
@@ -210,26 +260,40 @@ impl Members {
             }
             // Units that are named stay, unnamed ones are new, and those left out are removed.
             let known = |uuid: Option<String>| uuid.filter(|uuid| booking.units.contains(uuid));
-            booking.units = units.into_iter().map(|unit| known(unit.uuid).unwrap_or_else(|| uuid::Uuid::new_v4().to_string())).collect();
+            booking.units = units
+                .into_iter()
+                .map(|unit| known(unit.uuid).unwrap_or_else(|| uuid::Uuid::new_v4().to_string()))
+                .collect();
         }
         let moves = self.availability_id.is_some();
         if let Some(id) = self.availability_id {
             let found = products::find(now, dialect, &booking.product, &id);
-            booking.availability =
-                Some(found.ok_or_else(|| error("INVALID_AVAILABILITY_ID", "The availabilityId was missing or invalid"))?);
+            booking.availability = Some(found.ok_or_else(|| {
+                error("INVALID_AVAILABILITY_ID", "The availabilityId was missing or invalid")
+            })?);
         }
         if let Some(availability) = &booking.availability {
             let id = availability["id"].as_str().unwrap_or_default();
-            let left = products::find(now, dialect, &booking.product, id).and_then(|a| a["vacancies"].as_u64()).unwrap_or(0);
-            let more = if moves { booking.units.len() } else { booking.units.len().saturating_sub(before) };
+            let left = products::find(now, dialect, &booking.product, id)
+                .and_then(|a| a["vacancies"].as_u64())
+                .unwrap_or(0);
+            let more = if moves {
+                booking.units.len()
+            } else {
+                booking.units.len().saturating_sub(before)
+            };
             if more as u64 > left {
                 return Err(error("UNPROCESSABLE_ENTITY", "There is no availability left"));
             }
         } else if products::needs_availability(&booking.product) {
-            return Err(error("INVALID_AVAILABILITY_ID", "The availabilityId was missing or invalid"));
+            return Err(error(
+                "INVALID_AVAILABILITY_ID",
+                "The availabilityId was missing or invalid",
+            ));
         }
         booking.reseller_reference = self.reseller_reference.or(booking.reseller_reference.take());
-        let stored = |text: String| if dialect == Dialect::Standard { text } else { text.trim().to_owned() };
+        let stored =
+            |text: String| if dialect == Dialect::Standard { text } else { text.trim().to_owned() };
         if let Some(contact) = self.contact {
             booking.full_name = contact.full_name.map(stored).or(booking.full_name.take());
             booking.email_address = contact.email_address.or(booking.email_address.take());
@@ -245,29 +309,50 @@ impl Members {
 }
 
 #[handler]
-async fn hold(request: &Request, body: Body, Data(log): Data<&Log>, Data(dialect): Data<&Dialect>) -> Result<Response> {
+async fn hold(
+    request: &Request,
+    body: Body,
+    Data(log): Data<&Log>,
+    Data(dialect): Data<&Dialect>,
+) -> Result<Response> {
     let (members, dialect): (Members, _) = (read(request, body).await?, *dialect);
     let product = members.product_id.clone().unwrap_or_default();
     match Behaviour::of(&product) {
-        None => return Ok(answer(error("INVALID_PRODUCT_ID", "The productId was missing or invalid"))),
-        Some(Behaviour::SoldOut) => return Ok(answer(error("UNPROCESSABLE_ENTITY", "There is no availability left"))),
+        None => {
+            return Ok(answer(error("INVALID_PRODUCT_ID", "The productId was missing or invalid")));
+        }
+        Some(Behaviour::SoldOut) => {
+            return Ok(answer(error("UNPROCESSABLE_ENTITY", "There is no availability left")));
+        }
         Some(Behaviour::Busy) => {
-            let busy = response(StatusCode::TOO_MANY_REQUESTS, &json!({"error": "TOO_MANY_REQUESTS", "errorMessage": "Try again later"}));
+            let busy = response(
+                StatusCode::TOO_MANY_REQUESTS,
+                &json!({"error": "TOO_MANY_REQUESTS", "errorMessage": "Try again later"}),
+            );
             return Ok(busy.with_header(header::RETRY_AFTER, "2").into_response());
         }
         Some(_) => {}
     }
     let held = transact(log, move |bookings, now_ms| {
-        let uuid = members.uuid.as_ref().map_or_else(|| uuid::Uuid::new_v4().to_string(), |uuid| uuid.to_ascii_lowercase());
+        let uuid = members
+            .uuid
+            .as_ref()
+            .map_or_else(|| uuid::Uuid::new_v4().to_string(), |uuid| uuid.to_ascii_lowercase());
         if let Some(existing) = bookings.find(&uuid) {
             return match dialect {
                 Dialect::Standard => (ok(existing, now_ms), None),
-                Dialect::Variant => {
-                    ((StatusCode::INTERNAL_SERVER_ERROR, json!({"error": "INTERNAL_SERVER_ERROR", "errorMessage": "duplicate key"})), None)
-                }
+                Dialect::Variant => (
+                    (
+                        StatusCode::INTERNAL_SERVER_ERROR,
+                        json!({"error": "INTERNAL_SERVER_ERROR", "errorMessage": "duplicate key"}),
+                    ),
+                    None,
+                ),
             };
         }
-        let first = !bookings.newest().any(|b| b.reseller_reference.is_some() && b.reseller_reference == members.reseller_reference);
+        let first = !bookings.newest().any(|b| {
+            b.reseller_reference.is_some() && b.reseller_reference == members.reseller_reference
+        });
         let mut booking = Booking::new(uuid, product, now_ms);
         if first && Behaviour::of(&booking.product) == Some(Behaviour::Expired) {
             booking.expires_at_ms = now_ms;
@@ -287,20 +372,26 @@ async fn confirm(
 ) -> Result<Response> {
     let (members, dialect): (Members, _) = (read(request, body).await?, *dialect);
     let found = uuid.clone();
-    let product = transact(log, move |bookings, _| (bookings.find(&found).map(|b| b.product.clone()), None)).await.map_err(failed)?;
+    let product =
+        transact(log, move |bookings, _| (bookings.find(&found).map(|b| b.product.clone()), None))
+            .await
+            .map_err(failed)?;
     let behaviour = product.as_deref().and_then(Behaviour::of).unwrap_or(Behaviour::Proper);
     if behaviour == Behaviour::Slow {
         tokio::time::sleep(SLOW).await;
     }
     let confirmed = transact(log, move |bookings, now_ms| {
-        let Some(mut booking) = bookings.find(&uuid).cloned() else { return (unknown(dialect), None) };
+        let Some(mut booking) = bookings.find(&uuid).cloned() else {
+            return (unknown(dialect), None);
+        };
         match (booking.status(now_ms), dialect) {
             ("ON_HOLD", _) | ("EXPIRED" | "CANCELLED", Dialect::Variant) => {}
             ("EXPIRED", Dialect::Standard) => return (unknown(dialect), None),
             ("CONFIRMED" | "PENDING", _) => return (ok(&booking, now_ms), None),
             _ => return (error("UNPROCESSABLE_ENTITY", "The booking cannot be confirmed"), None),
         }
-        booking.full_name = members.contact.and_then(|contact| contact.full_name).or(booking.full_name);
+        booking.full_name =
+            members.contact.and_then(|contact| contact.full_name).or(booking.full_name);
         (booking.confirmed_at_ms, booking.cancelled_at_ms) = (Some(now_ms), None);
         (ok(&booking, now_ms), Some(booking))
     });
@@ -312,18 +403,33 @@ async fn confirm(
             return cut(request).await;
         }
         Behaviour::Drop => return cut(request).await,
-        Behaviour::Error => return Ok(answer(error("INTERNAL_SERVER_ERROR", "There was an un-recoverable error, please try again"))),
-        Behaviour::Garbage => return Ok(Response::builder().content_type("application/json").body(&b"{\"id\": \xff\xfe <html>"[..])),
+        Behaviour::Error => {
+            return Ok(answer(error(
+                "INTERNAL_SERVER_ERROR",
+                "There was an un-recoverable error, please try again",
+            )));
+        }
+        Behaviour::Garbage => {
+            return Ok(Response::builder()
+                .content_type("application/json")
+                .body(&b"{\"id\": \xff\xfe <html>"[..]));
+        }
         _ => {}
     }
     Ok(answer(confirmed))
 }
 
 #[handler]
-async fn find(Path(uuid): Path<String>, Data(log): Data<&Log>, Data(dialect): Data<&Dialect>) -> Result<Response> {
+async fn find(
+    Path(uuid): Path<String>,
+    Data(log): Data<&Log>,
+    Data(dialect): Data<&Dialect>,
+) -> Result<Response> {
     let dialect = *dialect;
     let found = transact(log, move |bookings, now_ms| match bookings.find(&uuid) {
-        Some(booking) if dialect == Dialect::Standard || booking.status(now_ms) != "EXPIRED" => (ok(booking, now_ms), None),
+        Some(booking) if dialect == Dialect::Standard || booking.status(now_ms) != "EXPIRED" => {
+            (ok(booking, now_ms), None)
+        }
         _ => (unknown(dialect), None),
     });
     Ok(answer(found.await.map_err(failed)?))
@@ -358,19 +464,28 @@ async fn cancel(
 ) -> Result<Response> {
     let _reason: Value = read(request, body).await?;
     if *dialect == Dialect::Variant {
-        return Ok(Response::builder().status(StatusCode::NOT_FOUND).content_type("text/html").body("<h1>Not Found</h1>"));
+        return Ok(Response::builder()
+            .status(StatusCode::NOT_FOUND)
+            .content_type("text/html")
+            .body("<h1>Not Found</h1>"));
     }
     cancel_booking(uuid, log, *dialect).await
 }
 
 #[handler]
-async fn cancel_by_delete(Path(uuid): Path<String>, Data(log): Data<&Log>, Data(dialect): Data<&Dialect>) -> Result<Response> {
+async fn cancel_by_delete(
+    Path(uuid): Path<String>,
+    Data(log): Data<&Log>,
+    Data(dialect): Data<&Dialect>,
+) -> Result<Response> {
     cancel_booking(uuid, log, *dialect).await
 }
 
 async fn cancel_booking(uuid: String, log: &Log, dialect: Dialect) -> Result<Response> {
     let cancelled = transact(log, move |bookings, now_ms| {
-        let Some(mut booking) = bookings.find(&uuid).cloned() else { return (unknown(dialect), None) };
+        let Some(mut booking) = bookings.find(&uuid).cloned() else {
+            return (unknown(dialect), None);
+        };
         if matches!(booking.status(now_ms), "CANCELLED" | "EXPIRED" | "REJECTED") {
             return (error("UNPROCESSABLE_ENTITY", "The booking cannot be cancelled"), None);
         }
@@ -389,8 +504,18 @@ struct Filter {
 #[handler]
 async fn list_bookings(Query(filter): Query<Filter>, Data(log): Data<&Log>) -> Result<Response> {
     let found = transact(log, move |bookings, now_ms| {
-        let wanted = |b: &&Booking| filter.reseller_reference.is_none() || b.reseller_reference == filter.reseller_reference;
-        (bookings.newest().filter(wanted).take(LIST_LIMIT).map(|b| b.to_json(now_ms)).collect::<Vec<_>>(), None)
+        let wanted = |b: &&Booking| {
+            filter.reseller_reference.is_none() || b.reseller_reference == filter.reseller_reference
+        };
+        (
+            bookings
+                .newest()
+                .filter(wanted)
+                .take(LIST_LIMIT)
+                .map(|b| b.to_json(now_ms))
+                .collect::<Vec<_>>(),
+            None,
+        )
     });
     Ok(answer((StatusCode::OK, found.await.map_err(failed)?.into())))
 }

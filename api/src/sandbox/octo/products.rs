@@ -64,7 +64,8 @@ pub(super) fn list(dialect: Dialect, page: Option<&str>) -> (Value, Option<Strin
     let length = if dialect == Dialect::Standard { PRODUCTS.len() } else { PAGE };
     let first = page.and_then(|cursor| cursor.parse().ok()).unwrap_or(0_usize);
     let next = first.saturating_add(length);
-    let products = PRODUCTS.iter().skip(first).take(length).map(|(id, _, note)| product(id, note)).collect();
+    let products =
+        PRODUCTS.iter().skip(first).take(length).map(|(id, _, note)| product(id, note)).collect();
     (products, (next < PRODUCTS.len()).then(|| next.to_string()))
 }
 
@@ -74,17 +75,34 @@ fn product(id: &str, note: &str) -> Value {
     json!({
         "id": id, "internalName": id, "reference": note, "locale": "en-GB",
         "timeZone": schedule.map_or("UTC", |(zone, _)| zone.name()),
-        "allowFreesale": schedule.is_none(), "instantConfirmation": id != "pending", "instantDelivery": true,
-        "availabilityRequired": schedule.is_some(), "availabilityType": if starts { "START_TIME" } else { "OPENING_HOURS" },
+        "allowFreesale": schedule.is_none(), "instantConfirmation": id != "pending",
+        "instantDelivery": true,
+        "availabilityRequired": schedule.is_some(),
+        "availabilityType": if starts { "START_TIME" } else { "OPENING_HOURS" },
         "deliveryFormats": [], "deliveryMethods": ["VOUCHER"], "redemptionMethod": "MANIFEST",
         "options": [{
             "id": "DEFAULT", "default": true, "internalName": "DEFAULT", "reference": null,
-            "availabilityLocalStartTimes": schedule.map_or(vec!["00:00".to_owned()], |(_, hours)| hours.iter().map(|h| format!("{h:02}:00")).collect()),
-            "cancellationCutoff": "0 hours", "cancellationCutoffAmount": 0, "cancellationCutoffUnit": "hour",
-            "requiredContactFields": ["fullName"], "restrictions": {"minUnits": 1, "maxUnits": null},
+            "availabilityLocalStartTimes": schedule.map_or(
+                vec!["00:00".to_owned()],
+                |(_, hours)| hours.iter().map(|h| format!("{h:02}:00")).collect()
+            ),
+            "cancellationCutoff": "0 hours", "cancellationCutoffAmount": 0,
+            "cancellationCutoffUnit": "hour",
+            "requiredContactFields": ["fullName"], "restrictions": {
+                "minUnits": 1,
+                "maxUnits": null
+            },
             "units": [{
                 "id": "person", "internalName": "Person", "reference": null, "type": "TRAVELLER",
-                "restrictions": {"minAge": 0, "maxAge": 100, "idRequired": false, "minQuantity": null, "maxQuantity": null, "paxCount": 1, "accompaniedBy": []},
+                "restrictions": {
+                    "minAge": 0,
+                    "maxAge": 100,
+                    "idRequired": false,
+                    "minQuantity": null,
+                    "maxQuantity": null,
+                    "paxCount": 1,
+                    "accompaniedBy": []
+                },
                 "requiredContactFields": [],
             }],
         }],
@@ -103,8 +121,13 @@ pub(super) fn availabilities(
     let days = first.iter_days().take_while(|day| *day <= last).take(366);
     let opens = hours.is_empty();
     let all_day = opens && dialect == Dialect::Standard;
-    let starts =
-        days.flat_map(|day| if opens { vec![(day, if all_day { 0 } else { 9 })] } else { hours.iter().map(|hour| (day, *hour)).collect() });
+    let starts = days.flat_map(|day| {
+        if opens {
+            vec![(day, if all_day { 0 } else { 9 })]
+        } else {
+            hours.iter().map(|hour| (day, *hour)).collect()
+        }
+    });
     let availability = |(day, hour): (NaiveDate, u32)| {
         let start = local(zone, day, hour)?;
         let end = match (all_day, opens) {
@@ -115,9 +138,13 @@ pub(super) fn availabilities(
         let id = start.to_rfc3339();
         let left = CAPACITY.saturating_sub(bookings.units_at(product, &id, now_ms));
         Some(json!({
-            "id": id, "localDateTimeStart": id, "localDateTimeEnd": end.to_rfc3339(), "utcCutoffAt": start.to_utc(), "allDay": all_day,
-            "available": left > 0, "status": if left > 0 { "AVAILABLE" } else { "SOLD_OUT" }, "vacancies": left, "capacity": CAPACITY,
-            "maxUnits": null, "openingHours": if opens { json!([{"from": "09:00", "to": "17:00"}]) } else { json!([]) },
+            "id": id, "localDateTimeStart": id, "localDateTimeEnd": end.to_rfc3339(),
+            "utcCutoffAt": start.to_utc(), "allDay": all_day,
+            "available": left > 0, "status": if left > 0 { "AVAILABLE" } else { "SOLD_OUT" },
+            "vacancies": left, "capacity": CAPACITY,
+            "maxUnits": null, "openingHours": if opens {
+                json!([{"from": "09:00", "to": "17:00"}])
+            } else { json!([]) },
         }))
     };
     starts.filter_map(availability).collect()
@@ -127,12 +154,24 @@ fn local(zone: Tz, day: NaiveDate, hour: u32) -> Option<DateTime<Tz>> {
     zone.from_local_datetime(&day.and_time(NaiveTime::from_hms_opt(hour, 0, 0)?)).earliest()
 }
 
-/// The availability with this id, if the product has it. An id is the time of its start, which may have another offset and no seconds.
-pub(super) fn find(now: (&Bookings, i64), dialect: Dialect, product: &str, id: &str) -> Option<Value> {
-    let start = |id: &str| DateTime::parse_from_rfc3339(id).or_else(|_| DateTime::parse_from_str(id, "%Y-%m-%dT%H:%M%:z")).ok();
+/// The availability with this id, if the product has it. An id is the time of its start, which may
+/// have another offset and no seconds.
+pub(super) fn find(
+    now: (&Bookings, i64),
+    dialect: Dialect,
+    product: &str,
+    id: &str,
+) -> Option<Value> {
+    let start = |id: &str| {
+        DateTime::parse_from_rfc3339(id)
+            .or_else(|_| DateTime::parse_from_str(id, "%Y-%m-%dT%H:%M%:z"))
+            .ok()
+    };
     let (at, (zone, _)) = (start(id)?, schedule(product)?);
     let day = at.with_timezone(&zone).date_naive();
-    availabilities(now, dialect, product, day, day).into_iter().find(|a| a["id"].as_str().and_then(start) == Some(at))
+    availabilities(now, dialect, product, day, day)
+        .into_iter()
+        .find(|a| a["id"].as_str().and_then(start) == Some(at))
 }
 
 /// Whether a booking of this product needs an availability.

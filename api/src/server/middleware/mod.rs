@@ -1,5 +1,5 @@
-//! Checks and headers around the routes: the name check of an open server, the check for operators, security headers and CORS. `app` puts them in
-//! order.
+//! Checks and headers around the routes: the name check of an open server, the check for operators,
+//! security headers and CORS. `app` puts them in order.
 
 use std::net::{Ipv4Addr, Ipv6Addr};
 use std::panic::resume_unwind;
@@ -19,11 +19,13 @@ use crate::problem::{Code, FieldError, Problem};
 use crate::server::memory::share;
 use crate::state::Service;
 
-/// Refuses a request that may come from another machine, even if the server listens on loopback only:
+/// Refuses a request that may come from another machine, even if the server listens on loopback
+/// only:
 ///
-/// - A web page can choose a host name that resolves to 127.0.0.1, and so reach the port. Its browser then sends that
-///   name in `Host`.
-/// - A proxy on this machine connects from loopback for callers from anywhere. It adds headers that name them.
+/// - A web page can choose a host name that resolves to 127.0.0.1, and so reach the port. Its
+///   browser then sends that name in `Host`.
+/// - A proxy on this machine connects from loopback for callers from anywhere. It adds headers that
+///   name them.
 ///
 /// # Errors
 /// `forbidden`
@@ -31,7 +33,8 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
     if !names_loopback_only(request) {
         return Err(Problem::new(
             Code::Forbidden,
-            "A server without tokens accepts only requests to localhost or a loopback address. Nothing was done.",
+            "A server without tokens accepts only requests to localhost or a loopback address. \
+             Nothing was done.",
         ));
     }
     match proxy_header(request.headers()) {
@@ -39,8 +42,10 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
         Some(header) => Err(Problem::new(
             Code::Forbidden,
             format!(
-                "The header `{header}` shows that a proxy passed this request on. A server without tokens accepts only requests from its own \
-                 machine. Nothing was done. Create a token with {CREATE_TOKEN}, start the server again, and send \
+                "The header `{header}` shows that a proxy passed this request on. A server without \
+                 tokens accepts only requests from its own \
+                 machine. Nothing was done. Create a token with {CREATE_TOKEN}, start the server \
+                 again, and send \
                  `Authorization: Bearer TOKEN`."
             ),
         )),
@@ -48,12 +53,15 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
 }
 
 fn proxy_header(headers: &HeaderMap) -> Option<&HeaderName> {
-    const ADDED_BY_PROXIES: [&str; 5] = ["forwarded", "via", "x-real-ip", "cf-connecting-ip", "true-client-ip"];
-    headers.keys().find(|name| ADDED_BY_PROXIES.contains(&name.as_str()) || name.as_str().starts_with("x-forwarded-"))
+    const ADDED_BY_PROXIES: [&str; 5] =
+        ["forwarded", "via", "x-real-ip", "cf-connecting-ip", "true-client-ip"];
+    headers.keys().find(|name| {
+        ADDED_BY_PROXIES.contains(&name.as_str()) || name.as_str().starts_with("x-forwarded-")
+    })
 }
 
-/// Checks every host name in the request, and requires at least one. HTTP/1.1 has it in `Host` and may repeat it in the
-/// request line; HTTP/2 has it in `:authority`.
+/// Checks every host name in the request, and requires at least one. HTTP/1.1 has it in `Host` and
+/// may repeat it in the request line; HTTP/2 has it in `:authority`.
 fn names_loopback_only(request: &Request) -> bool {
     let target = request.uri().authority().map(|authority| authority.as_str().as_bytes());
     let hosts = request.headers().get_all(header::HOST).iter().map(HeaderValue::as_bytes);
@@ -67,32 +75,46 @@ pub fn is_loopback_name(name: &[u8]) -> bool {
     let host = authority.host();
     // `Authority` also accepts a user name, and a port that is not a number.
     let rest = authority.as_str().strip_prefix(host);
-    let only_a_port = rest.is_some_and(|rest| rest.is_empty() || rest.strip_prefix(':').is_some_and(|port| port.parse::<u16>().is_ok()));
+    let only_a_port = rest.is_some_and(|rest| {
+        rest.is_empty() || rest.strip_prefix(':').is_some_and(|port| port.parse::<u16>().is_ok())
+    });
     let ipv6 = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
     only_a_port
         && (host.eq_ignore_ascii_case("localhost")
             || host.parse::<Ipv4Addr>().is_ok_and(|address| address.is_loopback())
-            || ipv6.is_some_and(|host| host.parse::<Ipv6Addr>().is_ok_and(|address| address.is_loopback())))
+            || ipv6.is_some_and(|host| {
+                host.parse::<Ipv6Addr>().is_ok_and(|address| address.is_loopback())
+            }))
 }
 
-/// Lets only operators pass, before a byte of the body is read. Then it receives the body within the limits that all requests have.
+/// Lets only operators pass, before a byte of the body is read. Then it receives the body within
+/// the limits that all requests have.
 ///
 /// # Errors
-/// `unauthenticated` or `forbidden`, or a problem with the body. A U+0000 is refused here, because PostgreSQL stores none.
-pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(next: Arc<E>, mut request: Request) -> Result<E::Output> {
+/// `unauthenticated` or `forbidden`, or a problem with the body. A U+0000 is refused here, because
+/// PostgreSQL stores none.
+pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(
+    next: Arc<E>,
+    mut request: Request,
+) -> Result<E::Output> {
     let service = Service::of(&request)?;
     if request.uri().path() != "/openapi.json" {
         let operator = OperatorCaller::of(&service.authenticator, &request).await?;
         request.set_data(operator);
         if request.uri().path_and_query().is_some_and(|target| target.as_str().contains("%00")) {
-            return Err(Problem::invalid(vec![FieldError::new("", "the address contains the character U+0000")]).into());
+            return Err(Problem::invalid(vec![FieldError::new(
+                "",
+                "the address contains the character U+0000",
+            )])
+            .into());
         }
         match request.uri().path() {
             "/lists/preview" | "/settle/preview" => receive_file(&mut request).await?,
             _ => receive_strictly(&mut request).await?,
         }
     }
-    // A page that is closed, or a proxy that loses its patience, must not leave half of the keys as they are.
+    // A page that is closed, or a proxy that loses its patience, must not leave half of the keys as
+    // they are.
     let memory = share();
     let handling = async move {
         let _memory = memory;
@@ -106,8 +128,13 @@ pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(next: Arc<E
         .unwrap_or_else(|panicked| resume_unwind(panicked.into_panic()))
 }
 
-/// While the process stops, asks callers on HTTP/1.1 to open another connection. Otherwise a request on a kept one could meet its closing.
-pub async fn close_while_stopping<E: Endpoint>(stopping: CancellationToken, next: Arc<E>, request: Request) -> Result<Response> {
+/// While the process stops, asks callers on HTTP/1.1 to open another connection. Otherwise a
+/// request on a kept one could meet its closing.
+pub async fn close_while_stopping<E: Endpoint>(
+    stopping: CancellationToken,
+    next: Arc<E>,
+    request: Request,
+) -> Result<Response> {
     let is_http1 = request.version() <= Version::HTTP_11;
     let mut response = next.get_response(request).await;
     if is_http1 && stopping.is_cancelled() {
@@ -116,44 +143,58 @@ pub async fn close_while_stopping<E: Endpoint>(stopping: CancellationToken, next
     Ok(response)
 }
 
-/// Sets headers that keep browsers from guessing the media type, framing the page, leaking its address or storing the
-/// response. A response keeps its own `Cache-Control` and `Content-Security-Policy`.
+/// Sets headers that keep browsers from guessing the media type, framing the page, leaking its
+/// address or storing the response. A response keeps its own `Cache-Control` and
+/// `Content-Security-Policy`.
 pub async fn add_security_headers<E: Endpoint>(next: Arc<E>, request: Request) -> Result<Response> {
     let mut response = next.get_response(request).await;
     let headers = response.headers_mut();
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     headers.insert(header::REFERRER_POLICY, HeaderValue::from_static("no-referrer"));
     headers.insert(header::X_FRAME_OPTIONS, HeaderValue::from_static("DENY"));
-    headers.entry(header::CONTENT_SECURITY_POLICY).or_insert(HeaderValue::from_static("frame-ancestors 'none'"));
+    headers
+        .entry(header::CONTENT_SECURITY_POLICY)
+        .or_insert(HeaderValue::from_static("frame-ancestors 'none'"));
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     Ok(response)
 }
 
 const ALLOWED_METHODS: HeaderValue = HeaderValue::from_static("GET, POST, PATCH, DELETE");
-const ALLOWED_HEADERS: HeaderValue =
-    HeaderValue::from_static("Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Prefer, Accept-Language, traceparent");
-const EXPOSED_HEADERS: HeaderValue =
-    HeaderValue::from_static("Date, Idempotent-Replayed, Location, ETag, Retry-After, Preference-Applied, Link, Request-Id");
+const ALLOWED_HEADERS: HeaderValue = HeaderValue::from_static(
+    "Authorization, Content-Type, Idempotency-Key, If-Match, If-None-Match, Prefer, \
+     Accept-Language, traceparent",
+);
+const EXPOSED_HEADERS: HeaderValue = HeaderValue::from_static(
+    "Date, Idempotent-Replayed, Location, ETag, Retry-After, Preference-Applied, Link, Request-Id",
+);
 const PREFLIGHT_MAX_AGE_SECONDS: HeaderValue = HeaderValue::from_static("600");
 
-/// Lets pages of the listed `origins` call the API. Other pages get a response without CORS headers, which their
-/// browser hides from them. poem's own `Cors` refuses their requests with 403, sends no `Vary`, and treats an empty
-/// list as "any origin".
-pub async fn add_cors_headers<E: Endpoint>(origins: Arc<Vec<String>>, next: Arc<E>, request: Request) -> Result<Response> {
+/// Lets pages of the listed `origins` call the API. Other pages get a response without CORS
+/// headers, which their browser hides from them. poem's own `Cors` refuses their requests with 403,
+/// sends no `Vary`, and treats an empty list as "any origin".
+pub async fn add_cors_headers<E: Endpoint>(
+    origins: Arc<Vec<String>>,
+    next: Arc<E>,
+    request: Request,
+) -> Result<Response> {
     if origins.is_empty() {
         return Ok(next.get_response(request).await);
     }
     let origin = request.headers().get(header::ORIGIN);
-    let allowed = origin.filter(|origin| origins.iter().any(|allowed| allowed.as_bytes() == origin.as_bytes())).cloned();
-    let preflight = request.method() == Method::OPTIONS && request.headers().contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
+    let allowed = origin
+        .filter(|origin| origins.iter().any(|allowed| allowed.as_bytes() == origin.as_bytes()))
+        .cloned();
+    let preflight = request.method() == Method::OPTIONS
+        && request.headers().contains_key(header::ACCESS_CONTROL_REQUEST_METHOD);
     let mut response = next.get_response(request).await;
-    // A preflight succeeds even for an unknown path, so that the page can read the problem. It fails if
-    // `check_is_local` refused the host.
+    // A preflight succeeds even for an unknown path, so that the page can read the problem. It
+    // fails if `check_is_local` refused the host.
     if allowed.is_some() && preflight && response.status() != StatusCode::FORBIDDEN {
         response = StatusCode::NO_CONTENT.into_response();
     }
     let headers = response.headers_mut();
-    // Every response needs `Vary`. Otherwise a cache could give one without CORS headers to an allowed origin.
+    // Every response needs `Vary`. Otherwise a cache could give one without CORS headers to an
+    // allowed origin.
     add_origin_to_vary(headers);
     if let Some(origin) = allowed {
         headers.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin);
@@ -170,7 +211,12 @@ pub async fn add_cors_headers<E: Endpoint>(origins: Arc<Vec<String>>, next: Arc<
 
 /// Writes one line, because some caches read only the first.
 fn add_origin_to_vary(headers: &mut HeaderMap) {
-    let names: Vec<&[u8]> = headers.get_all(header::VARY).iter().map(HeaderValue::as_bytes).chain([&b"Origin"[..]]).collect();
+    let names: Vec<&[u8]> = headers
+        .get_all(header::VARY)
+        .iter()
+        .map(HeaderValue::as_bytes)
+        .chain([&b"Origin"[..]])
+        .collect();
     if let Ok(line) = HeaderValue::from_bytes(&names.join(&b", "[..])) {
         headers.insert(header::VARY, line);
     }

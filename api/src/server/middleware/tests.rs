@@ -12,11 +12,19 @@ fn page() -> &'static str {
 
 #[handler]
 fn cached() -> Response {
-    Response::builder().header(header::CACHE_CONTROL, "max-age=60").header(header::VARY, "Accept-Language").body("cached")
+    Response::builder()
+        .header(header::CACHE_CONTROL, "max-age=60")
+        .header(header::VARY, "Accept-Language")
+        .body("cached")
 }
 
 fn request(method: Method, uri: &str, headers: &[(&str, &str)]) -> Request {
-    headers.iter().fold(Request::builder().method(method).uri_str(uri), |builder, (name, value)| builder.header(*name, *value)).finish()
+    headers
+        .iter()
+        .fold(Request::builder().method(method).uri_str(uri), |builder, (name, value)| {
+            builder.header(*name, *value)
+        })
+        .finish()
 }
 
 fn is_local(uri: &str, headers: &[(&str, &str)]) -> bool {
@@ -72,7 +80,9 @@ fn a_request_from_a_proxy_is_refused() {
         "x-forwarded-proto",
         "X-Forwarded-Anything",
     ] {
-        let problem = check_is_local(&request(Method::GET, "/", &[("host", "localhost"), (name, "")])).unwrap_err();
+        let problem =
+            check_is_local(&request(Method::GET, "/", &[("host", "localhost"), (name, "")]))
+                .unwrap_err();
         assert_eq!(problem.code(), Code::Forbidden, "{name}");
         assert!(problem.to_string().contains("reservation-ctl token create"), "{problem}");
     }
@@ -112,15 +122,29 @@ async fn listed_origins_may_call_and_read() {
         assert_eq!(response.header("access-control-allow-origin"), Some("https://b.example"));
         assert_eq!(
             response.header("access-control-expose-headers"),
-            Some("Date, Idempotent-Replayed, Location, ETag, Retry-After, Preference-Applied, Link, Request-Id")
+            Some(
+                "Date, Idempotent-Replayed, Location, ETag, Retry-After, Preference-Applied, Link, \
+                 Request-Id"
+            )
         );
         let vary: Vec<_> = response.headers().get_all("vary").iter().collect();
         assert_eq!(vary, [if path == "/cached" { "Accept-Language, Origin" } else { "Origin" }]);
     }
-    let preflight = site.get_response(request(Method::OPTIONS, "/page", &[origin, ("access-control-request-method", "POST")])).await;
+    let preflight = site
+        .get_response(request(
+            Method::OPTIONS,
+            "/page",
+            &[origin, ("access-control-request-method", "POST")],
+        ))
+        .await;
     assert_eq!(preflight.status(), StatusCode::NO_CONTENT);
     assert_eq!(preflight.header("access-control-allow-methods"), Some("GET, POST, PATCH, DELETE"));
-    assert!(preflight.header("access-control-allow-headers").unwrap().contains("Idempotency-Key, If-Match"));
+    assert!(
+        preflight
+            .header("access-control-allow-headers")
+            .unwrap()
+            .contains("Idempotency-Key, If-Match")
+    );
     assert_eq!(preflight.header("access-control-max-age"), Some("600"));
     assert_eq!(preflight.header("vary"), Some("Origin"));
 }
@@ -128,13 +152,18 @@ async fn listed_origins_may_call_and_read() {
 #[tokio::test]
 async fn other_origins_are_served_without_cors_headers() {
     for origins in [&["https://a.example"][..], &[]] {
-        for origin in ["https://evil.example", "https://a.example.evil", "https://A.example", "null"] {
-            let response = site(origins).get_response(request(Method::GET, "/page", &[("origin", origin)])).await;
+        for origin in
+            ["https://evil.example", "https://a.example.evil", "https://A.example", "null"]
+        {
+            let response = site(origins)
+                .get_response(request(Method::GET, "/page", &[("origin", origin)]))
+                .await;
             assert_eq!(response.status(), StatusCode::OK);
             assert_eq!(response.header("access-control-allow-origin"), None);
             assert_eq!(response.header("vary"), (!origins.is_empty()).then_some("Origin"));
             let preflight = [("origin", origin), ("access-control-request-method", "POST")];
-            let response = site(origins).get_response(request(Method::OPTIONS, "/page", &preflight)).await;
+            let response =
+                site(origins).get_response(request(Method::OPTIONS, "/page", &preflight)).await;
             assert_eq!(response.header("access-control-allow-origin"), None);
             assert_eq!(response.header("access-control-allow-methods"), None);
         }

@@ -32,11 +32,17 @@ pub struct Case {
 
 /// Runs one test function on one engine.
 pub fn run(engine: Engine, name: &str, test: impl AsyncFnOnce(&Case)) {
-    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().expect("a runtime");
+    let runtime = tokio::runtime::Builder::new_multi_thread()
+        .worker_threads(2)
+        .enable_all()
+        .build()
+        .expect("a runtime");
     runtime.block_on(async {
         let case = Case::new(engine).await;
         let outcome = AssertUnwindSafe(async {
-            tokio::time::timeout(limit(), test(&case)).await.unwrap_or_else(|_| panic!("{name} takes longer than {:?}", limit()));
+            tokio::time::timeout(limit(), test(&case))
+                .await
+                .unwrap_or_else(|_| panic!("{name} takes longer than {:?}", limit()));
             case.ledger.verify(&case.upstreams.lock().unwrap());
         })
         .catch_unwind()
@@ -58,7 +64,14 @@ impl Case {
     pub async fn new(engine: Engine) -> Self {
         let folder = TempDir::with_prefix("reservation-test-").expect("a folder");
         let database = Database::create(engine, folder.path()).await;
-        Self { engine, database, ledger: Arc::default(), folder, upstreams: Mutex::default(), items: AtomicU32::new(0) }
+        Self {
+            engine,
+            database,
+            ledger: Arc::default(),
+            folder,
+            upstreams: Mutex::default(),
+            items: AtomicU32::new(0),
+        }
     }
 
     /// Makes the checks at the end of a test, for a further case that a test has created itself.
@@ -93,7 +106,8 @@ impl Case {
     }
 
     fn process(&self, program: &'static str, upstream: &Upstream) -> Setup {
-        // Without these, nobody finds out what became of a call that a slow machine could not answer in time.
+        // Without these, nobody finds out what became of a call that a slow machine could not
+        // answer in time.
         let can_ask = upstream.deduplicates() || upstream.looks_up();
         self.program(program)
             .set("BOOKING_TIMEOUT", if can_ask { "1s" } else { "3s" })
@@ -126,13 +140,18 @@ impl Case {
 
     /// Ends the leases of all workers, as time would.
     pub async fn lapse_leases(&self) {
-        self.database.execute("UPDATE idempotency_key SET lease_until_ms = created_at_ms WHERE lease_until_ms IS NOT NULL").await;
+        self.database.execute(
+            "UPDATE idempotency_key SET lease_until_ms = created_at_ms WHERE lease_until_ms IS NOT \
+             NULL"
+        ).await;
     }
 
     /// Pauses the process at a moment at which it locks no SQLite file.
     pub async fn pause(&self, service: &Service) {
         service.pause();
-        while self.engine == Engine::Sqlite && self.database.refuses("BEGIN IMMEDIATE; ROLLBACK").await {
+        while self.engine == Engine::Sqlite
+            && self.database.refuses("BEGIN IMMEDIATE; ROLLBACK").await
+        {
             service.resume();
             service.pause();
         }
@@ -141,7 +160,10 @@ impl Case {
     /// Waits until each scheduled job has succeeded once more.
     pub async fn wait_for_jobs(&self) {
         self.database.execute("DELETE FROM job_run").await;
-        eventually("all jobs run", async || (self.database.number("SELECT count(*) AS n FROM job_run").await == 3).then_some(())).await;
+        eventually("all jobs run", async || {
+            (self.database.number("SELECT count(*) AS n FROM job_run").await == 3).then_some(())
+        })
+        .await;
     }
 
     /// Waits until every booking in the booking system is a confirmed reservation here.
@@ -150,7 +172,9 @@ impl Case {
             eventually("a booking is a confirmed reservation", async || {
                 let reply = service.reservation(&booking.reference).await;
                 let reservation = (reply.status == 200).then(|| reply.json())?;
-                (reservation["status"] == "confirmed" && reservation["booking_id"] == booking.booking_id.as_str()).then_some(())
+                (reservation["status"] == "confirmed"
+                    && reservation["booking_id"] == booking.booking_id.as_str())
+                .then_some(())
             })
             .await;
         }

@@ -1,4 +1,5 @@
-//! An HTTP/1.1 caller that writes each request byte by byte and records each response in the ledger.
+//! An HTTP/1.1 caller that writes each request byte by byte and records each response in the
+//! ledger.
 
 use super::ledger::Ledger;
 use super::service::Service;
@@ -13,7 +14,8 @@ use std::sync::Arc;
 use std::time::Instant;
 use tokio::task::JoinHandle;
 
-/// A request to send. Its header lines are sent in the order in which they were added, unchecked, duplicates included.
+/// A request to send. Its header lines are sent in the order in which they were added, unchecked,
+/// duplicates included.
 #[derive(Clone)]
 pub struct Request {
     port: u16,
@@ -54,7 +56,10 @@ impl Service {
     }
 
     pub fn patch(&self, id: &str, key: &str, etag: &str, body: &Value) -> Request {
-        self.request("PATCH", &format!("/reservations/{id}")).key(key).header("If-Match", etag).json(body)
+        self.request("PATCH", &format!("/reservations/{id}"))
+            .key(key)
+            .header("If-Match", etag)
+            .json(body)
     }
 
     pub fn delete(&self, id: &str) -> Request {
@@ -76,11 +81,16 @@ impl Service {
     }
 
     pub async fn key_state(&self, key: &str) -> Option<String> {
-        self.key_record(key).await.map(|record| record["state"].as_str().unwrap_or_default().to_owned())
+        self.key_record(key)
+            .await
+            .map(|record| record["state"].as_str().unwrap_or_default().to_owned())
     }
 
     pub async fn wait_for_state(&self, key: &str, state: &str) {
-        eventually(&format!("the key is {state}"), async || (self.key_state(key).await? == state).then_some(())).await;
+        eventually(&format!("the key is {state}"), async || {
+            (self.key_state(key).await? == state).then_some(())
+        })
+        .await;
     }
 
     /// Waits until `/health/ready` returns this status.
@@ -107,7 +117,10 @@ impl Request {
     /// Adds the key as a quoted string. The ledger compares all final responses under one key.
     pub fn key(mut self, key: &str) -> Self {
         self.key = Some(key.to_owned());
-        self.header("Idempotency-Key", format!("\"{}\"", key.replace('\\', "\\\\").replace('"', "\\\"")))
+        self.header(
+            "Idempotency-Key",
+            format!("\"{}\"", key.replace('\\', "\\\\").replace('"', "\\\"")),
+        )
     }
 
     /// Sends exactly these bytes as the `Idempotency-Key` header.
@@ -177,7 +190,9 @@ impl Request {
         if let Some(token) = self.token.as_ref().filter(|_| !has("Authorization")) {
             line("Authorization", format!("Bearer {token}").as_bytes());
         }
-        if let Some(body) = self.body.as_ref().filter(|_| !has("Content-Length") && !has("Transfer-Encoding")) {
+        if let Some(body) =
+            self.body.as_ref().filter(|_| !has("Content-Length") && !has("Transfer-Encoding"))
+        {
             line("Content-Length", body.len().to_string().as_bytes());
         }
         if !has("Connection") {
@@ -194,20 +209,28 @@ impl Request {
     /// Sends the request on a new connection and hands the connection to the test.
     pub async fn send(&self) -> Result<Wire> {
         if let Some(key) = &self.key {
-            self.ledger.record_request(&self.account(), &self.operation(), key, self.body.as_deref().unwrap_or_default());
+            self.ledger.record_request(
+                &self.account(),
+                &self.operation(),
+                key,
+                self.body.as_deref().unwrap_or_default(),
+            );
         }
         let mut wire = Wire::connect(self.port).await?;
-        // The server may refuse the request and close before all of it is written. The response decides, so ignore
-        // write errors.
+        // The server may refuse the request and close before all of it is written. The response
+        // decides, so ignore write errors.
         let _ = wire.write(&self.encoded()).await;
         Ok(wire)
     }
 
     /// The response, or the error that broke the connection.
     pub async fn attempt(self) -> Result<Reply> {
-        let unframed = if self.method == "HEAD" { Unframed::NeverAny } else { Unframed::UntilClose };
+        let unframed =
+            if self.method == "HEAD" { Unframed::NeverAny } else { Unframed::UntilClose };
         let exchange = async { self.send().await?.read(unframed).await };
-        let message = tokio::time::timeout(2 * TIMEOUT, exchange).await.map_err(|_| Error::new(ErrorKind::TimedOut, "no response"))??;
+        let message = tokio::time::timeout(2 * TIMEOUT, exchange)
+            .await
+            .map_err(|_| Error::new(ErrorKind::TimedOut, "no response"))??;
         let reply = Reply::new(message);
         if self.watched {
             self.ledger.check_response(&self.method, &self.target, &reply);
@@ -226,7 +249,10 @@ impl Request {
             let reply = match reply {
                 Ok(reply) if reply.is_final() => return reply,
                 Ok(reply) => {
-                    assert!(matches!(reply.status, 202 | 409 | 503), "unexpected response to a retry: {reply:?}");
+                    assert!(
+                        matches!(reply.status, 202 | 409 | 503),
+                        "unexpected response to a retry: {reply:?}"
+                    );
                     format!("{reply:?}")
                 }
                 Err(error) => error.to_string(),
@@ -237,7 +263,11 @@ impl Request {
     }
 
     fn account(&self) -> String {
-        let account = self.tokens.iter().find(|(token, _)| Some(token) == self.token.as_ref()).map(|(_, account)| account.clone());
+        let account = self
+            .tokens
+            .iter()
+            .find(|(token, _)| Some(token) == self.token.as_ref())
+            .map(|(_, account)| account.clone());
         account.unwrap_or_else(|| self.token.clone().unwrap_or_default())
     }
 

@@ -1,6 +1,7 @@
 //! A PostgreSQL primary that a test can kill, and a standby that it can promote.
 //!
-//! The service connects through a proxy that a test can point at the other server, as a moved address would.
+//! The service connects through a proxy that a test can point at the other server, as a moved
+//! address would.
 //! Replication runs through a second proxy, so that a test can pause it.
 
 use super::link::Link;
@@ -36,34 +37,61 @@ pub struct Cluster {
 impl Cluster {
     pub async fn start(replication: Replication) -> Self {
         let programs = Programs::find();
-        let programs = programs.expect("tests of a failover need PostgreSQL's server programs (Debian: apt-get install postgresql)");
+        let programs = programs.expect(
+            "tests of a failover need PostgreSQL's server programs (Debian: apt-get install \
+             postgresql)",
+        );
         let folder = programs.owned_folder("reservation-cluster-");
         let server = |name| Server::new(&programs, folder.path(), name, free_port(), CONNECTIONS);
         let primary = server("primary");
         primary.init().await;
         primary.start().await;
-        let database = Database::create_on(format!("postgres://postgres@{}", primary.address())).await;
+        let database =
+            Database::create_on(format!("postgres://postgres@{}", primary.address())).await;
 
         let replication_link = Link::to(primary.address()).await;
         let standby = server("standby");
         let source = format!(
-            "host=127.0.0.1 port={} user=postgres application_name=standby sslmode=disable gssencmode=disable",
+            "host=127.0.0.1 port={} user=postgres application_name=standby sslmode=disable \
+             gssencmode=disable",
             replication_link.port()
         );
-        standby.run("pg_basebackup", &["-D", &standby.data(), "-R", "-X", "stream", "-c", "fast", "--no-sync", "-d", &source]).await;
+        standby
+            .run(
+                "pg_basebackup",
+                &[
+                    "-D",
+                    &standby.data(),
+                    "-R",
+                    "-X",
+                    "stream",
+                    "-c",
+                    "fast",
+                    "--no-sync",
+                    "-d",
+                    &source,
+                ],
+            )
+            .await;
         standby.start().await;
         let kind = match replication {
             Replication::Asynchronous => "async",
             Replication::Synchronous => {
-                // The standby copied its settings before this change. So it does not wait for a standby once it is the
-                // primary.
+                // The standby copied its settings before this change. So it does not wait for a
+                // standby once it is the primary.
                 database.execute("ALTER SYSTEM SET synchronous_standby_names = 'standby'").await;
                 database.execute("SELECT pg_reload_conf()").await;
                 "sync"
             }
         };
-        let follows = format!("SELECT count(*) AS n FROM pg_stat_replication WHERE state = 'streaming' AND sync_state = '{kind}'");
-        eventually("the standby follows", async || (database.number(&follows).await == 1).then_some(())).await;
+        let follows = format!(
+            "SELECT count(*) AS n FROM pg_stat_replication WHERE state = 'streaming' AND \
+             sync_state = '{kind}'"
+        );
+        eventually("the standby follows", async || {
+            (database.number(&follows).await == 1).then_some(())
+        })
+        .await;
         let link = Link::to(primary.address()).await;
         Self { primary, database, standby, link, replication: replication_link, _folder: folder }
     }
@@ -84,9 +112,16 @@ impl Cluster {
 
     /// Waits until the standby has every commit made before this call.
     pub async fn wait_for_standby(&self) {
-        let written = self.database.number("SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::bigint AS n").await;
-        let replayed = "SELECT coalesce(min(pg_wal_lsn_diff(replay_lsn, '0/0')), 0)::bigint AS n FROM pg_stat_replication";
-        eventually("the standby has every commit", async || (self.database.number(replayed).await >= written).then_some(())).await;
+        let written = self
+            .database
+            .number("SELECT pg_wal_lsn_diff(pg_current_wal_lsn(), '0/0')::bigint AS n")
+            .await;
+        let replayed = "SELECT coalesce(min(pg_wal_lsn_diff(replay_lsn, '0/0')), 0)::bigint AS n \
+             FROM pg_stat_replication";
+        eventually("the standby has every commit", async || {
+            (self.database.number(replayed).await >= written).then_some(())
+        })
+        .await;
     }
 
     /// Sends the service to the standby, which is read-only.
@@ -99,11 +134,14 @@ impl Cluster {
         self.link.redirect_new_connections_to(self.primary.address());
     }
 
-    /// Kills the first process of the primary with `kill -9`. Its other processes end when they notice.
+    /// Kills the first process of the primary with `kill -9`. Its other processes end when they
+    /// notice.
     pub async fn kill_primary(&self) {
-        let pid = std::fs::read_to_string(Path::new(&self.primary.data()).join("postmaster.pid")).expect("the server's process id");
+        let pid = std::fs::read_to_string(Path::new(&self.primary.data()).join("postmaster.pid"))
+            .expect("the server's process id");
         let pid = pid.lines().next().unwrap_or_default().trim().to_owned();
-        let killed = Command::new("sh").args(["-c", &format!("kill -9 {pid}")]).status().expect("a shell");
+        let killed =
+            Command::new("sh").args(["-c", &format!("kill -9 {pid}")]).status().expect("a shell");
         assert!(killed.success(), "no primary to kill");
         self.wait_until_primary_is_gone().await;
     }
@@ -116,12 +154,17 @@ impl Cluster {
 
     async fn wait_until_primary_is_gone(&self) {
         let address = self.primary.address();
-        eventually("the primary refuses connections", async || tokio::net::TcpStream::connect(&address).await.err()).await;
+        eventually("the primary refuses connections", async || {
+            tokio::net::TcpStream::connect(&address).await.err()
+        })
+        .await;
     }
 
     /// Makes the standby the primary and sends the service to it.
     pub async fn promote_standby(&self) {
-        self.standby.run("pg_ctl", &["-D", &self.standby.data(), "-w", "-t", "60", "promote"]).await;
+        self.standby
+            .run("pg_ctl", &["-D", &self.standby.data(), "-w", "-t", "60", "promote"])
+            .await;
         self.link.redirect_to(self.standby.address());
     }
 }

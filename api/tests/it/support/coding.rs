@@ -7,10 +7,14 @@ use flate2::write::{DeflateEncoder, GzEncoder, ZlibEncoder};
 
 /// Applies the codings in the order of the list. An unknown one leaves the body as it is.
 pub fn encode(names: &str, body: &[u8]) -> Vec<u8> {
-    names.split(',').map(str::trim).fold(body.to_vec(), |body, name| encode_one(name, &mut body.as_slice()))
+    names
+        .split(',')
+        .map(str::trim)
+        .fold(body.to_vec(), |body, name| encode_one(name, &mut body.as_slice()))
 }
 
-/// Applies one coding to a body of any length. `Deflate` stands for raw deflate data, without the zlib wrapper.
+/// Applies one coding to a body of any length. `Deflate` stands for raw deflate data, without the
+/// zlib wrapper.
 pub fn encode_one(name: &str, body: &mut dyn Read) -> Vec<u8> {
     let mut coded = Vec::new();
     match name {

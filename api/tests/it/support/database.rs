@@ -41,11 +41,12 @@ impl HeldLock {
 }
 
 impl Database {
-    /// Replaces the database by an empty one, with these options of `CREATE DATABASE` (PostgreSQL). No session may be
-    /// connected to it.
+    /// Replaces the database by an empty one, with these options of `CREATE DATABASE` (PostgreSQL).
+    /// No session may be connected to it.
     pub async fn recreate(&self, options: &str) {
         self.run_as_admin(&format!("DROP DATABASE {}", self.name())).await;
-        self.run_as_admin(&format!("CREATE DATABASE {} TEMPLATE template0 {options}", self.name())).await;
+        self.run_as_admin(&format!("CREATE DATABASE {} TEMPLATE template0 {options}", self.name()))
+            .await;
     }
 
     pub async fn create(engine: Engine, folder: &Path) -> Self {
@@ -55,7 +56,8 @@ impl Database {
     pub async fn remove(&self) {
         self.database.remove().await;
         if self.engine == Engine::Postgres {
-            self.run_as_admin(&format!("DROP ROLE IF EXISTS {}, {}", self.name(), self.role())).await;
+            self.run_as_admin(&format!("DROP ROLE IF EXISTS {}, {}", self.name(), self.role()))
+                .await;
         }
     }
 
@@ -69,12 +71,14 @@ impl Database {
         self.link.get_or_init(|| Link::to(self.address())).await
     }
 
-    /// Connects in the same way as the service, through the link if there is one. It creates a missing SQLite file.
+    /// Connects in the same way as the service, through the link if there is one. It creates a
+    /// missing SQLite file.
     pub async fn connect_like_the_service(&self) -> DatabaseConnection {
         open(&self.url()).await.expect("a connection")
     }
 
-    /// Creates an empty database next to this one and returns its address. It is removed together with this one.
+    /// Creates an empty database next to this one and returns its address. It is removed together
+    /// with this one.
     pub async fn sibling_url(&self, name: &str) -> String {
         match self.engine {
             Engine::Sqlite => self.url().replace(".db", &format!("-{name}.db")),
@@ -92,11 +96,18 @@ impl Database {
             let as_text = match self.engine {
                 Engine::Postgres => format!("position('{text}' in t::text) > 0"),
                 Engine::Sqlite => {
-                    let columns = self.texts(&format!("SELECT name FROM pragma_table_info('{table}')")).await;
-                    columns.iter().map(|c| format!("instr(CAST(\"{c}\" AS TEXT), '{text}') > 0")).collect::<Vec<_>>().join(" OR ")
+                    let columns =
+                        self.texts(&format!("SELECT name FROM pragma_table_info('{table}')")).await;
+                    columns
+                        .iter()
+                        .map(|c| format!("instr(CAST(\"{c}\" AS TEXT), '{text}') > 0"))
+                        .collect::<Vec<_>>()
+                        .join(" OR ")
                 }
             };
-            found += self.number(&format!("SELECT count(*) AS n FROM \"{table}\" t WHERE {as_text}")).await;
+            found += self
+                .number(&format!("SELECT count(*) AS n FROM \"{table}\" t WHERE {as_text}"))
+                .await;
         }
         found
     }
@@ -108,7 +119,10 @@ impl Database {
             let sql = match self.engine {
                 Engine::Sqlite => format!("SELECT name FROM pragma_table_info('{table}')"),
                 Engine::Postgres => {
-                    format!("SELECT column_name::text AS name FROM information_schema.columns WHERE table_name = '{table}'")
+                    format!(
+                        "SELECT column_name::text AS name FROM information_schema.columns WHERE \
+                         table_name = '{table}'"
+                    )
                 }
             };
             columns.push((table, self.texts(&sql).await));
@@ -121,9 +135,14 @@ impl Database {
         let mut rows = Vec::new();
         for (table, columns) in tables {
             let quote = if self.engine == Engine::Sqlite { "quote" } else { "quote_nullable" };
-            let columns: Vec<_> = columns.iter().map(|column| format!("{quote}({column})")).collect();
+            let columns: Vec<_> =
+                columns.iter().map(|column| format!("{quote}({column})")).collect();
             rows.extend(
-                self.texts(&format!("SELECT '{table}' || ' ' || {} AS name FROM {table} ORDER BY 1", columns.join(" || ' ' || "))).await,
+                self.texts(&format!(
+                    "SELECT '{table}' || ' ' || {} AS name FROM {table} ORDER BY 1",
+                    columns.join(" || ' ' || ")
+                ))
+                .await,
             );
         }
         rows
@@ -141,7 +160,8 @@ impl Database {
             Engine::Sqlite => "BEGIN IMMEDIATE".to_owned(),
             Engine::Postgres => {
                 let tables = self.tables().await;
-                let tables = tables.iter().map(|t| format!("\"{t}\"")).collect::<Vec<_>>().join(", ");
+                let tables =
+                    tables.iter().map(|t| format!("\"{t}\"")).collect::<Vec<_>>().join(", ");
                 format!("BEGIN; LOCK TABLE {tables} IN SHARE MODE")
             }
         };
@@ -152,7 +172,10 @@ impl Database {
     /// Runs `lock` in a transaction and keeps it open until the lock is released (PostgreSQL).
     pub async fn hold_lock(&self, lock: &str) -> HeldLock {
         let connection = self.connect().await;
-        connection.execute_unprepared(&format!("BEGIN; {lock}")).await.unwrap_or_else(|e| panic!("{lock}: {e}"));
+        connection
+            .execute_unprepared(&format!("BEGIN; {lock}"))
+            .await
+            .unwrap_or_else(|e| panic!("{lock}: {e}"));
         HeldLock(connection)
     }
 
@@ -164,8 +187,8 @@ impl Database {
         refused
     }
 
-    /// Creates a role that owns the database and is no superuser, so that limits and permissions apply to it. Returns
-    /// its address (PostgreSQL).
+    /// Creates a role that owns the database and is no superuser, so that limits and permissions
+    /// apply to it. Returns its address (PostgreSQL).
     pub async fn owner_url(&self) -> String {
         let name = self.name();
         self.run_as_admin(&format!("CREATE ROLE {name} LOGIN PASSWORD 'owner'")).await;
@@ -173,7 +196,8 @@ impl Database {
         format!("postgres://{name}:owner@{}/{name}", self.address())
     }
 
-    /// Creates a role that owns nothing and may only use the schema `public`. Returns its address (PostgreSQL).
+    /// Creates a role that owns nothing and may only use the schema `public`. Returns its address
+    /// (PostgreSQL).
     pub async fn role_url(&self) -> String {
         let role = self.role();
         self.run_as_admin(&format!("CREATE ROLE {role} LOGIN PASSWORD 'role'")).await;
@@ -188,22 +212,32 @@ impl Database {
 
     /// Ends all sessions with this application name, or all sessions of the database (PostgreSQL).
     pub async fn end_sessions(&self, application: Option<&str>) {
-        let which = application.map_or_else(String::new, |name| format!(" AND application_name = '{name}'"));
-        let sql = format!("SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{}'{which}", self.name());
+        let which = application
+            .map_or_else(String::new, |name| format!(" AND application_name = '{name}'"));
+        let sql = format!(
+            "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = '{}'{which}",
+            self.name()
+        );
         self.run_as_admin(&sql).await;
     }
 
-    /// Counts the sessions that have been idle in an open transaction for half a second (PostgreSQL).
+    /// Counts the sessions that have been idle in an open transaction for half a second
+    /// (PostgreSQL).
     pub async fn idle_in_transaction(&self) -> i64 {
-        let idle = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() AND state LIKE 'idle in transaction%' \
+        let idle = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() \
+             AND state LIKE 'idle in transaction%' \
              AND now() - state_change > interval '500 milliseconds'";
         self.number(idle).await
     }
 
     async fn tables(&self) -> Vec<String> {
         self.texts(match self.engine {
-            Engine::Sqlite => "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite_%'",
-            Engine::Postgres => "SELECT tablename::text AS name FROM pg_tables WHERE schemaname = 'public'",
+            Engine::Sqlite => {
+                "SELECT name FROM sqlite_master WHERE type = 'table' AND name NOT LIKE 'sqlite_%'"
+            }
+            Engine::Postgres => {
+                "SELECT tablename::text AS name FROM pg_tables WHERE schemaname = 'public'"
+            }
         })
         .await
     }

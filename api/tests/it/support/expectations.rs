@@ -60,21 +60,30 @@ impl Reply {
     #[track_caller]
     pub fn expect_replay_of(&self, first: &Reply) -> &Self {
         assert!(self.is_replay(), "not marked as a replay: {self:?}");
-        assert_eq!(self.stored_part(), first.stored_part(), "the replay differs: {self:?}, first: {first:?}");
+        assert_eq!(
+            self.stored_part(),
+            first.stored_part(),
+            "the replay differs: {self:?}, first: {first:?}"
+        );
         self
     }
 
     /// Expects 200 with the reservation and the `ETag` of `first`.
     #[track_caller]
     pub fn expect_same_reservation(&self, first: &Reply) -> &Self {
-        assert_eq!((self.status, self.json(), self.etag()), (200, first.json(), first.etag()), "{self:?}");
+        assert_eq!(
+            (self.status, self.json(), self.etag()),
+            (200, first.json(), first.etag()),
+            "{self:?}"
+        );
         self
     }
 
     /// `Retry-After` in whole seconds.
     #[track_caller]
     pub fn retry_after(&self) -> u64 {
-        let value = self.header("retry-after").unwrap_or_else(|| panic!("no Retry-After: {self:?}"));
+        let value =
+            self.header("retry-after").unwrap_or_else(|| panic!("no Retry-After: {self:?}"));
         value.parse().unwrap_or_else(|_| panic!("Retry-After {value:?}: {self:?}"))
     }
 }

@@ -1,5 +1,5 @@
-//! An HTTP gateway between the service and a sandbox. It recognises a call by its address, and a booking by the name of
-//! its guest. It breaks such calls in the way that the test asked for.
+//! An HTTP gateway between the service and a sandbox. It recognises a call by its address, and a
+//! booking by the name of its guest. It breaks such calls in the way that the test asked for.
 
 use crate::common::mock;
 use crate::common::wire::{Message, Unframed, Wire, response};
@@ -60,9 +60,16 @@ impl Gateway {
     }
 
     pub async fn with_timeout(to: u16, booking_timeout: Duration) -> Self {
-        let gateway = Self { port: 0, late: booking_timeout + Duration::from_millis(300), to, faults: Arc::default() };
+        let gateway = Self {
+            port: 0,
+            late: booking_timeout + Duration::from_millis(300),
+            to,
+            faults: Arc::default(),
+        };
         // The service sees a broken connection if this fails.
-        let port = mock::serve(&gateway, |gateway, wire| async move { drop(gateway.carry(wire).await) }).await;
+        let port =
+            mock::serve(&gateway, |gateway, wire| async move { drop(gateway.carry(wire).await) })
+                .await;
         Self { port, ..gateway }
     }
 
@@ -100,7 +107,9 @@ impl Gateway {
                 tokio::time::sleep(self.late).await;
                 self.forward(&request).await.map(drop)
             }
-            Some(Fault::Compressed) => caller.write(&encode(&self.forward(&request).await?, Some("gzip"))).await,
+            Some(Fault::Compressed) => {
+                caller.write(&encode(&self.forward(&request).await?, Some("gzip"))).await
+            }
         }
     }
 
@@ -113,7 +122,9 @@ impl Gateway {
         };
         let body = String::from_utf8_lossy(&request.body).into_owned();
         let mut faults = self.faults.lock().unwrap();
-        let next = faults.iter().position(|(guest, broken, _)| *broken == call && body.contains(&format!("\"{guest}\"")))?;
+        let next = faults.iter().position(|(guest, broken, _)| {
+            *broken == call && body.contains(&format!("\"{guest}\""))
+        })?;
         Some(faults.remove(next).2)
     }
 
@@ -125,10 +136,16 @@ impl Gateway {
 }
 
 fn encode(message: &Message, coding: Option<&str>) -> Vec<u8> {
-    let body = if coding.is_some() { super::coding::encode("gzip", &message.body) } else { message.body.clone() };
+    let body = if coding.is_some() {
+        super::coding::encode("gzip", &message.body)
+    } else {
+        message.body.clone()
+    };
     let mut bytes = format!("{}\r\n", message.start_line);
     for (name, value) in &message.headers {
-        if !["connection", "content-length", "transfer-encoding"].contains(&name.to_ascii_lowercase().as_str()) {
+        if !["connection", "content-length", "transfer-encoding"]
+            .contains(&name.to_ascii_lowercase().as_str())
+        {
             bytes.push_str(&format!("{name}: {value}\r\n"));
         }
     }

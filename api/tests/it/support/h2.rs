@@ -53,16 +53,38 @@ impl H2 {
         let request = request.body(()).expect("a request");
         let mut streams = self.streams.clone().ready().await.expect("room for one more stream");
         let (response, body) = streams.send_request(request, false).expect("the head is sent");
-        let key = headers.iter().find(|(name, _)| *name == "idempotency-key").map(|(_, value)| value.trim_matches('"').to_owned());
-        Stream { service: self.service.clone(), method: method.into(), path: path.into(), key, response, body }
+        let key = headers
+            .iter()
+            .find(|(name, _)| *name == "idempotency-key")
+            .map(|(_, value)| value.trim_matches('"').to_owned());
+        Stream {
+            service: self.service.clone(),
+            method: method.into(),
+            path: path.into(),
+            key,
+            response,
+            body,
+        }
     }
 
-    pub async fn send(&self, method: &str, path: &str, headers: &[(&str, &str)], body: &str) -> Reply {
+    pub async fn send(
+        &self,
+        method: &str,
+        path: &str,
+        headers: &[(&str, &str)],
+        body: &str,
+    ) -> Reply {
         let mut stream = self.open(method, path, headers).await;
         if let (Some(key), Ok(body)) = (&stream.key, serde_json::from_str::<Value>(body)) {
-            self.service.ledger().record_request("", &stream.operation(), key, body.to_string().as_bytes());
+            self.service.ledger().record_request(
+                "",
+                &stream.operation(),
+                key,
+                body.to_string().as_bytes(),
+            );
         }
-        // The server may have refused the request and reset the stream. The response decides, so ignore write errors.
+        // The server may have refused the request and reset the stream. The response decides, so
+        // ignore write errors.
         let _ = stream.body.send_data(Bytes::copy_from_slice(body.as_bytes()), true);
         stream.reply().await
     }
@@ -86,15 +108,19 @@ impl Stream {
     /// Reads the response and records it in the ledger.
     pub async fn reply(self) -> Reply {
         let operation = self.operation();
-        let response = tokio::time::timeout(2 * TIMEOUT, self.response).await.expect("a response in time");
-        let (head, mut body) = response.unwrap_or_else(|error| panic!("{operation}: {error}")).into_parts();
+        let response =
+            tokio::time::timeout(2 * TIMEOUT, self.response).await.expect("a response in time");
+        let (head, mut body) =
+            response.unwrap_or_else(|error| panic!("{operation}: {error}")).into_parts();
         let mut bytes = Vec::new();
         while let Some(chunk) = body.data().await {
             let Ok(chunk) = chunk else { break };
             let _ = body.flow_control().release_capacity(chunk.len());
             bytes.extend_from_slice(&chunk);
         }
-        let headers = head.headers.iter().map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned()));
+        let headers = head.headers.iter().map(|(name, value)| {
+            (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into_owned())
+        });
         let start_line = format!("HTTP/2 {}", head.status.as_u16());
         let reply = Reply::new(Message { start_line, headers: headers.collect(), body: bytes });
         self.service.ledger().check_response(&self.method, &self.path, &reply);

@@ -7,8 +7,8 @@ use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
-/// A key in its scope. An expired or unclaimed key starts a new life, whose responses may differ from those of the
-/// previous one.
+/// A key in its scope. An expired or unclaimed key starts a new life, whose responses may differ
+/// from those of the previous one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Life {
     account: String,
@@ -36,7 +36,8 @@ impl Ledger {
         *self.0.lock().unwrap().lives.entry(key.to_owned()).or_default() += 1;
     }
 
-    /// Call this before sending a request with a key, since even a request without a response may book.
+    /// Call this before sending a request with a key, since even a request without a response may
+    /// book.
     pub fn record_request(&self, account: &str, operation: &str, key: &str, body: &[u8]) {
         let mut seen = self.0.lock().unwrap();
         let life = seen.life(account, operation, key);
@@ -57,8 +58,11 @@ impl Ledger {
 
     /// Checks the form of any response. [`Self::verify`] reports the faults.
     pub fn check_response(&self, method: &str, target: &str, reply: &Reply) {
-        let faults = [problem_fault(reply), retry_fault(reply), undeclared_fault(method, target, reply)];
-        self.0.lock().unwrap().faults.extend(faults.into_iter().flatten().map(|fault| format!("{method} {target}: {fault}")));
+        let faults =
+            [problem_fault(reply), retry_fault(reply), undeclared_fault(method, target, reply)];
+        self.0.lock().unwrap().faults.extend(
+            faults.into_iter().flatten().map(|fault| format!("{method} {target}: {fault}")),
+        );
     }
 
     /// Panics if a rule was broken.
@@ -81,7 +85,10 @@ impl Ledger {
         }
         for (life, replies) in &seen.finals {
             let different: BTreeSet<_> = replies.iter().map(Reply::stored_part).collect();
-            assert!(different.len() <= 1, "different final responses for one key, {life:?}: {replies:?}");
+            assert!(
+                different.len() <= 1,
+                "different final responses for one key, {life:?}: {replies:?}"
+            );
         }
         assert!(
             seen.faults.is_empty(),
@@ -99,7 +106,18 @@ impl Seen {
 }
 
 /// The members of a problem document. Fresh and stored ones have them in this order.
-const MEMBERS: [&str; 10] = ["type", "title", "status", "detail", "instance", "code", "retry", "errors", "mismatch", "reservation"];
+const MEMBERS: [&str; 10] = [
+    "type",
+    "title",
+    "status",
+    "detail",
+    "instance",
+    "code",
+    "retry",
+    "errors",
+    "mismatch",
+    "reservation",
+];
 
 /// The problem codes for each value of `retry`.
 pub const RETRY: &[(&str, &[&str])] = &[
@@ -144,13 +162,19 @@ pub fn problem_fault(reply: &Reply) -> Option<String> {
     if reply.status < 400 {
         return None;
     }
-    let Some(code) = reply.code() else { return Some(format!("no problem document: {:?} {reply:?}", reply.header("content-type"))) };
+    let Some(code) = reply.code() else {
+        return Some(format!("no problem document: {:?} {reply:?}", reply.header("content-type")));
+    };
     let problem = reply.json();
-    let retry = RETRY.iter().find(|(_, codes)| codes.contains(&code.as_str())).map(|(retry, _)| *retry);
+    let retry =
+        RETRY.iter().find(|(_, codes)| codes.contains(&code.as_str())).map(|(retry, _)| *retry);
     if problem["status"] != reply.status || problem["retry"].as_str() != retry || retry.is_none() {
         return Some(format!("status, code and retry disagree: {reply:?}"));
     }
-    if !problem["title"].is_string() || !problem["detail"].is_string() || !ends_with(&problem["type"], &format!("/problems/{code}")) {
+    if !problem["title"].is_string()
+        || !problem["detail"].is_string()
+        || !ends_with(&problem["type"], &format!("/problems/{code}"))
+    {
         return Some(format!("title, detail or type is missing: {reply:?}"));
     }
     let link = reply.header("link").unwrap_or_default();
@@ -158,7 +182,8 @@ pub fn problem_fault(reply: &Reply) -> Option<String> {
         return Some(format!("Link {link:?} does not point to the page for {code}"));
     }
     let text = reply.text();
-    let positions: Vec<_> = MEMBERS.iter().filter_map(|name| text.find(&format!("\"{name}\":"))).collect();
+    let positions: Vec<_> =
+        MEMBERS.iter().filter_map(|name| text.find(&format!("\"{name}\":"))).collect();
     if !positions.is_sorted() {
         return Some(format!("members in the wrong order: {reply:?}"));
     }
@@ -174,7 +199,9 @@ fn ends_with(value: &Value, end: &str) -> bool {
 
 /// Every response that asks for a retry carries `Retry-After`.
 fn retry_fault(reply: &Reply) -> Option<String> {
-    let asks_for_retry = reply.status == 202 || (reply.status >= 400 && reply.code().is_some() && reply.json()["retry"] == "same_key");
+    let asks_for_retry = reply.status == 202
+        || (reply.status >= 400 && reply.code().is_some() && reply.json()["retry"] == "same_key");
     let retry_after = reply.header("retry-after").and_then(|v| v.parse::<u64>().ok());
-    (asks_for_retry && retry_after.is_none()).then(|| format!("Retry-After {:?}: {reply:?}", reply.header("retry-after")))
+    (asks_for_retry && retry_after.is_none())
+        .then(|| format!("Retry-After {:?}: {reply:?}", reply.header("retry-after")))
 }

@@ -1,7 +1,7 @@
 //! A proxy between the service and PostgreSQL that can also lose exactly one acknowledgement.
 //!
-//! This takes some knowledge of PostgreSQL's protocol. Counting packets is not enough: sqlx prepares a statement once per connection and then
-//! executes it by name.
+//! This takes some knowledge of PostgreSQL's protocol. Counting packets is not enough: sqlx
+//! prepares a statement once per connection and then executes it by name.
 
 use super::wait::eventually;
 use crate::common::proxy::{Disturbance, Proxy, Verdict};
@@ -56,14 +56,18 @@ impl Link {
         self.set(Disturbance::None);
     }
 
-    /// Lets `writes_before` more writes pass. The server then commits one more, but the proxy drops its acknowledgement and the connection.
+    /// Lets `writes_before` more writes pass. The server then commits one more, but the proxy drops
+    /// its acknowledgement and the connection.
     pub fn lose_acknowledgement_after(&self, writes_before: usize) {
         *self.losses.writes_before.lock().unwrap() = Some(writes_before);
     }
 
     /// Waits until the acknowledgement is lost.
     pub async fn wait_for_lost_acknowledgement(&self) {
-        eventually("an acknowledgement is lost", async || (self.losses.count.load(Ordering::SeqCst) > 0).then_some(())).await;
+        eventually("an acknowledgement is lost", async || {
+            (self.losses.count.load(Ordering::SeqCst) > 0).then_some(())
+        })
+        .await;
     }
 }
 
@@ -82,7 +86,15 @@ struct Session {
 
 impl Session {
     fn new(losses: Arc<Losses>) -> Self {
-        Self { losses, requests: Vec::new(), responses: Vec::new(), typed: 0, writing: HashMap::new(), bound_writes: false, loses: false }
+        Self {
+            losses,
+            requests: Vec::new(),
+            responses: Vec::new(),
+            typed: 0,
+            writing: HashMap::new(),
+            bound_writes: false,
+            loses: false,
+        }
     }
 
     fn inspect(&mut self, is_request: bool, piece: &[u8]) -> Verdict {
@@ -137,7 +149,8 @@ impl Losses {
     }
 }
 
-/// Removes one complete message from the buffer. `typed` is 1 if a type byte precedes the length, else 0.
+/// Removes one complete message from the buffer. `typed` is 1 if a type byte precedes the length,
+/// else 0.
 fn next_message(buffer: &mut Vec<u8>, typed: usize) -> Option<Vec<u8>> {
     let length = buffer.get(typed..typed + 4)?;
     let length = u32::from_be_bytes(length.try_into().ok()?) as usize + typed;
@@ -147,5 +160,6 @@ fn next_message(buffer: &mut Vec<u8>, typed: usize) -> Option<Vec<u8>> {
 fn is_write(sql: &[u8]) -> bool {
     let sql = String::from_utf8_lossy(sql).to_uppercase();
     // COMMIT counts as a write, because the writes of a transaction take effect there.
-    ["INSERT", "UPDATE", "DELETE"].iter().any(|verb| sql.contains(&format!("{verb} "))) || sql.trim_start().starts_with("COMMIT")
+    ["INSERT", "UPDATE", "DELETE"].iter().any(|verb| sql.contains(&format!("{verb} ")))
+        || sql.trim_start().starts_with("COMMIT")
 }

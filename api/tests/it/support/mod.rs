@@ -32,11 +32,16 @@ pub mod prelude {
 
 pub use crate::common::database::Engine;
 
-/// Turns async functions into tests: `both [a, b]` gives `sqlite::a`, `postgres::a`, `sqlite::b`, `postgres::b`.
+/// Turns async functions into tests: `both [a, b]` gives `sqlite::a`, `postgres::a`, `sqlite::b`,
+/// `postgres::b`.
 /// A rule in which the database plays no part, such as one of HTTP, goes under `sqlite` alone.
 /// The compiler reports a function that is in no list as dead code.
 macro_rules! tests {
-    ($(both [$($both:ident),* $(,)?])? $(sqlite [$($sqlite:ident),* $(,)?])? $(postgres [$($postgres:ident),* $(,)?])?) => {
+    (
+        $(both [$($both:ident),* $(,)?])? $(sqlite [$($sqlite:ident),* $(,)?])? $(
+            postgres [$($postgres:ident),* $(,)?]
+        )?
+    ) => {
         mod sqlite {
             $($( case_on!(Sqlite $both); )*)?
             $($( case_on!(Sqlite $sqlite); )*)?
@@ -53,7 +58,11 @@ macro_rules! case_on {
     ($engine:ident $name:ident) => {
         #[test]
         fn $name() {
-            $crate::support::case::run($crate::support::Engine::$engine, concat!(module_path!(), "::", stringify!($name)), super::$name);
+            $crate::support::case::run(
+                $crate::support::Engine::$engine,
+                concat!(module_path!(), "::", stringify!($name)),
+                super::$name,
+            );
         }
     };
 }

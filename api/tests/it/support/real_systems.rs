@@ -17,7 +17,8 @@ fn root() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("..")
 }
 
-/// One of our programs with a copy of a shipped mapping. A booking may show 5 s late, which allows for a slow machine.
+/// One of our programs with a copy of a shipped mapping. A booking may show 5 s late, which allows
+/// for a slow machine.
 fn mapped(case: &Case, program: &'static str, name: &str, edits: Edits<'_>) -> Setup {
     let mut text = std::fs::read_to_string(root().join(format!("mappings/{name}.toml"))).unwrap();
     for (old, new) in [("absent_after = \"60s\"", "absent_after = \"5s\"")].iter().chain(edits) {
@@ -26,16 +27,24 @@ fn mapped(case: &Case, program: &'static str, name: &str, edits: Edits<'_>) -> S
     }
     let file = case.folder().join(format!("{}.toml", case.key()));
     std::fs::write(&file, text).unwrap();
-    case.program(program).unset("ABSENT_AFTER").set("BOOKING_PROTOCOL", "rest").set("BOOKING_MAPPING", file.display())
+    case.program(program)
+        .unset("ABSENT_AFTER")
+        .set("BOOKING_PROTOCOL", "rest")
+        .set("BOOKING_MAPPING", file.display())
 }
 
 /// Calls the system as its staff would. HTTP/1.0 gets a response without chunks.
 async fn call(port: u16, method: &str, target: &str, token: &str, body: &Value) -> Value {
     let body = if body.is_null() { String::new() } else { body.to_string() };
-    let head =
-        format!("Host: 127.0.0.1\r\nAuthorization: Token {token}\r\nContent-Type: application/json\r\nContent-Length: {}", body.len());
+    let head = format!(
+        "Host: 127.0.0.1\r\nAuthorization: Token {token}\r\nContent-Type: \
+         application/json\r\nContent-Length: {}",
+        body.len()
+    );
     let mut wire = Wire::connect(port).await.unwrap();
-    wire.write(format!("{method} {target} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes()).await.unwrap();
+    wire.write(format!("{method} {target} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes())
+        .await
+        .unwrap();
     let reply = Reply::new(wire.read(Unframed::UntilClose).await.unwrap());
     assert!(reply.status < 300, "{method} {target}: {reply:?}");
     reply.json()
@@ -53,18 +62,29 @@ impl JsonServer {
         assert!(path.exists(), "json-server is missing: run `make tools`");
         let (port, data) = (free_port(), format!("{}.json", case.key()));
         std::fs::write(case.folder().join(&data), r#"{"bookings": [], "archive": []}"#).unwrap();
-        let mut program =
-            Program::new(path, BTreeMap::from([("PATH".into(), std::env::var("PATH").unwrap())]), case.folder(), "json-server");
-        program.arguments = ["--quiet", "--host", "127.0.0.1", "--port", &port.to_string(), &data].map(str::to_owned).to_vec();
-        let server = Self { port, gateway: Gateway::to(port).await, _process: Process::start(program) };
-        eventually("json-server listens", async || tokio::net::TcpStream::connect(("127.0.0.1", port)).await.ok()).await;
+        let mut program = Program::new(
+            path,
+            BTreeMap::from([("PATH".into(), std::env::var("PATH").unwrap())]),
+            case.folder(),
+            "json-server",
+        );
+        program.arguments = ["--quiet", "--host", "127.0.0.1", "--port", &port.to_string(), &data]
+            .map(str::to_owned)
+            .to_vec();
+        let server =
+            Self { port, gateway: Gateway::to(port).await, _process: Process::start(program) };
+        eventually("json-server listens", async || {
+            tokio::net::TcpStream::connect(("127.0.0.1", port)).await.ok()
+        })
+        .await;
         // Its first response is slow.
         server.rows().await;
         server
     }
 
     pub fn program(&self, case: &Case, program: &'static str, edits: Edits<'_>) -> Setup {
-        mapped(case, program, "json-server", edits).set("BOOKING_URL", format!("http://127.0.0.1:{}", self.gateway.port))
+        mapped(case, program, "json-server", edits)
+            .set("BOOKING_URL", format!("http://127.0.0.1:{}", self.gateway.port))
     }
 
     pub async fn call(&self, method: &str, target: &str, body: &Value) -> Value {
@@ -91,32 +111,73 @@ impl Pretix {
     pub async fn with_product(price: &str, seats: u32) -> Self {
         let setting = |name| std::env::var(name).expect("run `make test-pretix`");
         let port = setting("PRETIX_PORT").parse().unwrap();
-        let mut pretix =
-            Self { port, token: setting("PRETIX_TOKEN"), product: 0, gateway: Gateway::with_timeout(port, Self::TIMEOUT).await };
-        let product = json!({"name": {"en": "Ticket"}, "default_price": price, "admission": true, "personalized": true});
+        let mut pretix = Self {
+            port,
+            token: setting("PRETIX_TOKEN"),
+            product: 0,
+            gateway: Gateway::with_timeout(port, Self::TIMEOUT).await,
+        };
+        let product = json!(
+            {
+                "name": {"en": "Ticket"},
+                "default_price": price,
+                "admission": true,
+                "personalized": true
+            }
+        );
         pretix.product = pretix.call("POST", "items/", &product).await["id"].as_u64().unwrap();
-        pretix.call("POST", "quotas/", &json!({"name": "Seats", "size": seats, "items": [pretix.product], "variations": []})).await;
+        pretix.call(
+            "POST",
+            "quotas/",
+            &json!({"name": "Seats", "size": seats, "items": [pretix.product], "variations": []})
+        ).await;
         pretix
     }
 
     pub fn program(&self, case: &Case, program: &'static str, edits: Edits<'_>) -> Setup {
         let product = format!("product = {}\n", self.product);
-        let setup = mapped(case, program, "pretix", &[&[("product = 1\n", &*product), ("items.TICKET", "items.ROOM-101")], edits].concat());
-        let setup = setup.set("BOOKING_URL", format!("http://127.0.0.1:{}{}", self.gateway.port, Self::ORGANIZER));
-        setup.set("BOOKING_TOKEN", &self.token).set("BOOKING_TIMEOUT", format!("{}s", Self::TIMEOUT.as_secs()))
+        let setup = mapped(
+            case,
+            program,
+            "pretix",
+            &[&[("product = 1\n", &*product), ("items.TICKET", "items.ROOM-101")], edits].concat(),
+        );
+        let setup = setup.set(
+            "BOOKING_URL",
+            format!("http://127.0.0.1:{}{}", self.gateway.port, Self::ORGANIZER),
+        );
+        setup
+            .set("BOOKING_TOKEN", &self.token)
+            .set("BOOKING_TIMEOUT", format!("{}s", Self::TIMEOUT.as_secs()))
     }
 
     /// `target` is below the event.
     pub async fn call(&self, method: &str, target: &str, body: &Value) -> Value {
-        call(self.port, method, &format!("{}/events/conf/{target}", Self::ORGANIZER), &self.token, body).await
+        call(
+            self.port,
+            method,
+            &format!("{}/events/conf/{target}", Self::ORGANIZER),
+            &self.token,
+            body,
+        )
+        .await
     }
 
     /// The orders of the product that are not cancelled.
     pub async fn orders(&self) -> Vec<Value> {
         let mut orders = Vec::new();
         for page in 1.. {
-            let page = self.call("GET", &format!("orders/?item={}&page={page}", self.product), &Value::Null).await;
-            orders.extend(page["results"].as_array().unwrap().iter().filter(|order| order["status"] != "c").cloned());
+            let page = self
+                .call("GET", &format!("orders/?item={}&page={page}", self.product), &Value::Null)
+                .await;
+            orders.extend(
+                page["results"]
+                    .as_array()
+                    .unwrap()
+                    .iter()
+                    .filter(|order| order["status"] != "c")
+                    .cloned(),
+            );
             if page["next"].is_null() {
                 break;
             }

@@ -1,4 +1,5 @@
-//! The receiver of a webhook. It verifies signatures with the public library, and misbehaves as the test says.
+//! The receiver of a webhook. It verifies signatures with the public library, and misbehaves as the
+//! test says.
 
 use crate::common::mock;
 use crate::common::ports::free_port;
@@ -66,12 +67,20 @@ impl Receiver {
         while let Ok(request) = wire.read(Unframed::Empty).await {
             let then = {
                 let mut seen = self.0.seen.lock().unwrap();
-                let then = if self.is_forged(&request) { Then::Say(FORGED) } else { (self.0.behave)(seen.len()) };
+                let then = if self.is_forged(&request) {
+                    Then::Say(FORGED)
+                } else {
+                    (self.0.behave)(seen.len())
+                };
                 seen.push((request, if let Then::Say(status) = then { status } else { "" }));
                 then
             };
             match then {
-                Then::Say(head) => _ = wire.write(format!("HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n").as_bytes()).await,
+                Then::Say(head) => {
+                    _ = wire
+                        .write(format!("HTTP/1.1 {head}\r\nContent-Length: 0\r\n\r\n").as_bytes())
+                        .await
+                }
                 Then::Drop => return,
                 Then::Hang => {
                     let _ = wire.read(Unframed::Empty).await;
@@ -88,7 +97,9 @@ impl Receiver {
     }
 
     fn is_forged(&self, request: &Message) -> bool {
-        let header = |(name, value): &(String, String)| Some((name.parse::<HeaderName>().ok()?, value.parse().ok()?));
+        let header = |(name, value): &(String, String)| {
+            Some((name.parse::<HeaderName>().ok()?, value.parse().ok()?))
+        };
         let headers: HeaderMap = request.headers.iter().filter_map(header).collect();
         self.0.secret.get().is_some_and(|secret| secret.verify(&request.body, &headers).is_err())
     }
@@ -106,7 +117,12 @@ impl Receiver {
         let seen = self.0.seen.lock().unwrap();
         let accepted = seen.iter().filter(|(_, status)| status.starts_with('2'));
         accepted
-            .map(|(request, _)| (request.header("webhook-id").unwrap().to_owned(), serde_json::from_slice(&request.body).unwrap()))
+            .map(|(request, _)| {
+                (
+                    request.header("webhook-id").unwrap().to_owned(),
+                    serde_json::from_slice(&request.body).unwrap(),
+                )
+            })
             .collect()
     }
 

@@ -10,8 +10,9 @@ use std::ops::Deref;
 use std::path::Path;
 use std::sync::Arc;
 
-/// Short timeouts keep the tests fast. The lease and the patience with the database are long, so that a slow machine does not look like a dead
-/// worker or an outage. Tests that need an end of either set a short one.
+/// Short timeouts keep the tests fast. The lease and the patience with the database are long, so
+/// that a slow machine does not look like a dead worker or an outage. Tests that need an end of
+/// either set a short one.
 const SETTINGS: &[(&str, &str)] = &[
     ("LEASE", "60s"),
     ("DATABASE_ACQUIRE_TIMEOUT", "30s"),
@@ -33,8 +34,15 @@ pub struct Setup {
 
 impl Setup {
     pub(super) fn new(name: &'static str, folder: &Path, ledger: &Arc<Ledger>) -> Self {
-        let settings = SETTINGS.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
-        Self { name, program: Program::new(binary(name), settings, folder, name), ledger: Arc::clone(ledger) }
+        let settings = SETTINGS
+            .iter()
+            .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
+            .collect();
+        Self {
+            name,
+            program: Program::new(binary(name), settings, folder, name),
+            ledger: Arc::clone(ledger),
+        }
     }
 
     pub fn set(mut self, name: &str, value: impl ToString) -> Self {
@@ -57,7 +65,9 @@ impl Setup {
     }
 
     pub fn clock(mut self, clock: &Clock) -> Self {
-        self.program.settings.extend(clock.environment().map(|(name, value)| (name.to_owned(), value)));
+        self.program
+            .settings
+            .extend(clock.environment().map(|(name, value)| (name.to_owned(), value)));
         self
     }
 
@@ -82,11 +92,22 @@ impl Setup {
     pub fn spawn(mut self) -> Service {
         let (port, program) = (free_port(), &mut self.program);
         if self.name == "api" {
-            program.settings.entry("LISTEN".to_owned()).or_insert_with(|| format!("127.0.0.1:{port}"));
+            program
+                .settings
+                .entry("LISTEN".to_owned())
+                .or_insert_with(|| format!("127.0.0.1:{port}"));
         }
-        let port = program.settings.get("LISTEN").and_then(|l| l.rsplit_once(':')?.1.parse().ok()).unwrap_or(port);
+        let port = program
+            .settings
+            .get("LISTEN")
+            .and_then(|l| l.rsplit_once(':')?.1.parse().ok())
+            .unwrap_or(port);
         program.log = program.folder.join(format!("{}-{port}.log", self.name));
-        Service(Arc::new(Running { port, ledger: self.ledger, process: Process::start(self.program) }))
+        Service(Arc::new(Running {
+            port,
+            ledger: self.ledger,
+            process: Process::start(self.program),
+        }))
     }
 
     /// Runs the process and waits for its exit.
@@ -118,7 +139,10 @@ impl Exit {
     pub fn expect_refusal(&self) -> &Self {
         assert!(self.status.is_some_and(|status| status > 0), "{self:?}");
         let stderr = self.stderr.trim();
-        assert!(!stderr.is_empty() && !stderr.contains("panicked") && stderr.lines().count() <= 4, "{self:?}");
+        assert!(
+            !stderr.is_empty() && !stderr.contains("panicked") && stderr.lines().count() <= 4,
+            "{self:?}"
+        );
         self
     }
 }
@@ -150,10 +174,15 @@ impl Service {
         &self.0.ledger
     }
 
-    /// The tokens with which the process was started, each with its account. Empty if the server runs open.
+    /// The tokens with which the process was started, each with its account. Empty if the server
+    /// runs open.
     pub fn tokens(&self) -> Vec<(String, String)> {
         let tokens = self.program().settings.get("API_TOKENS").map_or("", String::as_str);
-        tokens.split(',').filter_map(|pair| pair.split_once(':')).map(|(account, token)| (token.to_owned(), account.to_owned())).collect()
+        tokens
+            .split(',')
+            .filter_map(|pair| pair.split_once(':'))
+            .map(|(account, token)| (token.to_owned(), account.to_owned()))
+            .collect()
     }
 
     pub async fn wait_until_ready(&self) {
@@ -167,9 +196,14 @@ impl Service {
         .await;
     }
 
-    /// Kills the process with SIGKILL and waits until it is gone. A command may have done its work already.
+    /// Kills the process with SIGKILL and waits until it is gone. A command may have done its work
+    /// already.
     pub fn kill_9(&self) {
-        assert!(self.exit_status().is_none_or(|status| status.success()), "it had failed already: {}", self.log());
+        assert!(
+            self.exit_status().is_none_or(|status| status.success()),
+            "it had failed already: {}",
+            self.log()
+        );
         self.kill();
     }
 
@@ -196,7 +230,11 @@ impl Service {
     }
 
     pub fn set_disk_full(&self, full: bool) {
-        assert!(self.0.process.set_disk_full(full), "cannot set the file size limit: {}", self.log());
+        assert!(
+            self.0.process.set_disk_full(full),
+            "cannot set the file size limit: {}",
+            self.log()
+        );
     }
 
     /// Returns the exit status, or `None` if a signal ended the process.

@@ -10,7 +10,8 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 use tokio::sync::watch;
 
-/// One step in handling a request. A script is a list of steps, and the first step that responds ends it.
+/// One step in handling a request. A script is a list of steps, and the first step that responds
+/// ends it.
 #[derive(Clone, Debug)]
 pub enum Step {
     /// Waits this many milliseconds.
@@ -161,7 +162,8 @@ impl Upstream {
     /// Cuts open connections and refuses new ones.
     pub async fn close(&self) {
         self.0.server.close().await;
-        // A service that has not noticed yet would send a request on a closed connection, and not know its outcome.
+        // A service that has not noticed yet would send a request on a closed connection, and not
+        // know its outcome.
         sleep_ms(100).await;
     }
 
@@ -185,7 +187,10 @@ impl Upstream {
 
     /// The POSTs received for the item of this body.
     pub fn posts(&self, item: &Value) -> Vec<Request> {
-        self.requests("POST").into_iter().filter(|r| r.body["item_code"] == item["item_code"]).collect()
+        self.requests("POST")
+            .into_iter()
+            .filter(|r| r.body["item_code"] == item["item_code"])
+            .collect()
     }
 
     pub fn bookings(&self) -> Vec<Booking> {
@@ -193,15 +198,22 @@ impl Upstream {
     }
 
     pub fn bookings_of(&self, item: &Value) -> Vec<Booking> {
-        self.bookings().into_iter().filter(|b| Some(b.item_code.as_str()) == item["item_code"].as_str()).collect()
+        self.bookings()
+            .into_iter()
+            .filter(|b| Some(b.item_code.as_str()) == item["item_code"].as_str())
+            .collect()
     }
 
     pub async fn wait_for_post(&self, item: &Value) -> Request {
-        eventually("a POST arrives at the booking system", async || self.posts(item).into_iter().next()).await
+        eventually("a POST arrives at the booking system", async || {
+            self.posts(item).into_iter().next()
+        })
+        .await
     }
 
     pub async fn wait_for_booking(&self, item: &Value) -> Booking {
-        eventually("the booking system books", async || self.bookings_of(item).into_iter().next()).await
+        eventually("the booking system books", async || self.bookings_of(item).into_iter().next())
+            .await
     }
 
     pub(super) fn memory(&self) -> MutexGuard<'_, Memory> {
@@ -225,7 +237,8 @@ impl Upstream {
             let _ = self.0.not_reading.subscribe().wait_for(|not_reading| !*not_reading).await;
             let Ok(head) = wire.read(Unframed::Empty).await else { return };
             let mut words = head.start_line.split(' ').map(str::to_owned);
-            let (method, path) = (words.next().unwrap_or_default(), words.next().unwrap_or_default());
+            let (method, path) =
+                (words.next().unwrap_or_default(), words.next().unwrap_or_default());
             let body = serde_json::from_slice(&head.body).unwrap_or_default();
             let request = Request { method, path, head, body };
             let script = self.memory().arrived(&request);

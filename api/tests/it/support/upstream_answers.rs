@@ -11,44 +11,83 @@ use std::time::Duration;
 const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 
 /// Runs a script and responds. Returns whether the connection stays open.
-pub(super) async fn play(upstream: &Upstream, wire: &mut Wire, request: &Request, script: Vec<Step>) -> Result<bool> {
+pub(super) async fn play(
+    upstream: &Upstream,
+    wire: &mut Wire,
+    request: &Request,
+    script: Vec<Step>,
+) -> Result<bool> {
     let mut made = None;
     // A lookup reports the state at its arrival, even if the response is delayed.
     let at_arrival = find(upstream, request);
     for step in script.into_iter().chain([Step::Answer]) {
         match step {
-            Step::Delay(milliseconds) => tokio::time::sleep(Duration::from_millis(milliseconds)).await,
+            Step::Delay(milliseconds) => {
+                tokio::time::sleep(Duration::from_millis(milliseconds)).await
+            }
             Step::Gate(name) => upstream.pass_gate(name).await,
             Step::Book if request.method == "POST" => made = Some(book(upstream, request)),
             Step::Book => change(upstream, request),
             Step::Answer | Step::Answer200 => {
                 let (status, body) = carry_out(upstream, request, made, at_arrival);
-                let status = if matches!(step, Step::Answer200) && status == 201 { 200 } else { status };
+                let status =
+                    if matches!(step, Step::Answer200) && status == 201 { 200 } else { status };
                 return send_json(wire, status, &body, &[]).await;
             }
             Step::Coded(name) => {
                 let (status, body) = carry_out(upstream, request, made, at_arrival);
                 let body = coding::encode(name, body.to_string().as_bytes());
-                return send(wire, status, "application/json", &[("Content-Encoding", name)], &body).await;
+                return send(
+                    wire,
+                    status,
+                    "application/json",
+                    &[("Content-Encoding", name)],
+                    &body,
+                )
+                .await;
             }
             Step::Packed(name, body) => {
                 let (status, _) = carry_out(upstream, request, made, at_arrival);
-                return send(wire, status, "application/json", &[("Content-Encoding", name)], &body).await;
+                return send(
+                    wire,
+                    status,
+                    "application/json",
+                    &[("Content-Encoding", name)],
+                    &body,
+                )
+                .await;
             }
             Step::Showing(members) => {
                 let (status, mut body) = carry_out(upstream, request, made, at_arrival);
                 for name in CHANGEABLE {
                     if let Some(booking) = body.as_object_mut() {
                         let _ = booking.remove(name);
-                        booking.extend(members.get(name).map(|value| (name.to_owned(), value.clone())));
+                        booking.extend(
+                            members.get(name).map(|value| (name.to_owned(), value.clone())),
+                        );
                     }
                 }
                 return send_json(wire, status, &body, &[]).await;
             }
-            Step::Status(status) => return send_json(wire, status, &json!({"error": "scripted"}), &[]).await,
-            Step::Busy(status, after) => return send_json(wire, status, &json!({"error": "scripted"}), &[("Retry-After", after)]).await,
-            Step::Page(status) => return send(wire, status, "text/html", &[], b"<html><body>gateway</body></html>").await,
-            Step::Redirect(status, to) => return send_json(wire, status, &json!({}), &[("Location", &to)]).await,
+            Step::Status(status) => {
+                return send_json(wire, status, &json!({"error": "scripted"}), &[]).await;
+            }
+            Step::Busy(status, after) => {
+                return send_json(
+                    wire,
+                    status,
+                    &json!({"error": "scripted"}),
+                    &[("Retry-After", after)],
+                )
+                .await;
+            }
+            Step::Page(status) => {
+                return send(wire, status, "text/html", &[], b"<html><body>gateway</body></html>")
+                    .await;
+            }
+            Step::Redirect(status, to) => {
+                return send_json(wire, status, &json!({}), &[("Location", &to)]).await;
+            }
             Step::Silence => {
                 tokio::time::sleep(Duration::from_secs(120)).await;
                 return Ok(false);
@@ -59,7 +98,9 @@ pub(super) async fn play(upstream: &Upstream, wire: &mut Wire, request: &Request
                 return Ok(false);
             }
             Step::Half => {
-                let body = to_json(&made.unwrap_or_else(|| book(upstream, request))).to_string().into_bytes();
+                let body = to_json(&made.unwrap_or_else(|| book(upstream, request)))
+                    .to_string()
+                    .into_bytes();
                 let response = response(201, "application/json", &[], &body);
                 wire.write(&response[..response.len() - body.len() / 2]).await?;
                 return Ok(false);
@@ -74,7 +115,9 @@ pub(super) async fn play(upstream: &Upstream, wire: &mut Wire, request: &Request
             }
             Step::Endless => {
                 let _ = made.unwrap_or_else(|| book(upstream, request));
-                wire.write(b"HTTP/1.1 201 Created\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n").await?;
+                wire.write(
+                    b"HTTP/1.1 201 Created\r\nContent-Type: application/json\r\nTransfer-Encoding: chunked\r\n\r\n"
+                ).await?;
                 wire.write(b"10\r\n{\"booking_id\": \"\r\n").await?;
                 // Stop after 64 MiB in case the reader never hangs up.
                 for _ in 0..64 {
@@ -85,7 +128,9 @@ pub(super) async fn play(upstream: &Upstream, wire: &mut Wire, request: &Request
                 return Ok(false);
             }
             Step::Drip => {
-                let body = to_json(&made.unwrap_or_else(|| book(upstream, request))).to_string().into_bytes();
+                let body = to_json(&made.unwrap_or_else(|| book(upstream, request)))
+                    .to_string()
+                    .into_bytes();
                 let response = response(201, "application/json", &[], &body);
                 let (head, body) = response.split_at(response.len() - body.len());
                 wire.write(head).await?;
@@ -96,8 +141,17 @@ pub(super) async fn play(upstream: &Upstream, wire: &mut Wire, request: &Request
                 return Ok(true);
             }
             Step::Chatty => {
-                let body = to_json(&made.unwrap_or_else(|| book(upstream, request))).to_string().into_bytes();
-                return send(wire, 201, "application/json", &[("Set-Cookie", "session=secret"), ("X-Internal", "secret")], &body).await;
+                let body = to_json(&made.unwrap_or_else(|| book(upstream, request)))
+                    .to_string()
+                    .into_bytes();
+                return send(
+                    wire,
+                    201,
+                    "application/json",
+                    &[("Set-Cookie", "session=secret"), ("X-Internal", "secret")],
+                    &body,
+                )
+                .await;
             }
         }
     }
@@ -105,7 +159,12 @@ pub(super) async fn play(upstream: &Upstream, wire: &mut Wire, request: &Request
 }
 
 /// Carries out the request and returns the status and body of the response.
-fn carry_out(upstream: &Upstream, request: &Request, made: Option<Booking>, at_arrival: Option<Booking>) -> (u16, Value) {
+fn carry_out(
+    upstream: &Upstream,
+    request: &Request,
+    made: Option<Booking>,
+    at_arrival: Option<Booking>,
+) -> (u16, Value) {
     match request.method.as_str() {
         "POST" => return (201, to_json(&made.unwrap_or_else(|| book(upstream, request)))),
         "PATCH" | "DELETE" => change(upstream, request),
@@ -116,7 +175,10 @@ fn carry_out(upstream: &Upstream, request: &Request, made: Option<Booking>, at_a
         "DELETE" => at_arrival.filter(|b| !b.cancelled),
         _ => find(upstream, request),
     };
-    found.map_or_else(|| (404, json!({"error": "no such booking"})), |booking| (200, to_json(&booking)))
+    found.map_or_else(
+        || (404, json!({"error": "no such booking"})),
+        |booking| (200, to_json(&booking)),
+    )
 }
 
 /// Creates a booking, or returns the earlier one if keys are deduplicated and this key was used.
@@ -124,7 +186,9 @@ fn book(upstream: &Upstream, request: &Request) -> Booking {
     let key = request.head.header("idempotency-key").unwrap_or_default().to_owned();
     let deduplicates = upstream.inner().deduplicates;
     let mut memory = upstream.memory();
-    if let Some(earlier) = memory.bookings.iter().find(|b| deduplicates && !key.is_empty() && b.key == key) {
+    if let Some(earlier) =
+        memory.bookings.iter().find(|b| deduplicates && !key.is_empty() && b.key == key)
+    {
         return earlier.clone();
     }
     let text = |name: &str| request.body[name].as_str().unwrap_or_default().to_owned();
@@ -167,11 +231,22 @@ fn to_json(booking: &Booking) -> Value {
     value
 }
 
-async fn send_json(wire: &mut Wire, status: u16, body: &Value, more: &[(&str, &str)]) -> Result<bool> {
+async fn send_json(
+    wire: &mut Wire,
+    status: u16,
+    body: &Value,
+    more: &[(&str, &str)],
+) -> Result<bool> {
     send(wire, status, "application/json", more, body.to_string().as_bytes()).await
 }
 
-async fn send(wire: &mut Wire, status: u16, media_type: &str, more: &[(&str, &str)], body: &[u8]) -> Result<bool> {
+async fn send(
+    wire: &mut Wire,
+    status: u16,
+    media_type: &str,
+    more: &[(&str, &str)],
+    body: &[u8],
+) -> Result<bool> {
     wire.write(&response(status, media_type, more, body)).await?;
     Ok(true)
 }

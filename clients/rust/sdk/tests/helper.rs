@@ -1,4 +1,5 @@
-//! Compares the helper's hand-written types with the generated ones: converting a value must not change it.
+//! Compares the helper's hand-written types with the generated ones: converting a value must not
+//! change it.
 
 use reservation_client as helper;
 use reservation_sdk::types;
@@ -10,7 +11,8 @@ use serde_json::{Value, json};
 /// Both without nulls, because absent and null mean the same for these members.
 fn convert<Generated: Serialize + DeserializeOwned>(value: &impl Serialize) -> (Value, Value) {
     let ours = serde_json::to_value(value).expect("ours");
-    let generated: Generated = serde_json::from_value(ours.clone()).expect("openapi.yaml does not allow this value");
+    let generated: Generated =
+        serde_json::from_value(ours.clone()).expect("openapi.yaml does not allow this value");
     (without_nulls(ours), without_nulls(serde_json::to_value(generated).expect("generated")))
 }
 
@@ -40,9 +42,12 @@ fn an_order_with_extras_matches() {
     extras.contact.phone = Some("+81 3 0000 0000".into());
     extras.metadata.insert("seat".into(), "12A".into());
     let mut body = json!(extras);
-    for (name, value) in
-        [("item_code", json!("ROOM")), ("quantity", json!(1)), ("reserved_by", json!("taro")), ("client_reference", json!("17"))]
-    {
+    for (name, value) in [
+        ("item_code", json!("ROOM")),
+        ("quantity", json!(1)),
+        ("reserved_by", json!("taro")),
+        ("client_reference", json!("17")),
+    ] {
         body[name] = value;
     }
     let (ours, generated) = convert::<types::EnsureReservation>(&body);
@@ -65,8 +70,10 @@ fn change_matches() {
 fn reservation_matches_in_every_status() {
     for status in ["pending", "confirmed", "rejected", "released", "cancelled"] {
         let body = json!({
-            "id": "01a23500-649c-7431-9d32-538e2d9a744e", "status": status, "item_code": "ROOM", "quantity": 1, "reserved_by": "taro",
-            "starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T11:00:00Z", "note": "n", "booking_id": "b",
+            "id": "01a23500-649c-7431-9d32-538e2d9a744e", "status": status, "item_code": "ROOM",
+            "quantity": 1, "reserved_by": "taro",
+            "starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T11:00:00Z", "note": "n",
+            "booking_id": "b",
             "created_at": "2030-01-01T10:00:00Z", "updated_at": "2030-01-01T10:00:00Z",
         });
         let ours: helper::Reservation = serde_json::from_value(body).expect("a reservation");
@@ -79,7 +86,8 @@ fn reservation_matches_in_every_status() {
 fn problem_matches_with_every_retry_value() {
     for retry in ["same_key", "corrected", "new_key", "never", "ask"] {
         let body = json!({
-            "type": "/problems/internal", "title": "t", "status": 500, "detail": "d", "code": "internal", "retry": retry, "instance": "/i",
+            "type": "/problems/internal", "title": "t", "status": 500, "detail": "d",
+            "code": "internal", "retry": retry, "instance": "/i",
             "errors": [{"pointer": "/note", "detail": "d"}], "mismatch": ["/note"],
             "reason": "sold_out", "reason_text": "No room: sold out",
         });

@@ -10,7 +10,8 @@ use crate::key::{Event, StoredResponse};
 use crate::lifecycle::Lease;
 use crate::tables::reservation::{FIELDS, Reservation};
 
-/// A response that shares its statement with others: it belongs to a lease and changes no existing reservation.
+/// A response that shares its statement with others: it belongs to a lease and changes no existing
+/// reservation.
 pub struct Completion {
     pub lease: Lease,
     pub response: Arc<StoredResponse>,
@@ -36,7 +37,12 @@ impl Completion {
             body.clone().into(),
             self.retention_ms.into(),
         ];
-        row(response, self.booked.as_ref().map_or_else(|| FIELDS.map(|(_, kind)| null(kind)), Reservation::fields))
+        row(
+            response,
+            self.booked
+                .as_ref()
+                .map_or_else(|| FIELDS.map(|(_, kind)| null(kind)), Reservation::fields),
+        )
     }
 }
 
@@ -68,9 +74,11 @@ fn row<T>(response: [T; RESPONSE.len()], fields: [T; FIELDS.len()]) -> [T; COLUM
 
 statement!(COMPLETE_BATCH as BatchSql<COLUMNS>, {
     let update = format!(
-        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, \
+        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms \
+         = NULL, next_look_at_ms = NULL, \
          answer_status = status, answer_content_type = content_type, answer_location = location, \
-         answer_etag = etag, answer_body = body, completed_at_ms = {{now}}, expires_at_ms = {{now}} + retention_ms \
+         answer_etag = etag, answer_body = body, completed_at_ms = {{now}}, expires_at_ms = \
+         {{now}} + retention_ms \
          FROM batch WHERE digest = leased_digest AND lease_token = leased_token AND {}",
         Event::Finalize.state_filter()
     );
@@ -82,14 +90,17 @@ statement!(COMPLETE_BATCH as BatchSql<COLUMNS>, {
              FROM {completed} AND booking_id IS NOT NULL ON CONFLICT DO NOTHING"
         )
     };
-    // PostgreSQL stores the reservations in the same statement. SQLite has no UPDATE inside a WITH and needs a second one.
+    // PostgreSQL stores the reservations in the same statement. SQLite has no UPDATE inside a WITH
+    // and needs a second one.
     let postgres = format!(
-        ", completed AS ({update} RETURNING leased_digest, leased_token, reservation_id, account, created_at_ms), \
+        ", completed AS ({update} RETURNING leased_digest, leased_token, reservation_id, account, \
+         created_at_ms), \
          booked AS ({}) SELECT leased_digest, leased_token FROM completed",
         book("completed JOIN batch USING (leased_digest, leased_token) WHERE true")
     );
     // CROSS JOIN keeps SQLite from reading all keys for each row.
-    let completed = "batch CROSS JOIN idempotency_key WHERE digest = leased_digest AND lease_token = leased_token AND state = 'completed'";
+    let completed = "batch CROSS JOIN idempotency_key WHERE digest = leased_digest AND lease_token \
+         = leased_token AND state = 'completed'";
     let sqlite = format!(" {update} RETURNING digest, lease_token; {}", book(completed));
     BatchSql::new(Event::Finalize.as_str(), row(RESPONSE, FIELDS), &postgres, &sqlite)
 });

@@ -27,11 +27,22 @@ impl Insert {
     }
 
     /// Deletes the inserted keys again whose callers were refused meanwhile.
-    pub(super) async fn undo_refused(tx: &Transaction<'_>, rows: &[&Self], claimed: &mut Vec<Record>) -> Result<(), StoreError> {
+    pub(super) async fn undo_refused(
+        tx: &Transaction<'_>,
+        rows: &[&Self],
+        claimed: &mut Vec<Record>,
+    ) -> Result<(), StoreError> {
         for row in rows {
-            if row.asks() && claimed.iter().any(|record| row.made(record)) && !row.verdict.may_commit() {
+            if row.asks()
+                && claimed.iter().any(|record| row.made(record))
+                && !row.verdict.may_commit()
+            {
                 claimed.retain(|record| !row.made(record));
-                tx.execute(&UNCLAIM, vec![row.new.digest.into(), row.new.lease_token.clone().into()]).await?;
+                tx.execute(
+                    &UNCLAIM,
+                    vec![row.new.digest.into(), row.new.lease_token.clone().into()],
+                )
+                .await?;
             }
         }
         Ok(())
@@ -57,7 +68,11 @@ impl Insert {
                 order.clone().into(),
             ]
         };
-        let sql = if rows.iter().any(|row| row.order.is_some()) { &INSERT_ORDERS } else { &INSERT_CREATIONS };
+        let sql = if rows.iter().any(|row| row.order.is_some()) {
+            &INSERT_ORDERS
+        } else {
+            &INSERT_CREATIONS
+        };
         sql.batch(backend, rows.iter().map(values).collect())
     }
 }
@@ -65,8 +80,9 @@ impl Insert {
 statement!(INSERT_CREATIONS as BatchSql<10>, insert_if("true"));
 // A batch with an order. Its other rows have null there, which matches no reservation.
 //
-// PostgreSQL reads the reservations as they were when the statement began, but meets the keys as they are now. A key that was unsettled then may be
-// completed and deleted by now, so it stops the insert as well.
+// PostgreSQL reads the reservations as they were when the statement began, but meets the keys as
+// they are now. A key that was unsettled then may be completed and deleted by now, so it stops the
+// insert as well.
 statement!(INSERT_ORDERS as BatchSql<10>, {
     let had_no_key = "(SELECT 1 FROM idempotency_key WHERE digest = new_digest) IS NULL";
     insert_if(&format!("{} AND {had_no_key}", has_no_reservation("batch.account", "new_order")))
@@ -87,17 +103,27 @@ fn insert_if(condition: &str) -> BatchSql<10> {
     ];
     let insert = |order: &str| {
         format!(
-            "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, \
+            "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
+             fingerprint, request, reservation_id, reference, \
              lease_token, lease_until_ms, state, attempt, created_at_ms, trace) \
-             SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, \
-             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, new_trace FROM batch WHERE {condition} {order} \
+             SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, \
+             request, reference, reference, \
+             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, new_trace FROM batch \
+             WHERE {condition} {order} \
              ON CONFLICT DO NOTHING RETURNING {}",
             *COLUMNS
         )
     };
-    // PostgreSQL also returns the keys that existed before, so a replay at a process that does not know the key needs no second statement.
+    // PostgreSQL also returns the keys that existed before, so a replay at a process that does not
+    // know the key needs no second statement.
     // SQLite has no INSERT inside a WITH.
-    let existing = format!("SELECT {} FROM idempotency_key WHERE digest IN (SELECT new_digest FROM batch)", *COLUMNS);
-    let postgres = format!(", inserted AS ({}) SELECT * FROM inserted UNION ALL {existing}", insert("ORDER BY new_digest"));
+    let existing = format!(
+        "SELECT {} FROM idempotency_key WHERE digest IN (SELECT new_digest FROM batch)",
+        *COLUMNS
+    );
+    let postgres = format!(
+        ", inserted AS ({}) SELECT * FROM inserted UNION ALL {existing}",
+        insert("ORDER BY new_digest")
+    );
     BatchSql::new(Event::Claim.as_str(), columns, &postgres, &format!(" {}", insert("")))
 }

@@ -1,7 +1,8 @@
 //! The writes that share a commit with others.
 //!
-//! SQLite has one writer, so there everything that waits shares the next transaction. PostgreSQL commits several transactions at once, so
-//! there each kind has batches of its own, and a batch is one statement.
+//! SQLite has one writer, so there everything that waits shares the next transaction. PostgreSQL
+//! commits several transactions at once, so there each kind has batches of its own, and a batch is
+//! one statement.
 
 mod completion;
 mod insert;
@@ -137,18 +138,25 @@ impl<'a> Batch<'a> {
 
     async fn write(&self, session: &impl WriteBatches) -> Result<Done, StoreError> {
         let backend = session.backend();
-        // A worker may renew its lease while its response waits in the same batch. After the response, the renewal would find no lease.
+        // A worker may renew its lease while its response waits in the same batch. After the
+        // response, the renewal would find no lease.
         let batches = [
             (!self.renewals.is_empty()).then(|| Renewal::batch(backend, &self.renewals)),
             (!self.claims.is_empty()).then(|| Insert::batch(backend, &self.claims)),
             (!self.completions.is_empty()).then(|| Completion::batch(backend, &self.completions)),
         ];
-        let mut stored = session.write_batches(batches.into_iter().flatten().collect()).await?.into_iter();
-        let mut rows_for = |is_empty: bool| if is_empty { Vec::new() } else { stored.next().unwrap_or_default() };
+        let mut stored =
+            session.write_batches(batches.into_iter().flatten().collect()).await?.into_iter();
+        let mut rows_for =
+            |is_empty: bool| if is_empty { Vec::new() } else { stored.next().unwrap_or_default() };
         Ok(Done {
             renewed: Lease::read_all(&rows_for(self.renewals.is_empty()))?,
-            // A claim whose row is unreadable gets nothing here, reads the row again, and reports the error. The others go on.
-            claimed: rows_for(self.claims.is_empty()).iter().filter_map(|row| Record::read(row).ok()).collect(),
+            // A claim whose row is unreadable gets nothing here, reads the row again, and reports
+            // the error. The others go on.
+            claimed: rows_for(self.claims.is_empty())
+                .iter()
+                .filter_map(|row| Record::read(row).ok())
+                .collect(),
             completed: Lease::read_all(&rows_for(self.completions.is_empty()))?,
         })
     }
@@ -158,10 +166,15 @@ impl Done {
     fn results(&self, rows: &[SharedWrite]) -> Vec<Written> {
         let leased = |applied: bool| Written::Leased(Transition::from_rows(applied.into()));
         let result = |row: &SharedWrite| match row {
-            // Each record is cloned and stays in the list, because a batch may hold two claims of the same key.
-            SharedWrite::Claim(Insert { new, .. }) => {
-                Written::Claimed(self.claimed.iter().find(|record| record.digest == new.digest).cloned().map(Box::new))
-            }
+            // Each record is cloned and stays in the list, because a batch may hold two claims of
+            // the same key.
+            SharedWrite::Claim(Insert { new, .. }) => Written::Claimed(
+                self.claimed
+                    .iter()
+                    .find(|record| record.digest == new.digest)
+                    .cloned()
+                    .map(Box::new),
+            ),
             SharedWrite::Complete(completion) => leased(self.completed.contains(&completion.lease)),
             SharedWrite::Renew(renewal) => leased(self.renewed.contains(&renewal.lease)),
         };

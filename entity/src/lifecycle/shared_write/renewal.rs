@@ -15,18 +15,23 @@ pub struct Renewal {
 impl Renewal {
     /// The statement returns the leases that it renewed.
     pub(super) fn batch(backend: DatabaseBackend, rows: &[&Self]) -> Batch {
-        let values = |Self { lease, lease_ms }: &&Self| [lease.digest.into(), lease.token.clone().into(), (*lease_ms).into()];
+        let values = |Self { lease, lease_ms }: &&Self| {
+            [lease.digest.into(), lease.token.clone().into(), (*lease_ms).into()]
+        };
         RENEW.batch(backend, rows.iter().map(values).collect())
     }
 }
 
 statement!(RENEW as BatchSql<3>, {
-    let columns = [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text), ("lease_ms", Kind::Number)];
-    // A worker that marks its key unknown leaves its token there, but no deadline. Its last renewal may arrive after that.
+    let columns =
+        [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text), ("lease_ms", Kind::Number)];
+    // A worker that marks its key unknown leaves its token there, but no deadline. Its last renewal
+    // may arrive after that.
     let template = format!(
         " UPDATE idempotency_key SET lease_until_ms = {{now}} + lease_ms FROM batch \
          WHERE digest = leased_digest AND lease_token = leased_token \
-         AND lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL AND {} RETURNING digest, lease_token",
+         AND lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL AND {} RETURNING digest, \
+         lease_token",
         Event::Renew.state_filter()
     );
     BatchSql::new(Event::Renew.as_str(), columns, &template, &template)

@@ -1,10 +1,13 @@
-//! Which event is sent when: a sender takes events that are due and notes the answers, and an operator can make events due again.
+//! Which event is sent when: a sender takes events that are due and notes the answers, and an
+//! operator can make events due again.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{Asterisk, ExprTrait as _, LockBehavior, LockType, Query};
 use sea_orm::{QueryOrder as _, QuerySelect as _, QueryTrait as _};
 
-use super::event::{Column, Entity, Event, Model, at_most, choose, is_chosen, lock_in_order, waits};
+use super::event::{
+    Column, Entity, Event, Model, at_most, choose, is_chosen, lock_in_order, waits,
+};
 use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
 use crate::database::sql::statement;
 use crate::database::{Database, StoreError};
@@ -29,28 +32,40 @@ fn is_due(db: &Database) -> Expr {
     Column::NextAttemptAtMs.into_expr().lte(db.now())
 }
 
-/// Returns the webhooks that may be called and have events to send. Their events are not counted: `waiting` is 1.
+/// Returns the webhooks that may be called and have events to send. Their events are not counted:
+/// `waiting` is 1.
 pub async fn due(db: &Database) -> Result<Vec<Webhook>, StoreError> {
     let paused_until = webhook::Column::PausedUntilMs;
     let query = webhook::select(db, 1_i64)
         .filter(webhook::Column::DisabledAtMs.is_null())
         .filter(paused_until.is_null().or(Expr::col(paused_until).lte(db.now())))
-        .filter(Expr::exists(webhook::its_events().column(Column::Id).filter(is_due(db)).into_query()));
+        .filter(Expr::exists(
+            webhook::its_events().column(Column::Id).filter(is_due(db)).into_query(),
+        ));
     db.all("find due webhooks", &query.into_query()).await
 }
 
-/// Takes at most `limit` events of a webhook that are due. An event waits until all earlier ones of its reservation are delivered or given up. If
-/// nobody notes an answer within `hold_ms`, the events come up again. Their `account` is empty.
+/// Takes at most `limit` events of a webhook that are due. An event waits until all earlier ones of
+/// its reservation are delivered or given up. If nobody notes an answer within `hold_ms`, the
+/// events come up again. Their `account` is empty.
 ///
 /// # Errors
 /// [`StoreError`]: they may have been taken.
-pub async fn take(db: &Database, webhook_id: i64, limit: usize, hold_ms: i64) -> Result<Vec<Event>, StoreError> {
+pub async fn take(
+    db: &Database,
+    webhook_id: i64,
+    limit: usize,
+    hold_ms: i64,
+) -> Result<Vec<Event>, StoreError> {
     let earlier = |column: Column| ("earlier", column);
     let earlier_waits = Query::select()
         .column(earlier(Column::Id))
         .from_as(Entity, "earlier")
         .and_where(Expr::col(earlier(Column::WebhookId)).eq(webhook_id))
-        .and_where(db.bytewise(earlier(Column::ReservationId)).eq(db.bytewise((Entity, Column::ReservationId))))
+        .and_where(
+            db.bytewise(earlier(Column::ReservationId))
+                .eq(db.bytewise((Entity, Column::ReservationId))),
+        )
         .and_where(Expr::col(earlier(Column::Id)).lt(Column::Id.into_expr()))
         .and_where(Expr::col(earlier(Column::NextAttemptAtMs)).is_not_null())
         .take();
@@ -67,13 +82,19 @@ pub async fn take(db: &Database, webhook_id: i64, limit: usize, hold_ms: i64) ->
         .filter(is_chosen())
         .filter(is_due(db))
         .into_query();
-    let named = |value: Expr, name: &'static str| value.binary(sea_orm::sea_query::BinOper::As, Expr::col(name));
-    take.returning(Query::returning().exprs([Expr::col(Asterisk), named(Expr::val(""), "account"), named(db.now(), "now_ms")]));
+    let named = |value: Expr, name: &'static str| {
+        value.binary(sea_orm::sea_query::BinOper::As, Expr::col(name))
+    };
+    take.returning(Query::returning().exprs([
+        Expr::col(Asterisk),
+        named(Expr::val(""), "account"),
+        named(db.now(), "now_ms"),
+    ]));
     db.returning("take events", &take.with(choose(next))).await
 }
 
-/// Notes the answers to attempts, all in one commit. An event that was taken, sent again or given up meanwhile stays as it is, but one that was given up
-/// may still turn out to be delivered.
+/// Notes the answers to attempts, all in one commit. An event that was taken, sent again or given
+/// up meanwhile stays as it is, but one that was given up may still turn out to be delivered.
 ///
 /// # Errors
 /// [`StoreError`]: the events come up again.
@@ -93,10 +114,13 @@ pub async fn answered(db: &Database, answers: &[(Event, String, Next)]) -> Resul
     // Sorted, as `lock_in_order` locks them.
     let mut answers: Vec<_> = answers.iter().collect();
     answers.sort_by_key(|(event, ..)| event.id);
-    db.write_batches(vec![ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect())]).await.map(|_| ())
+    db.write_batches(vec![ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect())])
+        .await
+        .map(|_| ())
 }
 
-// After an event is sent again, its attempts are counted anew. So their number does not tell them apart, but the end of the hold does.
+// After an event is sent again, its attempts are counted anew. So their number does not tell them
+// apart, but the end of the hold does.
 statement!(ANSWERED as BatchSql<6>, {
     let columns = [
         ("event_id", Kind::Number),
@@ -106,36 +130,57 @@ statement!(ANSWERED as BatchSql<6>, {
         ("pause_ms", Kind::Number),
         ("is_delivered", Kind::Number),
     ];
-    let update = " UPDATE webhook_event SET last_answer = answer, next_attempt_at_ms = {now} + pause_ms, \
+    let update = " UPDATE webhook_event SET last_answer = answer, next_attempt_at_ms = {now} + \
+         pause_ms, \
          delivered_at_ms = CASE WHEN is_delivered = 1 THEN {now} ELSE delivered_at_ms END \
          FROM batch WHERE id = event_id AND attempts = attempt \
-         AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL AND is_delivered = 1))";
+         AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL AND is_delivered = \
+         1))";
     BatchSql::new("note answers", columns, update, update)
 });
 
-/// Makes events due now, also delivered ones, and returns their number. A webhook that is switched off gets none.
+/// Makes events due now, also delivered ones, and returns their number. A webhook that is switched
+/// off gets none.
 ///
-/// Nothing may hold them back: the pause of the webhook ends, and earlier events that wait become due as well.
+/// Nothing may hold them back: the pause of the webhook ends, and earlier events that wait become
+/// due as well.
 pub async fn send_again(db: &Database, which: Again) -> Result<u64, StoreError> {
     let (webhook_id, events) = match which {
-        Again::Since { webhook_id, ms_ago } => (webhook_id, Column::CreatedAtMs.into_expr().gte(db.ago(ms_ago)).or(waits())),
+        Again::Since { webhook_id, ms_ago } => {
+            (webhook_id, Column::CreatedAtMs.into_expr().gte(db.ago(ms_ago)).or(waits()))
+        }
         Again::One { id } => {
-            let Some(event) = db.all::<Model>("find event", &Entity::find_by_id(id).into_query()).await?.pop() else { return Ok(0) };
-            let earlier = waits().and(Column::Id.lt(id)).and(db.bytewise(Column::ReservationId).eq(event.reservation_id));
+            let Some(event) =
+                db.all::<Model>("find event", &Entity::find_by_id(id).into_query()).await?.pop()
+            else {
+                return Ok(0);
+            };
+            let earlier = waits()
+                .and(Column::Id.lt(id))
+                .and(db.bytewise(Column::ReservationId).eq(event.reservation_id));
             (event.webhook_id, Column::Id.eq(id).or(earlier))
         }
     };
-    let events = events.and(Column::WebhookId.eq(webhook_id)).and(Column::WebhookId.in_subquery(webhook::switched_on()));
+    let events = events
+        .and(Column::WebhookId.eq(webhook_id))
+        .and(Column::WebhookId.in_subquery(webhook::switched_on()));
     let make_due = Entity::update_many()
         .col_expr(Column::Attempts, 0_i64.into())
         .col_expr(Column::NextAttemptAtMs, db.now())
         .col_expr(Column::DeliveredAtMs, Expr::null())
         .filter(is_chosen());
     let tx = db.begin().await?;
-    let count = tx.execute_built("send events again", &make_due.into_query().with(lock_in_order(events))).await?;
+    let count = tx
+        .execute_built("send events again", &make_due.into_query().with(lock_in_order(events)))
+        .await?;
     if count > 0 {
-        tx.execute_built("end pause", &webhook::update(webhook_id).col_expr(webhook::Column::PausedUntilMs, Expr::null()).into_query())
-            .await?;
+        tx.execute_built(
+            "end pause",
+            &webhook::update(webhook_id)
+                .col_expr(webhook::Column::PausedUntilMs, Expr::null())
+                .into_query(),
+        )
+        .await?;
     }
     tx.commit().await?;
     Ok(count)

@@ -1,15 +1,18 @@
-//! The table `webhook_event`: what a webhook is told. A trigger writes the events, in the commit that settles a key. Only a refresh has
-//! no key, and writes its events itself.
+//! The table `webhook_event`: what a webhook is told. A trigger writes the events, in the commit
+//! that settles a key. Only a refresh has no key, and writes its events itself.
 
 use sea_orm::entity::prelude::*;
-use sea_orm::sea_query::{CommonTableExpression, ExprTrait as _, InsertStatement, Query, WithClause};
+use sea_orm::sea_query::{
+    CommonTableExpression, ExprTrait as _, InsertStatement, Query, WithClause,
+};
 use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select};
 
 use super::Webhook;
 use crate::database::{Database, StoreError};
 use crate::tables::reservation::Reservation;
 
-/// Times are milliseconds since the Unix epoch, by the database's clock. [`Event`] explains the columns.
+/// Times are milliseconds since the Unix epoch, by the database's clock. [`Event`] explains the
+/// columns.
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
 #[sea_orm(table_name = "webhook_event")]
 pub struct Model {
@@ -70,7 +73,8 @@ impl Event {
         }
     }
 
-    /// The `webhook-id`, the same for every attempt. The time is part of it, because a restored database counts on from an old number.
+    /// The `webhook-id`, the same for every attempt. The time is part of it, because a restored
+    /// database counts on from an old number.
     #[must_use]
     pub fn message_id(&self) -> String {
         format!("msg_{}_{}", self.created_at_ms, self.id)
@@ -101,7 +105,10 @@ pub(super) fn at_most(limit: u64) -> u64 {
 pub(super) fn choose(events: Select<Entity>) -> WithClause {
     let mut chosen = CommonTableExpression::new();
     // PostgreSQL may run a plain subquery once per row, and so exceed its `LIMIT`.
-    chosen.table_name("chosen").materialized(true).query(events.select_only().column(Column::Id).into_query());
+    chosen
+        .table_name("chosen")
+        .materialized(true)
+        .query(events.select_only().column(Column::Id).into_query());
     WithClause::new().cte(chosen).to_owned()
 }
 
@@ -109,13 +116,18 @@ pub(super) fn is_chosen() -> Expr {
     Column::Id.in_subquery(Query::select().column(Column::Id).from("chosen").take())
 }
 
-/// Chooses events and locks them in the order of their ids. Otherwise two statements that change several could wait for each other.
+/// Chooses events and locks them in the order of their ids. Otherwise two statements that change
+/// several could wait for each other.
 pub(super) fn lock_in_order(which: Expr) -> WithClause {
     choose(Entity::find().filter(which).order_by_asc(Column::Id).lock_exclusive())
 }
 
-/// The statement that tells the webhooks of its account that the booking system has cancelled a reservation.
-pub(crate) fn cancelled_there(db: &Database, reservation: &Reservation) -> Result<InsertStatement, DbErr> {
+/// The statement that tells the webhooks of its account that the booking system has cancelled a
+/// reservation.
+pub(crate) fn cancelled_there(
+    db: &Database,
+    reservation: &Reservation,
+) -> Result<InsertStatement, DbErr> {
     let (columns, values): (Vec<_>, Vec<_>) = [
         (Column::WebhookId, super::Column::Id.into_expr()),
         (Column::EventType, "reservation.cancelled".into()),
@@ -128,9 +140,17 @@ pub(crate) fn cancelled_there(db: &Database, reservation: &Reservation) -> Resul
     ]
     .into_iter()
     .unzip();
-    let webhooks = Query::select().exprs(values).from(super::Entity).and_where(super::Column::Account.eq(&reservation.account)).take();
+    let webhooks = Query::select()
+        .exprs(values)
+        .from(super::Entity)
+        .and_where(super::Column::Account.eq(&reservation.account))
+        .take();
     let mut insert = Query::insert();
-    insert.into_table(Entity).columns(columns).select_from(webhooks).map_err(|error| DbErr::Custom(error.to_string()))?;
+    insert
+        .into_table(Entity)
+        .columns(columns)
+        .select_from(webhooks)
+        .map_err(|error| DbErr::Custom(error.to_string()))?;
     Ok(insert)
 }
 
@@ -180,13 +200,20 @@ pub async fn oldest_waiting_ms(db: &Database) -> Result<Option<i64>, StoreError>
         .filter(Column::WebhookId.in_subquery(super::switched_on()))
         .order_by_asc(Column::Id)
         .limit(1);
-    Ok(db.select("oldest waiting event", &query.into_query()).await?.first().map(|row| row.try_get_by_index(0)).transpose()?)
+    Ok(db
+        .select("oldest waiting event", &query.into_query())
+        .await?
+        .first()
+        .map(|row| row.try_get_by_index(0))
+        .transpose()?)
 }
 
 /// Deletes at most `limit` events that are older than `keep_ms`, and returns their number.
 pub async fn delete_old(db: &Database, keep_ms: i64, limit: u64) -> Result<u64, StoreError> {
     // The oldest rows come first, so this never reads more than it may delete.
     let oldest = choose(Entity::find().order_by_asc(Column::Id).limit(at_most(limit)));
-    let delete = Entity::delete_many().filter(is_chosen()).filter(Expr::col(Column::CreatedAtMs).lt(db.ago(keep_ms)));
+    let delete = Entity::delete_many()
+        .filter(is_chosen())
+        .filter(Expr::col(Column::CreatedAtMs).lt(db.ago(keep_ms)));
     db.execute_aside("delete old events", &delete.into_query().with(oldest)).await
 }

@@ -1,11 +1,14 @@
-//! The table `webhook`: who is told about the keys of an account. [`event`] has what it is told, and `delivery` says which event is sent when.
+//! The table `webhook`: who is told about the keys of an account. [`event`] has what it is told,
+//! and `delivery` says which event is sent when.
 
 mod delivery;
 pub mod event;
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{ExprTrait as _, Query, SelectStatement};
-use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select, UpdateMany};
+use sea_orm::{
+    FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select, UpdateMany,
+};
 
 pub use delivery::{Again, Next, answered, due, send_again, take};
 pub use event::{Event, EventFilter, delete_old, events, oldest_waiting_ms, test_event};
@@ -59,7 +62,8 @@ pub struct Webhook {
 
 /// Selects the columns of [`Webhook`].
 fn select(db: &Database, waiting: impl Into<Expr>) -> Select<Entity> {
-    let old_secret = Expr::case(Expr::col(Column::OldSecretUntilMs).gt(db.now()), Expr::col(Column::OldSecret));
+    let old_secret =
+        Expr::case(Expr::col(Column::OldSecretUntilMs).gt(db.now()), Expr::col(Column::OldSecret));
     Entity::find()
         .select_only()
         .columns([
@@ -77,27 +81,59 @@ fn select(db: &Database, waiting: impl Into<Expr>) -> Select<Entity> {
 
 /// Selects the ids of the webhooks that are switched on.
 fn switched_on() -> SelectStatement {
-    Entity::find().select_only().column(Column::Id).filter(Column::DisabledAtMs.is_null()).into_query()
+    Entity::find()
+        .select_only()
+        .column(Column::Id)
+        .filter(Column::DisabledAtMs.is_null())
+        .into_query()
 }
 
 /// The events of the webhook that the query around this one reads.
 fn its_events() -> Select<event::Entity> {
-    event::Entity::find().select_only().filter(event::Column::WebhookId.into_expr().equals((Entity, Column::Id)))
+    event::Entity::find()
+        .select_only()
+        .filter(event::Column::WebhookId.into_expr().equals((Entity, Column::Id)))
 }
 
 fn update(id: i64) -> UpdateMany<Entity> {
     Entity::update_many().filter(Column::Id.eq(id))
 }
 
-/// Makes a webhook and returns its id. It gets an event for every key that is settled after this commit.
+/// Makes a webhook and returns its id. It gets an event for every key that is settled after this
+/// commit.
 ///
 /// # Errors
 /// [`StoreError`]: it may have been made.
-pub async fn create(db: &Database, account: &str, url: &str, secret: &str, allows_private: bool) -> Result<i64, StoreError> {
+pub async fn create(
+    db: &Database,
+    account: &str,
+    url: &str,
+    secret: &str,
+    allows_private: bool,
+) -> Result<i64, StoreError> {
     let mut insert = Query::insert();
-    insert.into_table(Entity).columns([Column::Account, Column::Url, Column::Secret, Column::AllowsPrivate, Column::CreatedAtMs]);
-    insert.values_panic([account.into(), url.into(), secret.into(), i64::from(allows_private).into(), db.now()]).returning_all();
-    Ok(db.returning::<Model>("create webhook", &insert).await?.first().ok_or_else(StoreError::timed_out)?.id)
+    insert.into_table(Entity).columns([
+        Column::Account,
+        Column::Url,
+        Column::Secret,
+        Column::AllowsPrivate,
+        Column::CreatedAtMs,
+    ]);
+    insert
+        .values_panic([
+            account.into(),
+            url.into(),
+            secret.into(),
+            i64::from(allows_private).into(),
+            db.now(),
+        ])
+        .returning_all();
+    Ok(db
+        .returning::<Model>("create webhook", &insert)
+        .await?
+        .first()
+        .ok_or_else(StoreError::timed_out)?
+        .id)
 }
 
 /// Returns all webhooks, oldest first.
@@ -108,11 +144,13 @@ pub async fn all(db: &Database) -> Result<Vec<Webhook>, StoreError> {
 
 /// Returns the number of webhooks that are switched off.
 pub async fn count_disabled(db: &Database) -> Result<usize, StoreError> {
-    let off = Entity::find().select_only().column(Column::Id).filter(Column::DisabledAtMs.is_not_null());
+    let off =
+        Entity::find().select_only().column(Column::Id).filter(Column::DisabledAtMs.is_not_null());
     Ok(db.select("find disabled webhooks", &off.into_query()).await?.len())
 }
 
-/// Gives the webhook a new secret. The old one signs as well for another day. Returns false if there is no such webhook.
+/// Gives the webhook a new secret. The old one signs as well for another day. Returns false if
+/// there is no such webhook.
 pub async fn rotate(db: &Database, id: i64, secret: &str) -> Result<bool, StoreError> {
     let rotate = update(id)
         .col_expr(Column::OldSecret, Expr::col(Column::Secret))
@@ -123,28 +161,46 @@ pub async fn rotate(db: &Database, id: i64, secret: &str) -> Result<bool, StoreE
 
 /// Switches the webhook on again, and ends its pause. Returns false if there is no such webhook.
 pub async fn enable(db: &Database, id: i64) -> Result<bool, StoreError> {
-    let enable = update(id).col_expr(Column::DisabledAtMs, Expr::null()).col_expr(Column::PausedUntilMs, Expr::null());
+    let enable = update(id)
+        .col_expr(Column::DisabledAtMs, Expr::null())
+        .col_expr(Column::PausedUntilMs, Expr::null());
     Ok(db.execute_aside("enable webhook", &enable.into_query()).await? > 0)
 }
 
 /// Switches the webhook off. Its events wait, because a receiver may answer 410 by mistake.
 pub async fn disable(db: &Database, id: i64) -> Result<(), StoreError> {
-    let disable = update(id).col_expr(Column::DisabledAtMs, db.now()).filter(Column::DisabledAtMs.is_null());
+    let disable =
+        update(id).col_expr(Column::DisabledAtMs, db.now()).filter(Column::DisabledAtMs.is_null());
     db.execute_aside("disable webhook", &disable.into_query()).await.map(drop)
 }
 
 /// Sends nothing to the webhook for a while.
 pub async fn pause(db: &Database, id: i64, ms: i64) -> Result<(), StoreError> {
-    db.execute_aside("pause webhook", &update(id).col_expr(Column::PausedUntilMs, db.now().add(ms)).into_query()).await.map(drop)
+    db.execute_aside(
+        "pause webhook",
+        &update(id).col_expr(Column::PausedUntilMs, db.now().add(ms)).into_query(),
+    )
+    .await
+    .map(drop)
 }
 
 /// Deletes the webhook and its events. Returns false if there is no such webhook.
 ///
-/// These are two commits: on PostgreSQL no key can be settled during the first, and there may be many events. After a crash in between, they are
-/// deleted when they are old.
+/// These are two commits: on PostgreSQL no key can be settled during the first, and there may be
+/// many events. After a crash in between, they are deleted when they are old.
 pub async fn delete(db: &Database, id: i64) -> Result<bool, StoreError> {
-    let deleted = db.execute_aside("delete webhook", &Entity::delete_many().filter(Column::Id.eq(id)).into_query()).await? > 0;
+    let deleted = db
+        .execute_aside(
+            "delete webhook",
+            &Entity::delete_many().filter(Column::Id.eq(id)).into_query(),
+        )
+        .await?
+        > 0;
     let events = event::Entity::delete_many().filter(event::is_chosen()).into_query();
-    db.execute_aside("delete events", &events.with(event::lock_in_order(event::Column::WebhookId.eq(id)))).await?;
+    db.execute_aside(
+        "delete events",
+        &events.with(event::lock_in_order(event::Column::WebhookId.eq(id))),
+    )
+    .await?;
     Ok(deleted)
 }

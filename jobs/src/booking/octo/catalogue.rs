@@ -16,7 +16,8 @@ use super::time;
 use crate::booking::{Reason, Refusal, is_same_id};
 
 /// What we know of a person. Suppliers that ask for more can never confirm a booking of ours.
-const KNOWN_CONTACT_FIELDS: [&str; 6] = ["fullName", "firstName", "lastName", "notes", "emailAddress", "phoneNumber"];
+const KNOWN_CONTACT_FIELDS: [&str; 6] =
+    ["fullName", "firstName", "lastName", "notes", "emailAddress", "phoneNumber"];
 /// The response to a larger booking could be larger than we read.
 const MOST_UNITS: i64 = 1000;
 
@@ -51,7 +52,8 @@ pub(super) struct Wanted {
 }
 
 impl Catalogue {
-    /// Finds the product of each item in the supplier's list. Also returns the mistakes, one line each; their items cannot be booked.
+    /// Finds the product of each item in the supplier's list. Also returns the mistakes, one line
+    /// each; their items cannot be booked.
     pub(super) fn new(items: &Items, products: &[Value]) -> (Self, Vec<String>) {
         let (mut found, mut mistakes) = (BTreeMap::new(), Vec::new());
         for (code, item) in &items.0 {
@@ -74,19 +76,34 @@ impl Catalogue {
 }
 
 /// Finds and reads the entry with this id. The other entries may be in any form.
-fn find<'a, T: Deserialize<'a>>(entries: &'a [Value], owner: &str, kind: &str, id: &str) -> Result<T, String> {
-    let entry = entries.iter().find(|entry| entry["id"].as_str().is_some_and(|found| is_same_id(found, id)));
+fn find<'a, T: Deserialize<'a>>(
+    entries: &'a [Value],
+    owner: &str,
+    kind: &str,
+    id: &str,
+) -> Result<T, String> {
+    let entry = entries
+        .iter()
+        .find(|entry| entry["id"].as_str().is_some_and(|found| is_same_id(found, id)));
     let entry = entry.ok_or_else(|| format!("the {owner} has no {kind} \"{id}\""))?;
-    T::deserialize(entry).map_err(|error| format!("the {owner} describes the {kind} \"{id}\" in an unreadable way: {error}"))
+    T::deserialize(entry).map_err(|error| {
+        format!("the {owner} describes the {kind} \"{id}\" in an unreadable way: {error}")
+    })
 }
 
 fn bookable(item: &Item, products: &[Value]) -> Result<Bookable, String> {
     let product: Product = find(products, "supplier", "product", &item.product)?;
     let option: ProductOption = find(&product.options, "product", "option", &item.option)?;
     let unit: Unit = find(&option.units, "option", "unit", &item.unit)?;
-    let contact_fields = || option.required_contact_fields.iter().chain(&unit.required_contact_fields);
-    if let Some(unknown) = contact_fields().find(|field| !KNOWN_CONTACT_FIELDS.contains(&field.as_str())) {
-        return Err(format!("the supplier asks for the contact field \"{unknown}\", which a reservation does not have"));
+    let contact_fields =
+        || option.required_contact_fields.iter().chain(&unit.required_contact_fields);
+    if let Some(unknown) =
+        contact_fields().find(|field| !KNOWN_CONTACT_FIELDS.contains(&field.as_str()))
+    {
+        return Err(format!(
+            "the supplier asks for the contact field \"{unknown}\", which a reservation does not \
+             have"
+        ));
     }
     let min = [&option.restrictions, &unit.restrictions].iter().filter_map(|r| r.min_units).max();
     let max = [&option.restrictions, &unit.restrictions].iter().filter_map(|r| r.max_units).min();
@@ -104,7 +121,8 @@ fn bookable(item: &Item, products: &[Value]) -> Result<Bookable, String> {
     })
 }
 
-/// The person for whom the reservation is. `splits_name`: the last word is the last name. A single word is both names.
+/// The person for whom the reservation is. `splits_name`: the last word is the last name. A single
+/// word is both names.
 pub(super) fn contact(details: &Details, extras: &Extras, splits_name: bool) -> Value {
     let name = details.reserved_by.trim();
     let (first, last) = name.rsplit_once(char::is_whitespace).unwrap_or((name, name));
@@ -134,23 +152,33 @@ impl Bookable {
     /// # Errors
     /// The supplier would hold the places and then refuse to confirm them.
     pub(super) fn check_contact(&self, extras: &Extras) -> Result<(), Refusal> {
-        let missing = match (self.needs_email && extras.email().is_none(), self.needs_phone && extras.phone().is_none()) {
+        let missing = match (
+            self.needs_email && extras.email().is_none(),
+            self.needs_phone && extras.phone().is_none(),
+        ) {
             (false, false) => return Ok(()),
             (true, false) => "`contact.email`",
             (false, true) => "`contact.phone`",
             (true, true) => "`contact.email` and `contact.phone`",
         };
-        Err(Refusal::before_sending(Reason::Other, format!("A booking of this item needs {missing}.")))
+        Err(Refusal::before_sending(
+            Reason::Other,
+            format!("A booking of this item needs {missing}."),
+        ))
     }
 
     /// # Errors
     /// This many can never be booked.
     pub(super) fn check_quantity(&self, quantity: i64) -> Result<(), Refusal> {
         if quantity < self.min_units {
-            let detail = format!("A booking of this item needs a quantity of at least {}.", self.min_units);
+            let detail =
+                format!("A booking of this item needs a quantity of at least {}.", self.min_units);
             Err(Refusal::before_sending(Reason::Other, detail))
         } else if quantity > self.max_units {
-            let detail = format!("A booking of this item can have a quantity of at most {}.", self.max_units);
+            let detail = format!(
+                "A booking of this item can have a quantity of at most {}.",
+                self.max_units
+            );
             Err(Refusal::before_sending(Reason::TooMany, detail))
         } else {
             Ok(())
@@ -161,31 +189,53 @@ impl Bookable {
     ///
     /// # Errors
     /// There is none.
-    pub(super) fn dates(&self, starts_at: Option<Timestamp>) -> Result<Option<(NaiveDate, NaiveDate)>, Refusal> {
+    pub(super) fn dates(
+        &self,
+        starts_at: Option<Timestamp>,
+    ) -> Result<Option<(NaiveDate, NaiveDate)>, Refusal> {
         let Some(starts_at) = starts_at.map(utc) else {
-            let needed = || Refusal::before_sending(Reason::Other, "This item needs `starts_at`.".into());
+            let needed =
+                || Refusal::before_sending(Reason::Other, "This item needs `starts_at`.".into());
             return if self.availability_required { Err(needed()) } else { Ok(None) };
         };
         Ok(Some(match self.time_zone {
-            Some(zone) => (starts_at.with_timezone(&zone).date_naive(), starts_at.with_timezone(&zone).date_naive()),
+            Some(zone) => (
+                starts_at.with_timezone(&zone).date_naive(),
+                starts_at.with_timezone(&zone).date_naive(),
+            ),
             // Somewhere on earth it may be the day before or after.
             None => {
                 let day = starts_at.date_naive();
-                (day.checked_sub_days(Days::new(1)).unwrap_or(day), day.checked_add_days(Days::new(1)).unwrap_or(day))
+                (
+                    day.checked_sub_days(Days::new(1)).unwrap_or(day),
+                    day.checked_add_days(Days::new(1)).unwrap_or(day),
+                )
             }
         }))
     }
 
-    /// Chooses the availability that starts at this moment, otherwise the day or the opening hours that contain it.
+    /// Chooses the availability that starts at this moment, otherwise the day or the opening hours
+    /// that contain it.
     ///
     /// # Errors
     /// There is none, or it has too little left.
-    pub(super) fn choose<'a>(&self, found: &'a [Availability], starts_at: Timestamp, wanted: Wanted) -> Result<&'a Availability, Refusal> {
+    pub(super) fn choose<'a>(
+        &self,
+        found: &'a [Availability],
+        starts_at: Timestamp,
+        wanted: Wanted,
+    ) -> Result<&'a Availability, Refusal> {
         let refused = |reason, detail: String| Err(Refusal::before_sending(reason, detail));
         let at = utc(starts_at);
-        let exact = found.iter().find(|availability| self.start(availability).is_some_and(|start| start == at));
-        let Some(chosen) = exact.or_else(|| found.iter().find(|availability| self.contains(availability, at))) else {
-            let local = self.time_zone.map_or_else(|| at.fixed_offset(), |zone| at.with_timezone(&zone).fixed_offset());
+        let exact = found
+            .iter()
+            .find(|availability| self.start(availability).is_some_and(|start| start == at));
+        let Some(chosen) =
+            exact.or_else(|| found.iter().find(|availability| self.contains(availability, at)))
+        else {
+            let local = self
+                .time_zone
+                .map_or_else(|| at.fixed_offset(), |zone| at.with_timezone(&zone).fixed_offset());
             return refused(
                 Reason::NotAvailable,
                 match self.has_start_times {
@@ -195,7 +245,9 @@ impl Bookable {
             );
         };
         match chosen.status.as_deref() {
-            Some("CLOSED") => return refused(Reason::NotAvailable, "This item is closed at that time.".into()),
+            Some("CLOSED") => {
+                return refused(Reason::NotAvailable, "This item is closed at that time.".into());
+            }
             status if status == Some("SOLD_OUT") || chosen.available == Some(false) => {
                 return refused(Reason::SoldOut, "This item is sold out at that time.".into());
             }
@@ -203,18 +255,24 @@ impl Bookable {
         }
         let is_free = chosen.status.as_deref() == Some("FREESALE");
         match (chosen.vacancies.filter(|_| !is_free), chosen.max_units) {
-            (Some(left), _) if left < wanted.more => {
-                refused(if left < 1 { Reason::SoldOut } else { Reason::TooMany }, format!("Only {left} are left at that time."))
-            }
-            (_, Some(most)) if most < wanted.total => {
-                refused(Reason::TooMany, format!("A booking at that time can have a quantity of at most {most}."))
-            }
+            (Some(left), _) if left < wanted.more => refused(
+                if left < 1 { Reason::SoldOut } else { Reason::TooMany },
+                format!("Only {left} are left at that time."),
+            ),
+            (_, Some(most)) if most < wanted.total => refused(
+                Reason::TooMany,
+                format!("A booking at that time can have a quantity of at most {most}."),
+            ),
             _ => Ok(chosen),
         }
     }
 
     /// Whether what is booked is what one books for this time.
-    pub(super) fn is_booked_for(&self, booked: &Availability, starts_at: Option<Timestamp>) -> bool {
+    pub(super) fn is_booked_for(
+        &self,
+        booked: &Availability,
+        starts_at: Option<Timestamp>,
+    ) -> bool {
         match (self.start(booked), starts_at.map(utc)) {
             (Some(start), Some(at)) => start == at || self.contains(booked, at),
             (start, at) => start.is_none() && at.is_none(),
@@ -223,14 +281,16 @@ impl Bookable {
 
     /// Whether both start at the same moment. Suppliers may write it in different ways.
     pub(super) fn is_same(&self, one: &Availability, other: &Availability) -> bool {
-        (one.id.is_some() && one.id == other.id) || self.start(one).is_some_and(|start| self.start(other) == Some(start))
+        (one.id.is_some() && one.id == other.id)
+            || self.start(one).is_some_and(|start| self.start(other) == Some(start))
     }
 
     fn start(&self, availability: &Availability) -> Option<DateTime<FixedOffset>> {
         time::read(availability.local_date_time_start.as_deref()?, self.time_zone)
     }
 
-    /// Whether one books this day, or these opening hours, for any time in them. What starts at a certain time has no such period.
+    /// Whether one books this day, or these opening hours, for any time in them. What starts at a
+    /// certain time has no such period.
     fn contains(&self, availability: &Availability, at: DateTime<Utc>) -> bool {
         let all_day = availability.all_day == Some(true);
         let Some(start) = self.start(availability) else { return false };
@@ -241,10 +301,14 @@ impl Bookable {
             Some(zone) => time.with_timezone(&zone).date_naive(),
             None => time.with_timezone(start.offset()).date_naive(),
         };
-        let end = availability.local_date_time_end.as_deref().and_then(|end| time::read(end, self.time_zone));
+        let end = availability
+            .local_date_time_end
+            .as_deref()
+            .and_then(|end| time::read(end, self.time_zone));
         let is_open = end.is_none_or(|end| end <= start || (start <= at && at < end));
         // Opening hours may last past midnight. A pass for several days begins on its first.
-        let is_night = !all_day && end.is_some_and(|end| end > start && end - start <= TimeDelta::days(1));
+        let is_night =
+            !all_day && end.is_some_and(|end| end > start && end - start <= TimeDelta::days(1));
         (is_night || date(start.to_utc()) == date(at)) && (all_day || is_open)
     }
 }
@@ -261,19 +325,43 @@ mod tests {
     const PRODUCT: &str = "1a7213eb-3a33-4cbb-b114-64d771c201ac";
 
     fn product(change: impl Fn(&mut Value)) -> Vec<Value> {
-        let unit = json!({"id": "adult", "restrictions": {"minQuantity": 2, "maxQuantity": 7}, "requiredContactFields": []});
-        let option = json!({"id": "DEFAULT", "restrictions": {"minUnits": 0, "maxUnits": null}, "units": [unit]});
-        let mut product = json!({"id": PRODUCT, "timeZone": "Europe/London", "availabilityRequired": true, "availabilityType": "START_TIME", "options": [option]});
+        let unit = json!(
+            {
+                "id": "adult",
+                "restrictions": {"minQuantity": 2, "maxQuantity": 7},
+                "requiredContactFields": []
+            }
+        );
+        let option = json!(
+            {"id": "DEFAULT", "restrictions": {"minUnits": 0, "maxUnits": null}, "units": [unit]}
+        );
+        let mut product = json!(
+            {
+                "id": PRODUCT,
+                "timeZone": "Europe/London",
+                "availabilityRequired": true,
+                "availabilityType": "START_TIME",
+                "options": [option]
+            }
+        );
         change(&mut product);
         vec![json!({"id": 7, "options": "none"}), product]
     }
 
     fn item(change: impl Fn(&mut Value)) -> Result<Bookable, String> {
-        bookable(&Item { product: PRODUCT.to_uppercase(), option: "DEFAULT".into(), unit: "adult".into() }, &product(change))
+        bookable(
+            &Item {
+                product: PRODUCT.to_uppercase(),
+                option: "DEFAULT".into(),
+                unit: "adult".into(),
+            },
+            &product(change),
+        )
     }
 
     fn time(start: &str, more: &Value) -> Availability {
-        let mut time = json!({"id": start, "localDateTimeStart": start, "vacancies": 3, "status": "LIMITED"});
+        let mut time =
+            json!({"id": start, "localDateTimeStart": start, "vacancies": 3, "status": "LIMITED"});
         time.as_object_mut().unwrap().extend(more.as_object().unwrap().clone());
         serde_json::from_value(time).unwrap()
     }
@@ -289,21 +377,41 @@ mod tests {
     const ONE: Wanted = Wanted { total: 1, more: 1 };
 
     fn chosen(item: &Bookable, found: &[Availability], starts_at: &str) -> Result<String, String> {
-        item.choose(found, at(starts_at), ONE).map(|chosen| chosen.id.clone().unwrap()).map_err(|refusal| refusal.detail.unwrap())
+        item.choose(found, at(starts_at), ONE)
+            .map(|chosen| chosen.id.clone().unwrap())
+            .map_err(|refusal| refusal.detail.unwrap())
     }
 
     #[test]
     fn a_mistake_in_the_items_names_its_place() {
-        let items = Items::parse(&format!("[items.TOUR]\nproduct = \"{PRODUCT}\"\noption = \"DEFAULT\"\nunit = \"child\"")).unwrap();
+        let items = Items::parse(&format!(
+            "[items.TOUR]\nproduct = \"{PRODUCT}\"\noption = \"DEFAULT\"\nunit = \"child\""
+        ))
+        .unwrap();
         let (catalogue, mistakes) = Catalogue::new(&items, &product(|_| {}));
         assert!(catalogue.find("TOUR").is_none());
         assert_eq!(mistakes, ["OCTO_ITEMS: items.TOUR: the option has no unit \"child\""]);
-        assert!(item(|p| p["id"] = json!("other")).unwrap_err().contains("the supplier has no product"));
-        assert!(item(|p| p["options"][0]["id"] = json!("other")).unwrap_err().contains("the product has no option \"DEFAULT\""));
-        assert!(item(|p| p["timeZone"] = json!(1)).unwrap_err().contains("in an unreadable way: invalid type"));
-        let country = item(|p| p["options"][0]["units"][0]["requiredContactFields"] = json!(["fullName", "country"]));
+        assert!(
+            item(|p| p["id"] = json!("other")).unwrap_err().contains("the supplier has no product")
+        );
+        assert!(
+            item(|p| p["options"][0]["id"] = json!("other"))
+                .unwrap_err()
+                .contains("the product has no option \"DEFAULT\"")
+        );
+        assert!(
+            item(|p| p["timeZone"] = json!(1))
+                .unwrap_err()
+                .contains("in an unreadable way: invalid type")
+        );
+        let country = item(|p| {
+            p["options"][0]["units"][0]["requiredContactFields"] = json!(["fullName", "country"])
+        });
         assert!(country.unwrap_err().contains("\"country\""));
-        assert!(item(|p| p["options"][0]["requiredContactFields"] = json!(["fullName", "notes"])).is_ok());
+        assert!(
+            item(|p| p["options"][0]["requiredContactFields"] = json!(["fullName", "notes"]))
+                .is_ok()
+        );
     }
 
     #[test]
@@ -320,15 +428,34 @@ mod tests {
     #[test]
     fn a_name_is_split_only_if_the_supplier_asks_for_its_parts() {
         let details = |name: &str| {
-            let details =
-                json!({"item_code": "TOUR", "quantity": 2, "reserved_by": name, "starts_at": null, "ends_at": null, "note": null});
+            let details = json!(
+                {
+                    "item_code": "TOUR",
+                    "quantity": 2,
+                    "reserved_by": name,
+                    "starts_at": null,
+                    "ends_at": null,
+                    "note": null
+                }
+            );
             serde_json::from_value::<Details>(details).unwrap()
         };
-        assert_eq!(item(|_| {}).unwrap().contact(&details("Taro Yamada"), &Extras::NONE), json!({"fullName": "Taro Yamada"}));
-        let tour = item(|p| p["options"][0]["units"][0]["requiredContactFields"] = json!(["firstName", "lastName"])).unwrap();
-        for (name, first, last) in [("Ana María  López", "Ana María", "López"), ("taro", "taro", "taro")] {
+        assert_eq!(
+            item(|_| {}).unwrap().contact(&details("Taro Yamada"), &Extras::NONE),
+            json!({"fullName": "Taro Yamada"})
+        );
+        let tour = item(|p| {
+            p["options"][0]["units"][0]["requiredContactFields"] = json!(["firstName", "lastName"])
+        })
+        .unwrap();
+        for (name, first, last) in
+            [("Ana María  López", "Ana María", "López"), ("taro", "taro", "taro")]
+        {
             let contact = json!({"fullName": name, "firstName": first, "lastName": last});
-            assert_eq!(tour.unit(&details(name), &Extras::NONE), json!({"unitId": "adult", "contact": contact}));
+            assert_eq!(
+                tour.unit(&details(name), &Extras::NONE),
+                json!({"unitId": "adult", "contact": contact})
+            );
         }
     }
 
@@ -336,7 +463,11 @@ mod tests {
     fn only_the_exact_start_of_a_tour_is_booked() {
         let tour = item(|_| {}).unwrap();
         // British Summer Time ends on 26 October 2031 at 02:00.
-        let found = times(&["2031-10-25T10:00+0100", "2031-10-26T01:30:00+01:00", "2031-10-26T10:00:00+00:00"]);
+        let found = times(&[
+            "2031-10-25T10:00+0100",
+            "2031-10-26T01:30:00+01:00",
+            "2031-10-26T10:00:00+00:00",
+        ]);
         for (starts_at, id) in [
             ("2031-10-25T18:00:00+09:00", "2031-10-25T10:00+0100"),
             ("2031-10-26T00:30:00Z", "2031-10-26T01:30:00+01:00"),
@@ -349,11 +480,17 @@ mod tests {
         let refused = chosen(&tour, &found, "2031-10-25T10:00:00Z").unwrap_err();
         assert_eq!(refused, "This item does not start at 2031-10-25T11:00:00+01:00.");
         let date = |text: &str| text.parse::<NaiveDate>().unwrap();
-        assert_eq!(tour.dates(Some(at("2031-06-30T23:30:00Z"))), Ok(Some((date("2031-07-01"), date("2031-07-01")))));
+        assert_eq!(
+            tour.dates(Some(at("2031-06-30T23:30:00Z"))),
+            Ok(Some((date("2031-07-01"), date("2031-07-01"))))
+        );
         assert!(tour.dates(None).is_err());
 
         let nowhere = item(|p| p["timeZone"] = Value::Null).unwrap();
-        assert_eq!(nowhere.dates(Some(at("2031-06-30T23:30:00Z"))), Ok(Some((date("2031-06-29"), date("2031-07-01")))));
+        assert_eq!(
+            nowhere.dates(Some(at("2031-06-30T23:30:00Z"))),
+            Ok(Some((date("2031-06-29"), date("2031-07-01"))))
+        );
         assert!(chosen(&nowhere, &found, "2031-10-25T09:00:00Z").is_ok());
     }
 
@@ -361,11 +498,17 @@ mod tests {
     #[test]
     fn a_tour_of_three_days_is_another_one_a_day_later() {
         let tour = item(|_| {}).unwrap();
-        let three_days = time("2031-07-01T09:00:00+01:00", &json!({"localDateTimeEnd": "2031-07-04T09:00:00+01:00"}));
+        let three_days = time(
+            "2031-07-01T09:00:00+01:00",
+            &json!({"localDateTimeEnd": "2031-07-04T09:00:00+01:00"}),
+        );
         assert!(tour.is_booked_for(&three_days, Some(at("2031-07-01T08:00:00Z"))));
         assert!(!tour.is_booked_for(&three_days, Some(at("2031-07-01T09:00:00Z"))));
         assert!(!tour.is_booked_for(&three_days, Some(at("2031-07-02T08:00:00Z"))));
-        let pass = time("2031-07-01T00:00:00+01:00", &json!({"localDateTimeEnd": "2031-07-04T00:00:00+01:00", "allDay": true}));
+        let pass = time(
+            "2031-07-01T00:00:00+01:00",
+            &json!({"localDateTimeEnd": "2031-07-04T00:00:00+01:00", "allDay": true}),
+        );
         assert!(tour.is_booked_for(&pass, Some(at("2031-07-01T08:00:00Z"))));
         assert!(!tour.is_booked_for(&pass, Some(at("2031-07-02T08:00:00Z"))));
     }
@@ -374,15 +517,21 @@ mod tests {
     fn a_day_or_its_opening_hours_are_booked_where_there_are_no_start_times() {
         let museum = item(|p| p["availabilityType"] = json!("OPENING_HOURS")).unwrap();
         let found = times(&["2031-06-30T00:00:00+01:00", "2031-07-01T00:00:00+01:00"]);
-        assert_eq!(chosen(&museum, &found, "2031-06-30T23:30:00Z").as_deref(), Ok("2031-07-01T00:00:00+01:00"));
+        assert_eq!(
+            chosen(&museum, &found, "2031-06-30T23:30:00Z").as_deref(),
+            Ok("2031-07-01T00:00:00+01:00")
+        );
         let refused = chosen(&museum, &found, "2031-07-05T12:00:00Z").unwrap_err();
         assert_eq!(refused, "This item cannot be booked for 2031-07-05T13:00:00+01:00.");
         let slot = |start: &str, end: &str| time(start, &json!({"localDateTimeEnd": end}));
         let (nine, one) = ("2031-07-01T09:00:00+01:00", "2031-07-01T13:00:00+01:00");
         let slots = [slot(nine, one), slot(one, "2031-07-01T17:00:00+01:00")];
-        for (starts_at, expected) in
-            [(nine, Some(nine)), (one, Some(one)), ("2031-07-01T14:30:00+01:00", Some(one)), ("2031-07-01T18:00:00+01:00", None)]
-        {
+        for (starts_at, expected) in [
+            (nine, Some(nine)),
+            (one, Some(one)),
+            ("2031-07-01T14:30:00+01:00", Some(one)),
+            ("2031-07-01T18:00:00+01:00", None),
+        ] {
             assert_eq!(chosen(&museum, &slots, starts_at).ok().as_deref(), expected, "{starts_at}");
         }
         let voucher = item(|p| p["availabilityRequired"] = json!(false)).unwrap();
@@ -399,7 +548,9 @@ mod tests {
         let start = "2031-07-01T10:00:00+01:00";
         let refused = |more: Value, total, wanted| {
             let found = [time(start, &more)];
-            tour.choose(&found, at(start), Wanted { total, more: wanted }).err().and_then(|refusal| refusal.reason)
+            tour.choose(&found, at(start), Wanted { total, more: wanted })
+                .err()
+                .and_then(|refusal| refusal.reason)
         };
         for (more, total, wanted, expected) in [
             (json!({}), 3, 3, None),

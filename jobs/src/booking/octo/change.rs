@@ -1,5 +1,6 @@
-//! Changes a booking. Suppliers show an accepted change in their own way: they trim texts, and name the opening time instead of the visitor's. So
-//! only what is booked decides whether the change was made: the units and the availability.
+//! Changes a booking. Suppliers show an accepted change in their own way: they trim texts, and name
+//! the opening time instead of the visitor's. So only what is booked decides whether the change was
+//! made: the units and the availability.
 
 use entity::tables::reservation::Details;
 use reqwest::Method;
@@ -13,8 +14,13 @@ use crate::booking::shown::is_same_text;
 use crate::booking::{Context, LookupResult, NoEffect, Reason, Refusal, SendResult, Unknown};
 
 impl OctoBookingSystem {
-    /// Sends only what differs from the booking. Its units keep their ids. Until the change itself is sent, nothing has an effect.
-    pub(super) async fn change_booking(&self, context: &Context<'_>, details: &Details) -> SendResult {
+    /// Sends only what differs from the booking. Its units keep their ids. Until the change itself
+    /// is sent, nothing has an effect.
+    pub(super) async fn change_booking(
+        &self,
+        context: &Context<'_>,
+        details: &Details,
+    ) -> SendResult {
         let Context { reference, extras, lease_lasts, .. } = *context;
         let before = match self.find(reference).await {
             Ok(Some(booking)) => booking,
@@ -24,7 +30,9 @@ impl OctoBookingSystem {
         match state(&before) {
             LookupResult::Found(_) => {}
             // The supplier still decides about an earlier change.
-            LookupResult::Unknown(_) => return SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 }),
+            LookupResult::Unknown(_) => {
+                return SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 });
+            }
             _ => return SendResult::Refused(Refusal::with_status(200)),
         }
         let catalogue = match self.catalogue().await {
@@ -36,7 +44,8 @@ impl OctoBookingSystem {
         let (units, quantity) = (before.units(), i64::from(details.quantity));
         let more = quantity - count(&before);
         let moves = !item.is_booked_for(&before.booked(), details.starts_at);
-        let is_noted = before.notes.is_some() && is_same_text(note(&before), details.note.as_deref());
+        let is_noted =
+            before.notes.is_some() && is_same_text(note(&before), details.note.as_deref());
         if more == 0 && !moves && is_noted {
             return SendResult::Done { status: 200, result: () };
         }
@@ -48,7 +57,8 @@ impl OctoBookingSystem {
             }
             let kept = units.iter().map(|unit| json!({"uuid": unit.uuid, "unitId": unit.unit_id}));
             let new = std::iter::repeat_with(|| item.unit(details, extras));
-            body["unitItems"] = kept.chain(new).take(usize::try_from(quantity).unwrap_or(0)).collect();
+            body["unitItems"] =
+                kept.chain(new).take(usize::try_from(quantity).unwrap_or(0)).collect();
         }
         let mut chosen = None;
         if moves || more > 0 {
@@ -71,13 +81,21 @@ impl OctoBookingSystem {
         };
         let booked = after.booked();
         let shows_nothing = booked.id.is_none() && booked.local_date_time_start.is_none();
-        let is_moved = |chosen| shows_nothing || item.is_same(&booked, chosen) || item.is_booked_for(&booked, details.starts_at);
+        let is_moved = |chosen| {
+            shows_nothing
+                || item.is_same(&booked, chosen)
+                || item.is_booked_for(&booked, details.starts_at)
+        };
         if count(&after) != quantity || !chosen.as_ref().is_none_or(is_moved) {
             return SendResult::Unknown(Unknown::NotShown);
         }
         // A new note may be shown in another form, but one that is still shown was not removed.
         let removes_note = !is_noted && is_same_text(details.note.as_deref(), None);
-        let keeps_note = |after: &Booking| removes_note && !is_same_text(note(after), None) && is_same_text(note(after), note(&before));
+        let keeps_note = |after: &Booking| {
+            removes_note
+                && !is_same_text(note(after), None)
+                && is_same_text(note(after), note(&before))
+        };
         if keeps_note(&after) {
             // Some suppliers ignore an empty text instead.
             if !lease_lasts() {
@@ -91,19 +109,31 @@ impl OctoBookingSystem {
         if keeps_note(&after) {
             if more == 0 && !moves {
                 let detail = Some("The booking system keeps the old note.".into());
-                return SendResult::Refused(Refusal { detail, reason: Some(Reason::Other), ..Refusal::with_status(status) });
+                return SendResult::Refused(Refusal {
+                    detail,
+                    reason: Some(Reason::Other),
+                    ..Refusal::with_status(status)
+                });
             }
-            tracing::warn!(%reference, "the supplier has changed the booking, but keeps its old note");
+            tracing::warn!(
+                %reference, "the supplier has changed the booking, but keeps its old note"
+            );
         }
         SendResult::Done { status, result: () }
     }
 
     /// Returns the status of the response, and the booking after the change.
-    async fn send_change(&self, reference: &str, body: &Value) -> Result<(u16, Booking), SendResult> {
+    async fn send_change(
+        &self,
+        reference: &str,
+        body: &Value,
+    ) -> Result<(u16, Booking), SendResult> {
         let request = self.request(Method::PATCH, &["bookings", reference], reference).json(body);
         let reply = self.client.exchange("change", request).await.map_err(SendResult::from)?;
         match Self::booking(&reply, reference) {
-            Some(after) if matches!(state(&after), LookupResult::Found(_)) => Ok((reply.status, after)),
+            Some(after) if matches!(state(&after), LookupResult::Found(_)) => {
+                Ok((reply.status, after))
+            }
             Some(_) => Err(SendResult::Unknown(Unknown::Undecided)),
             // The engine finds out by a lookup what became of it.
             None if is_gone(&reply) => Err(SendResult::Refused(Refusal::with_status(reply.status))),

@@ -1,4 +1,5 @@
-//! What an error means. The code in its body counts before its status, because the standard answers every error with status 400.
+//! What an error means. The code in its body counts before its status, because the standard answers
+//! every error with status 400.
 
 use serde::de::DeserializeOwned;
 
@@ -46,10 +47,16 @@ pub(super) fn read<T: DeserializeOwned>(reply: &Reply) -> Option<T> {
     if reply.status < 300 && reply.json { serde_json::from_slice(&reply.body).ok() } else { None }
 }
 
-/// An OCTO error, such as `INVALID_PRODUCT_ID`. Web frameworks also write a member `error`, but not in capitals.
+/// An OCTO error, such as `INVALID_PRODUCT_ID`. Web frameworks also write a member `error`, but not
+/// in capitals.
 fn error(reply: &Reply) -> Option<messages::Error> {
-    let is_code = |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_uppercase() || b == b'_');
-    let error = if reply.status >= 300 && reply.json { serde_json::from_slice::<messages::Error>(&reply.body).ok()? } else { return None };
+    let is_code =
+        |text: &str| !text.is_empty() && text.bytes().all(|b| b.is_ascii_uppercase() || b == b'_');
+    let error = if reply.status >= 300 && reply.json {
+        serde_json::from_slice::<messages::Error>(&reply.body).ok()?
+    } else {
+        return None;
+    };
     Some(error).filter(|error| is_code(&error.error))
 }
 
@@ -87,7 +94,11 @@ pub(super) fn class<T>(reply: &Reply) -> SendResult<T> {
         (status @ (401 | 403 | 407), _) => SendResult::NoEffect(NoEffect::Misconfigured { status }),
         (409, _) if reply.asks_to_come_again() => SendResult::Unknown(Unknown::Status(409)),
         (400..500, Some(error)) if error.error == "INVALID_BOOKING_UUID" => SendResult::Spent,
-        (status @ 400..500, Some(error)) => SendResult::Refused(Refusal::said(status, Some(&error.error), error.error_message.as_deref())),
+        (status @ 400..500, Some(error)) => SendResult::Refused(Refusal::said(
+            status,
+            Some(&error.error),
+            error.error_message.as_deref(),
+        )),
         (..300, _) => SendResult::Unknown(Unknown::Unreadable),
         (status, _) => SendResult::Unknown(Unknown::Status(status)),
     }

@@ -37,9 +37,13 @@ struct File {
 }
 
 impl Items {
-    /// Returns what the reservation of this booking would say; `None` if no item books the same, or the booking shows too little. `time_zone` finds that
-    /// of an `item_code`.
-    pub(super) fn describe(&self, booking: &Booking, time_zone: impl Fn(&str) -> Option<Tz>) -> Option<Details> {
+    /// Returns what the reservation of this booking would say; `None` if no item books the same, or
+    /// the booking shows too little. `time_zone` finds that of an `item_code`.
+    pub(super) fn describe(
+        &self,
+        booking: &Booking,
+        time_zone: impl Fn(&str) -> Option<Tz>,
+    ) -> Option<Details> {
         let units = booking.units();
         let is = |shown: Option<&str>, id: &str| shown.is_some_and(|shown| is_same_id(shown, id));
         let is_booked = |item: &Item| {
@@ -50,7 +54,10 @@ impl Items {
         let item_code = self.0.iter().find(|(_, item)| is_booked(item))?.0;
         // A time that cannot be read must not be left out.
         let starts_at = match booking.booked().local_date_time_start {
-            Some(text) => Some(Timestamp::from_micros(time::read(&text, time_zone(item_code))?.timestamp_micros()).ok()?),
+            Some(text) => Some(
+                Timestamp::from_micros(time::read(&text, time_zone(item_code))?.timestamp_micros())
+                    .ok()?,
+            ),
             None => None,
         };
         Some(Details {
@@ -76,7 +83,8 @@ impl Items {
     pub fn read(path: &Path) -> Result<Self, String> {
         let named = |mistake: String| format!("OCTO_ITEMS ({}): {mistake}", path.display());
         let bytes = std::fs::read(path).map_err(|error| named(error.to_string()))?;
-        let text = text_file::decode(&bytes, encoding_rs::UTF_8).map_err(|error| named(format!("{error}; save the file as UTF-8")))?;
+        let text = text_file::decode(&bytes, encoding_rs::UTF_8)
+            .map_err(|error| named(format!("{error}; save the file as UTF-8")))?;
         Self::parse(&text).map_err(named)
     }
 
@@ -104,10 +112,13 @@ impl Items {
     }
 }
 
-/// Finds an `item_code` such as `ROOM.101` without quotes, which TOML reads as a table `101` in a table `ROOM`.
+/// Finds an `item_code` such as `ROOM.101` without quotes, which TOML reads as a table `101` in a
+/// table `ROOM`.
 fn code_with_dot(text: &str) -> Option<String> {
     let file: toml::Table = toml::from_str(text).ok()?;
-    let inner = |table: &toml::Table| table.iter().find_map(|(name, value)| Some((name.clone(), value.as_table()?.clone())));
+    let inner = |table: &toml::Table| {
+        table.iter().find_map(|(name, value)| Some((name.clone(), value.as_table()?.clone())))
+    };
     file.get("items")?.as_table()?.iter().find_map(|(first, item)| {
         let (next, mut table) = inner(item.as_table()?)?;
         let mut code = format!("{first}.{next}");
@@ -128,20 +139,38 @@ mod tests {
 
     #[test]
     fn a_mistake_is_one_line_that_names_its_place() {
-        assert_eq!(Items::parse(TOUR).unwrap().0["TOUR"], Item { product: "p".into(), option: "o".into(), unit: "u".into() });
+        assert_eq!(
+            Items::parse(TOUR).unwrap().0["TOUR"],
+            Item { product: "p".into(), option: "o".into(), unit: "u".into() }
+        );
         for (text, line) in [
             ("", "there is no [items.ITEM_CODE]".to_owned()),
             (&TOUR.replace("unit = \"u\"\n", ""), "line 1: missing field `unit`".into()),
-            (&TOUR.replace("unit", "units"), "line 4: unknown field `units`, expected one of `product`, `option`, `unit`".into()),
-            (&TOUR.replace("\"p\"", "7"), "line 2: invalid type: integer `7`, expected a string".into()),
+            (
+                &TOUR.replace("unit", "units"),
+                "line 4: unknown field `units`, expected one of `product`, `option`, `unit`".into(),
+            ),
+            (
+                &TOUR.replace("\"p\"", "7"),
+                "line 2: invalid type: integer `7`, expected a string".into(),
+            ),
             (&format!("{TOUR}{TOUR}"), "line 5: duplicate key".into()),
-            (&TOUR.replace("TOUR", "ROOM.101"), "line 1: the dot in ROOM.101 needs quotes: [items.\"ROOM.101\"]".into()),
-            (&format!("{TOUR}{}", TOUR.replace("TOUR", "A.B.C")), "line 5: the dot in A.B.C needs quotes: [items.\"A.B.C\"]".into()),
+            (
+                &TOUR.replace("TOUR", "ROOM.101"),
+                "line 1: the dot in ROOM.101 needs quotes: [items.\"ROOM.101\"]".into(),
+            ),
+            (
+                &format!("{TOUR}{}", TOUR.replace("TOUR", "A.B.C")),
+                "line 5: the dot in A.B.C needs quotes: [items.\"A.B.C\"]".into(),
+            ),
         ] {
             assert_eq!(Items::parse(text), Err(line), "{text}");
         }
         let missing = Items::read(Path::new("/nowhere/items.toml")).unwrap_err();
-        assert_eq!(missing, "OCTO_ITEMS (/nowhere/items.toml): No such file or directory (os error 2)");
+        assert_eq!(
+            missing,
+            "OCTO_ITEMS (/nowhere/items.toml): No such file or directory (os error 2)"
+        );
         let spaced = Items::parse(&TOUR.replace("unit =", "unit\u{a0}=")).unwrap_err();
         assert_eq!(spaced, "line 4: a space here is a no-break space; type it again");
     }
@@ -153,7 +182,10 @@ mod tests {
             std::fs::write(folder.path().join("items.toml"), bytes).unwrap();
             Items::read(&folder.path().join("items.toml"))
         };
-        let (text, items) = (TOUR.replace("TOUR", "\"Führung\""), Items::parse(&TOUR.replace("TOUR", "\"Führung\"")));
+        let (text, items) = (
+            TOUR.replace("TOUR", "\"Führung\""),
+            Items::parse(&TOUR.replace("TOUR", "\"Führung\"")),
+        );
         let utf_16 = text.encode_utf16().flat_map(u16::to_le_bytes);
         for bytes in [
             format!("\u{feff}{text}").into_bytes(),
@@ -163,25 +195,36 @@ mod tests {
         ] {
             assert_eq!(read(&bytes), items, "{}", String::from_utf8_lossy(&bytes));
         }
-        assert!(read(b"# Tours\n[items.\"F\xfchrung\"]").unwrap_err().ends_with("line 2 is not UTF-8; save the file as UTF-8"));
+        assert!(
+            read(b"# Tours\n[items.\"F\xfchrung\"]")
+                .unwrap_err()
+                .ends_with("line 2 is not UTF-8; save the file as UTF-8")
+        );
     }
 
     #[test]
     fn a_booking_becomes_a_reservation_only_of_its_own_item() {
-        let items = "[items.OTHER]\nproduct = \"p\"\noption = \"o\"\nunit = \"child\"\n[items.TOUR]\nproduct = \"p\"\noption = \"o\"\nunit = \"adult\"";
+        let items = "[items.OTHER]\nproduct = \"p\"\noption = \"o\"\nunit = \
+             \"child\"\n[items.TOUR]\nproduct = \"p\"\noption = \"o\"\nunit = \"adult\"";
         let items = Items::parse(items).unwrap();
         let booking = |product: &str, option: &str, unit: &str| {
             let unit = serde_json::json!({"uuid": "u", "unitId": unit, "status": "CONFIRMED"});
-            let booking = serde_json::json!({"id": "OC-1", "uuid": "b", "status": "CONFIRMED", "productId": product, "optionId": option,
+            let booking = serde_json::json!({"id": "OC-1", "uuid": "b", "status": "CONFIRMED",
+                "productId": product, "optionId": option,
                 "unitItems": [unit, unit], "contact": {"fullName": "taro"}, "notes": "window",
                 "availability": {"localDateTimeStart": "2031-07-01T10:00:00+01:00"}});
             items.describe(&serde_json::from_value(booking).unwrap(), |_| None)
         };
         let details = booking("p", "o", "adult").unwrap();
-        assert_eq!((&*details.item_code, details.quantity, &*details.reserved_by), ("TOUR", 2, "taro"));
+        assert_eq!(
+            (&*details.item_code, details.quantity, &*details.reserved_by),
+            ("TOUR", 2, "taro")
+        );
         assert_eq!(details.note.as_deref(), Some("window"));
         assert_eq!(details.starts_at, Timestamp::parse("2031-07-01T09:00:00Z").ok());
-        for other in [booking("x", "o", "adult"), booking("p", "x", "adult"), booking("p", "o", "x")] {
+        for other in
+            [booking("x", "o", "adult"), booking("p", "x", "adult"), booking("p", "o", "x")]
+        {
             assert_eq!(other, None);
         }
     }

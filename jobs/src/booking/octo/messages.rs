@@ -1,4 +1,5 @@
-//! The parts of OCTO's JSON that we read (<https://docs.octo.travel>). Members that some suppliers leave out or send as null are optional.
+//! The parts of OCTO's JSON that we read (<https://docs.octo.travel>). Members that some suppliers
+//! leave out or send as null are optional.
 
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Deserializer};
@@ -12,7 +13,8 @@ pub(super) struct Product {
     pub(super) availability_required: Option<bool>,
     /// `START_TIME` or `OPENING_HOURS`.
     pub(super) availability_type: Option<String>,
-    /// [`ProductOption`]s. Each is read by itself, because an odd one says nothing about the others.
+    /// [`ProductOption`]s. Each is read by itself, because an odd one says nothing about the
+    /// others.
     #[serde(default, deserialize_with = "or_default")]
     pub(super) options: Vec<Value>,
 }
@@ -48,7 +50,8 @@ pub(super) struct Restrictions {
     pub(super) max_units: Option<i64>,
 }
 
-/// A date, or a time on it, that can be booked or is booked. A booking shows only some of the members.
+/// A date, or a time on it, that can be booked or is booked. A booking shows only some of the
+/// members.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(super) struct Availability {
@@ -101,10 +104,14 @@ pub(super) struct UnitItem {
 impl Booking {
     /// The units that are booked.
     pub(super) fn units(&self) -> Vec<&UnitItem> {
-        self.unit_items.iter().filter(|unit| !matches!(unit.status.as_deref(), Some("CANCELLED" | "EXPIRED"))).collect()
+        self.unit_items
+            .iter()
+            .filter(|unit| !matches!(unit.status.as_deref(), Some("CANCELLED" | "EXPIRED")))
+            .collect()
     }
 
-    /// What is booked. Some suppliers show only its id, which usually is the time at which it starts.
+    /// What is booked. Some suppliers show only its id, which usually is the time at which it
+    /// starts.
     pub(super) fn booked(&self) -> Availability {
         let mut booked = self.availability.clone().unwrap_or_default();
         booked.id = booked.id.or_else(|| self.availability_id.clone());
@@ -120,13 +127,16 @@ pub(super) struct Error {
     pub(super) error_message: Option<String>,
 }
 
-/// Reads a list. Entries that cannot be read are left out, because one odd entry says nothing about the others.
+/// Reads a list. Entries that cannot be read are left out, because one odd entry says nothing about
+/// the others.
 pub(super) fn list<T: DeserializeOwned>(entries: Vec<Value>) -> Vec<T> {
     entries.into_iter().filter_map(|entry| serde_json::from_value(entry).ok()).collect()
 }
 
 /// Reads null as the default.
-fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(json: D) -> Result<T, D::Error> {
+fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(
+    json: D,
+) -> Result<T, D::Error> {
     Option::deserialize(json).map(Option::unwrap_or_default)
 }
 

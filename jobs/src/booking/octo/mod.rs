@@ -1,7 +1,9 @@
-//! OCTO, the open standard of tours, activities and attractions (<https://docs.octo.travel>, and `docs/octo.md`).
+//! OCTO, the open standard of tours, activities and attractions (<https://docs.octo.travel>, and
+//! `docs/octo.md`).
 //!
-//! A booking takes two steps: a hold, and its confirmation. Suppliers differ in what they answer to a repeated or late request, so after
-//! any doubt this adapter looks the booking up instead of guessing.
+//! A booking takes two steps: a hold, and its confirmation. Suppliers differ in what they answer to
+//! a repeated or late request, so after any doubt this adapter looks the booking up instead of
+//! guessing.
 
 mod catalogue;
 mod change;
@@ -24,8 +26,9 @@ pub use items::{Item, Items};
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
-    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult,
-    Standing, Unknown, is_booking_id, is_same_id, unreadable,
+    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking,
+    NoEffect, Reason, Refusal, SendResult, Standing, Unknown, is_booking_id, is_same_id,
+    unreadable,
 };
 use crate::process::boot_clock::{BootInstant, millis};
 use catalogue::{Wanted, contact};
@@ -45,11 +48,16 @@ pub struct OctoBookingSystem {
 }
 
 impl OctoBookingSystem {
-    /// Prepares the client. It does not connect yet. Every request carries the `headers`, such as `Octo-Capabilities`.
+    /// Prepares the client. It does not connect yet. Every request carries the `headers`, such as
+    /// `Octo-Capabilities`.
     ///
     /// # Errors
     /// [`SetUpError`].
-    pub fn new(settings: &HttpSettings, headers: HeaderMap, items: Items) -> Result<Self, SetUpError> {
+    pub fn new(
+        settings: &HttpSettings,
+        headers: HeaderMap,
+        items: Items,
+    ) -> Result<Self, SetUpError> {
         Ok(Self { client: Client::new(settings)?, headers, items, known: Mutex::default() })
     }
 
@@ -68,10 +76,13 @@ impl OctoBookingSystem {
         if reply.status >= 300 {
             return None;
         }
-        let lacks = |member: &str| read::<Value>(reply).is_some_and(|body| !body[member].is_string());
+        let lacks =
+            |member: &str| read::<Value>(reply).is_some_and(|body| !body[member].is_string());
         let cause = match read::<messages::Booking>(reply) {
             Some(booking) if !is_same_id(&booking.uuid, reference) => "`uuid` is not ours",
-            Some(booking) if !is_booking_id(&booking.id) => "`id` is blank, too long, or has a control character",
+            Some(booking) if !is_booking_id(&booking.id) => {
+                "`id` is blank, too long, or has a control character"
+            }
             Some(booking) => return Some(booking),
             None if !reply.json => "the body is not JSON",
             None if lacks("id") => "`id` is missing or not a string",
@@ -86,7 +97,11 @@ impl OctoBookingSystem {
     /// Looks the booking up. `None`: the supplier has none.
     async fn find(&self, reference: &str) -> Result<Option<messages::Booking>, Unanswered> {
         let request = self.request(Method::GET, &["bookings", reference], reference);
-        let reply = self.client.exchange("look up", request).await.map_err(|failed| Unanswered::Failed(failed.into()))?;
+        let reply = self
+            .client
+            .exchange("look up", request)
+            .await
+            .map_err(|failed| Unanswered::Failed(failed.into()))?;
         match Self::booking(&reply, reference) {
             Some(booking) => Ok(Some(booking)),
             None if is_gone(&reply) => Ok(None),
@@ -101,8 +116,10 @@ impl BookingSystem for OctoBookingSystem {
         match self.read_catalogue().await {
             Ok((_, mistakes)) if !mistakes.is_empty() => Err(CheckError::Mistakes(mistakes)),
             Ok((catalogue, _)) => {
-                *self.known.lock().await =
-                    Known { ask_at: Some(BootInstant::now().plus_ms(millis(CATALOGUE_VALID))), catalogue: Some(catalogue) };
+                *self.known.lock().await = Known {
+                    ask_at: Some(BootInstant::now().plus_ms(millis(CATALOGUE_VALID))),
+                    catalogue: Some(catalogue),
+                };
                 Ok(())
             }
             Err(why) => Err(CheckError::Unavailable(why.to_string())),
@@ -114,7 +131,11 @@ impl BookingSystem for OctoBookingSystem {
     }
 
     /// Makes a hold. Nothing before its request has an effect.
-    async fn create_with(&self, new: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Created> {
+    async fn create_with(
+        &self,
+        new: &NewBooking<'_>,
+        context: &Context<'_>,
+    ) -> SendResult<Created> {
         let extras = context.extras;
         let (details, quantity) = (new.details, i64::from(new.details.quantity));
         if !self.items.0.contains_key(&details.item_code) {
@@ -126,10 +147,15 @@ impl BookingSystem for OctoBookingSystem {
             Err(why) => return why.no_effect(),
         };
         let Some(item) = catalogue.find(&details.item_code) else { return not_in_catalogue() };
-        if let Err(refusal) = item.check_quantity(quantity).and_then(|()| item.check_contact(extras)) {
+        if let Err(refusal) =
+            item.check_quantity(quantity).and_then(|()| item.check_contact(extras))
+        {
             return SendResult::Refused(refusal);
         }
-        let availability = match self.availability(item, details.starts_at, Wanted { total: quantity, more: quantity }).await {
+        let availability = match self
+            .availability(item, details.starts_at, Wanted { total: quantity, more: quantity })
+            .await
+        {
             Ok(availability) => availability,
             Err(result) => return result,
         };
@@ -157,7 +183,8 @@ impl BookingSystem for OctoBookingSystem {
             return created(reply.status, state(&booking));
         }
         let result = class(&reply);
-        // The reference was used before. Some suppliers say so with a 500. If its hold is gone, it can never be used again.
+        // The reference was used before. Some suppliers say so with a 500. If its hold is gone, it
+        // can never be used again.
         if result == SendResult::Spent || (new.used_before && reply.status >= 500) {
             return match self.look_up(new.reference).await {
                 LookupResult::NotFound => SendResult::Spent,
@@ -171,7 +198,11 @@ impl BookingSystem for OctoBookingSystem {
         self.confirm_with(held, &Context::new(held.reference)).await
     }
 
-    async fn confirm_with(&self, held: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Booking> {
+    async fn confirm_with(
+        &self,
+        held: &NewBooking<'_>,
+        context: &Context<'_>,
+    ) -> SendResult<Booking> {
         let extras = context.extras;
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
@@ -182,12 +213,16 @@ impl BookingSystem for OctoBookingSystem {
         let body = json!({
             "emailReceipt": false,
             "resellerReference": held.reservation_id,
-            "contact": item.map_or_else(|| contact(held.details, extras, false), |item| item.contact(held.details, extras)),
+            "contact": item.map_or_else(
+                || contact(held.details, extras, false), |item| item.contact(held.details, extras)
+            ),
         });
         if !(held.lease_lasts)() {
             return SendResult::NoEffect(NoEffect::NoConnection);
         }
-        let request = self.request(Method::POST, &["bookings", held.reference, "confirm"], held.reservation_id).json(&body);
+        let request = self
+            .request(Method::POST, &["bookings", held.reference, "confirm"], held.reservation_id)
+            .json(&body);
         let reply = match self.client.exchange("confirm", request).await {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
@@ -195,39 +230,63 @@ impl BookingSystem for OctoBookingSystem {
         match Self::booking(&reply, held.reference).map(|booking| state(&booking)) {
             Some(LookupResult::Found(result)) => SendResult::Done { status: reply.status, result },
             Some(LookupResult::Spent) => SendResult::Spent,
-            Some(LookupResult::Refused(_) | LookupResult::HoldCancelled) => SendResult::Refused(Refusal::with_status(reply.status)),
-            Some(LookupResult::Held | LookupResult::NotFound) => SendResult::Unknown(Unknown::Undecided),
+            Some(LookupResult::Refused(_) | LookupResult::HoldCancelled) => {
+                SendResult::Refused(Refusal::with_status(reply.status))
+            }
+            Some(LookupResult::Held | LookupResult::NotFound) => {
+                SendResult::Unknown(Unknown::Undecided)
+            }
             Some(LookupResult::Unknown(why)) => SendResult::Unknown(why),
             None if is_gone(&reply) => SendResult::Spent,
             None => class(&reply),
         }
     }
 
-    async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
+    async fn change(
+        &self,
+        reference: &str,
+        key: &str,
+        details: &Details,
+        lease_lasts: LeaseLasts<'_>,
+    ) -> SendResult {
         self.change_with(&Context { lease_lasts, ..Context::new(reference) }, key, details).await
     }
 
-    async fn change_with(&self, context: &Context<'_>, _key: &str, details: &Details) -> SendResult {
+    async fn change_with(
+        &self,
+        context: &Context<'_>,
+        _key: &str,
+        details: &Details,
+    ) -> SendResult {
         self.change_booking(context, details).await
     }
 
     async fn cancel(&self, reference: &str, _key: &str) -> SendResult {
         let body = json!({"reason": REASON});
-        let request = self.request(Method::POST, &["bookings", reference, "cancel"], reference).json(&body);
+        let request =
+            self.request(Method::POST, &["bookings", reference, "cancel"], reference).json(&body);
         let mut reply = self.client.exchange("cancel", request).await;
         // Some suppliers have only the older address.
         if let Ok(answer) = &reply
             && matches!(answer.status, 404 | 405)
             && code(answer).is_none()
         {
-            reply = self.client.exchange("cancel", self.request(Method::DELETE, &["bookings", reference], reference).json(&body)).await;
+            reply = self
+                .client
+                .exchange(
+                    "cancel",
+                    self.request(Method::DELETE, &["bookings", reference], reference).json(&body),
+                )
+                .await;
         }
         let reply = match reply {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
         match Self::booking(&reply, reference).map(|booking| state(&booking)) {
-            Some(LookupResult::Found(_) | LookupResult::Held | LookupResult::Unknown(_)) => SendResult::Unknown(Unknown::Undecided),
+            Some(LookupResult::Found(_) | LookupResult::Held | LookupResult::Unknown(_)) => {
+                SendResult::Unknown(Unknown::Undecided)
+            }
             Some(_) => SendResult::Done { status: reply.status, result: () },
             // The engine finds out by a lookup what became of it.
             None if is_gone(&reply) => SendResult::Refused(Refusal::with_status(reply.status)),
@@ -245,7 +304,9 @@ impl BookingSystem for OctoBookingSystem {
 
     async fn standing(&self, context: &Context<'_>) -> Standing {
         match self.find(context.reference).await {
-            Ok(Some(booking)) if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED") => Standing::Ended { booking_id: booking.id },
+            Ok(Some(booking)) if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED") => {
+                Standing::Ended { booking_id: booking.id }
+            }
             Ok(Some(booking)) => state(&booking).into(),
             Ok(None) => Standing::NotFound,
             Err(why) => LookupResult::from(why).into(),
@@ -263,7 +324,8 @@ impl BookingSystem for OctoBookingSystem {
     }
 }
 
-/// `OCTO_ITEMS` names the item, but the supplier does not. An operator can correct that, so it is no refusal.
+/// `OCTO_ITEMS` names the item, but the supplier does not. An operator can correct that, so it is
+/// no refusal.
 fn not_in_catalogue<T>() -> SendResult<T> {
     SendResult::NoEffect(NoEffect::Misconfigured { status: 404 })
 }
@@ -288,9 +350,13 @@ fn state(booking: &messages::Booking) -> LookupResult {
 
 fn created(status: u16, found: LookupResult) -> SendResult<Created> {
     match found {
-        LookupResult::Found(booking) => SendResult::Done { status, result: Created::Booked(booking) },
+        LookupResult::Found(booking) => {
+            SendResult::Done { status, result: Created::Booked(booking) }
+        }
         LookupResult::Held => SendResult::Done { status, result: Created::Held },
-        LookupResult::HoldCancelled | LookupResult::Refused(_) => SendResult::Refused(Refusal::with_status(status)),
+        LookupResult::HoldCancelled | LookupResult::Refused(_) => {
+            SendResult::Refused(Refusal::with_status(status))
+        }
         LookupResult::Spent => SendResult::Spent,
         LookupResult::NotFound => SendResult::Unknown(Unknown::Undecided),
         LookupResult::Unknown(why) => SendResult::Unknown(why),
@@ -299,12 +365,13 @@ fn created(status: u16, found: LookupResult) -> SendResult<Created> {
 
 fn shown(booking: &messages::Booking) -> Shown {
     let booked = booking.booked();
-    let read = |text: Option<&str>| Timestamp::from_micros(time::read(text?, None)?.timestamp_micros()).ok();
+    let read = |text: Option<&str>| {
+        Timestamp::from_micros(time::read(text?, None)?.timestamp_micros()).ok()
+    };
     let starts_at = read(booked.local_date_time_start.as_deref()).map(|start| {
         let length_us = match booked.all_day == Some(true) || !booked.opening_hours.is_empty() {
-            true => {
-                read(booked.local_date_time_end.as_deref()).map_or(DAY_US, |end| (end.micros() - start.micros()).clamp(SECOND_US, DAY_US))
-            }
+            true => read(booked.local_date_time_end.as_deref())
+                .map_or(DAY_US, |end| (end.micros() - start.micros()).clamp(SECOND_US, DAY_US)),
             false => SECOND_US,
         };
         Some(ShownTime::within(start, length_us))

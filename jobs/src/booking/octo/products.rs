@@ -1,4 +1,5 @@
-//! The questions that come before a booking: the supplier's products, and what is available. They have no effect on any booking.
+//! The questions that come before a booking: the supplier's products, and what is available. They
+//! have no effect on any booking.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,11 +41,15 @@ impl Known {
     ///
     /// # Errors
     /// It said nothing, and nothing is known from before.
-    pub(super) fn learn(&mut self, read: Result<(Arc<Catalogue>, Vec<String>), Unanswered>) -> Result<(), Unanswered> {
+    pub(super) fn learn(
+        &mut self,
+        read: Result<(Arc<Catalogue>, Vec<String>), Unanswered>,
+    ) -> Result<(), Unanswered> {
         let (valid, learnt) = match read {
             Ok((catalogue, mistakes)) => {
                 mistakes.iter().for_each(|mistake| tracing::error!("{mistake}"));
-                // A list that suddenly lacks some of our products is probably a fault of the supplier.
+                // A list that suddenly lacks some of our products is probably a fault of the
+                // supplier.
                 if self.catalogue.as_ref().is_none_or(|known| known.len() <= catalogue.len()) {
                     self.catalogue = Some(catalogue);
                 }
@@ -61,7 +66,10 @@ impl Known {
 
 impl OctoBookingSystem {
     pub(super) async fn ask(&self, request: RequestBuilder) -> Result<Reply, Unanswered> {
-        self.client.send(request, PAGE_LIMIT_BYTES).await.map_err(|failed| Unanswered::Failed(failed.into()))
+        self.client
+            .send(request, PAGE_LIMIT_BYTES)
+            .await
+            .map_err(|failed| Unanswered::Failed(failed.into()))
     }
 
     pub(super) fn question(&self, method: Method, path: &str) -> RequestBuilder {
@@ -70,16 +78,33 @@ impl OctoBookingSystem {
 
     /// Reads the products that `OCTO_ITEMS` names, page by page until all are found.
     async fn products(&self) -> Result<Vec<Value>, Unanswered> {
-        let names = |product: &Value, id: &str| product["id"].as_str().is_some_and(|found| is_same_id(found, id));
-        let (mut products, mut page) = (Vec::<Value>::new(), self.question(Method::GET, "products"));
+        let names = |product: &Value, id: &str| {
+            product["id"].as_str().is_some_and(|found| is_same_id(found, id))
+        };
+        let (mut products, mut page) =
+            (Vec::<Value>::new(), self.question(Method::GET, "products"));
         for _ in 0..MOST_PAGES {
             let reply = self.ask(page).await?;
             let listed = read::<Vec<Value>>(&reply).ok_or_else(|| Unanswered::of(&reply))?;
-            products.extend(listed.into_iter().filter(|product| self.items.0.values().any(|item| names(product, &item.product))));
-            let next = reply.headers.get("octo-next-page").and_then(|cursor| cursor.to_str().ok()).filter(|cursor| !cursor.is_empty());
-            let is_complete = self.items.0.values().all(|item| products.iter().any(|product| names(product, &item.product)));
+            products.extend(
+                listed.into_iter().filter(|product| {
+                    self.items.0.values().any(|item| names(product, &item.product))
+                }),
+            );
+            let next = reply
+                .headers
+                .get("octo-next-page")
+                .and_then(|cursor| cursor.to_str().ok())
+                .filter(|cursor| !cursor.is_empty());
+            let is_complete = self
+                .items
+                .0
+                .values()
+                .all(|item| products.iter().any(|product| names(product, &item.product)));
             page = match next {
-                Some(cursor) if !is_complete => on_page(self.question(Method::GET, "products"), cursor)?,
+                Some(cursor) if !is_complete => {
+                    on_page(self.question(Method::GET, "products"), cursor)?
+                }
                 _ => break,
             };
         }
@@ -108,18 +133,31 @@ impl OctoBookingSystem {
         starts_at: Option<Timestamp>,
         wanted: Wanted,
     ) -> Result<Option<Availability>, SendResult<T>> {
-        let (Some((first, last)), Some(starts_at)) = (item.dates(starts_at).map_err(SendResult::Refused)?, starts_at) else {
+        let (Some((first, last)), Some(starts_at)) =
+            (item.dates(starts_at).map_err(SendResult::Refused)?, starts_at)
+        else {
             return Ok(None);
         };
-        let on_time = item.choose(&self.availabilities::<T>(item, (first, last), wanted).await?, starts_at, wanted).cloned();
-        // Opening hours that last past midnight belong to the day before. Only a time that is in no others needs this question: some suppliers
-        // refuse dates that are over.
+        let on_time = item
+            .choose(
+                &self.availabilities::<T>(item, (first, last), wanted).await?,
+                starts_at,
+                wanted,
+            )
+            .cloned();
+        // Opening hours that last past midnight belong to the day before. Only a time that is in no
+        // others needs this question: some suppliers refuse dates that are over.
         let chosen = match (on_time, first.pred_opt()) {
-            (Err(refusal), Some(before)) if !item.has_start_times && refusal.reason == Some(Reason::NotAvailable) => {
+            (Err(refusal), Some(before))
+                if !item.has_start_times && refusal.reason == Some(Reason::NotAvailable) =>
+            {
                 match self.availabilities::<T>(item, (before, before), wanted).await {
                     Ok(found) => {
-                        let is_closed = |before: &Refusal| before.reason == Some(Reason::NotAvailable);
-                        item.choose(&found, starts_at, wanted).cloned().map_err(|before| if is_closed(&before) { refusal } else { before })
+                        let is_closed =
+                            |before: &Refusal| before.reason == Some(Reason::NotAvailable);
+                        item.choose(&found, starts_at, wanted)
+                            .cloned()
+                            .map_err(|before| if is_closed(&before) { refusal } else { before })
                     }
                     Err(SendResult::Refused(_)) => Err(refusal),
                     Err(unanswered) => return Err(unanswered),
@@ -144,9 +182,14 @@ impl OctoBookingSystem {
             "localDateEnd": last.to_string(),
             "units": [{"id": item.item.unit, "quantity": wanted.more.max(1)}],
         });
-        let reply = self.ask(self.question(Method::POST, "availability").json(&question)).await.map_err(Unanswered::no_effect)?;
+        let reply = self
+            .ask(self.question(Method::POST, "availability").json(&question))
+            .await
+            .map_err(Unanswered::no_effect)?;
         read(&reply).map(messages::list::<Availability>).ok_or_else(|| match class::<T>(&reply) {
-            SendResult::Refused(refusal) => SendResult::Refused(Refusal { status: None, ..refusal }),
+            SendResult::Refused(refusal) => {
+                SendResult::Refused(Refusal { status: None, ..refusal })
+            }
             _ => Unanswered::of(&reply).no_effect(),
         })
     }

@@ -4,25 +4,40 @@ use super::*;
 #[test]
 fn the_status_of_a_booking_decides_what_a_worker_does_next() {
     let of = |status: &str, confirmed_at: Option<&str>| {
-        let booking = json!({"id": "OC-1", "uuid": "u", "status": status, "utcConfirmedAt": confirmed_at});
+        let booking =
+            json!({"id": "OC-1", "uuid": "u", "status": status, "utcConfirmedAt": confirmed_at});
         state(&serde_json::from_value(booking).unwrap())
     };
     assert_eq!(of("ON_HOLD", None), LookupResult::Held);
     for status in ["CONFIRMED", "REDEEMED", "NO_SHOW", "UPGRADED", "REBOOKED"] {
-        assert!(matches!(of(status, None), LookupResult::Found(Booking { booking_id, .. }) if booking_id == "OC-1"));
+        assert!(matches!(
+            of(status, None),
+            LookupResult::Found(Booking { booking_id, .. }) if booking_id == "OC-1"
+        ));
     }
     assert_eq!(of("PENDING", None), LookupResult::Unknown(Unknown::Undecided));
     assert_eq!(of("EXPIRED", None), LookupResult::Spent);
-    assert_eq!([of("CANCELLED", None), of("QUOTE", None)], [LookupResult::HoldCancelled, LookupResult::HoldCancelled]);
-    assert_eq!(of("CANCELLED", Some("2031-07-01T09:00:00Z")), LookupResult::Refused(Refusal::with_status(200)));
+    assert_eq!(
+        [of("CANCELLED", None), of("QUOTE", None)],
+        [LookupResult::HoldCancelled, LookupResult::HoldCancelled]
+    );
+    assert_eq!(
+        of("CANCELLED", Some("2031-07-01T09:00:00Z")),
+        LookupResult::Refused(Refusal::with_status(200))
+    );
     assert_eq!(of("REJECTED", None), LookupResult::Refused(Refusal::with_status(200)));
     assert_eq!(of("NEW_IN_OCTO", None), LookupResult::Unknown(Unknown::Unreadable));
 }
 
 #[test]
 fn the_code_of_an_error_decides_before_its_status() {
-    let reply =
-        |status, body: &str| Reply { status, headers: HeaderMap::new(), retry_after_s: 7, json: body.starts_with('{'), body: body.into() };
+    let reply = |status, body: &str| Reply {
+        status,
+        headers: HeaderMap::new(),
+        retry_after_s: 7,
+        json: body.starts_with('{'),
+        body: body.into(),
+    };
     let misconfigured = |status| SendResult::NoEffect(NoEffect::Misconfigured { status });
     let unknown = |status| SendResult::Unknown(Unknown::Status(status));
     let unauthorized = r#"{"error":"UNAUTHORIZED"}"#;
@@ -34,9 +49,21 @@ fn the_code_of_an_error_decides_before_its_status() {
         (403, "no JSON", misconfigured(403)),
         (400, r#"{"error":"FORBIDDEN"}"#, misconfigured(403)),
         (400, r#"{"error":"INVALID_BOOKING_UUID"}"#, SendResult::Spent),
-        (400, r#"{"error":"TOO_MANY_REQUESTS"}"#, SendResult::NoEffect(NoEffect::Busy { retry_after_s: 7 })),
-        (400, r#"{"error":"INVALID_OPTION_ID"}"#, SendResult::Refused(Refusal::said(400, Some("INVALID_OPTION_ID"), None))),
-        (400, sold_out, SendResult::Refused(Refusal::said(400, Some("UNPROCESSABLE_ENTITY"), Some("Sold out")))),
+        (
+            400,
+            r#"{"error":"TOO_MANY_REQUESTS"}"#,
+            SendResult::NoEffect(NoEffect::Busy { retry_after_s: 7 }),
+        ),
+        (
+            400,
+            r#"{"error":"INVALID_OPTION_ID"}"#,
+            SendResult::Refused(Refusal::said(400, Some("INVALID_OPTION_ID"), None)),
+        ),
+        (
+            400,
+            sold_out,
+            SendResult::Refused(Refusal::said(400, Some("UNPROCESSABLE_ENTITY"), Some("Sold out"))),
+        ),
         (400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#, unknown(500)),
         (400, r#"{"error":"SERVICE_UNAVAILABLE"}"#, unknown(503)),
         (400, r#"{"error":"Bad Request"}"#, unknown(400)),
@@ -49,29 +76,41 @@ fn the_code_of_an_error_decides_before_its_status() {
     assert_eq!(Unanswered::of(&reply(400, unauthorized)).no_effect::<()>(), misconfigured(401));
     let busy = Unanswered::of(&reply(400, r#"{"error":"TOO_MANY_REQUESTS"}"#)).no_effect::<()>();
     assert_eq!(busy, SendResult::NoEffect(NoEffect::Busy { retry_after_s: 7 }));
-    let failed = Unanswered::of(&reply(400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#)).no_effect::<()>();
+    let failed =
+        Unanswered::of(&reply(400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#)).no_effect::<()>();
     assert_eq!(failed, SendResult::NoEffect(NoEffect::NoConnection));
     let is_read = |status, body| read::<Value>(&reply(status, body)).is_some();
-    assert_eq!([is_read(200, "{}"), is_read(300, "{}"), is_read(500, "{}"), is_read(200, "no JSON")], [true, false, false, false]);
+    assert_eq!(
+        [is_read(200, "{}"), is_read(300, "{}"), is_read(500, "{}"), is_read(200, "no JSON")],
+        [true, false, false, false]
+    );
 }
 
 /// The service may have started while the supplier was away, so nothing has checked the items yet.
 #[test]
 fn an_incomplete_list_of_products_is_soon_read_again() {
     let items = Items::parse(
-        "items.A = { product = \"a\", option = \"o\", unit = \"u\" }\nitems.B = { product = \"b\", option = \"o\", unit = \"u\" }",
+        "items.A = { product = \"a\", option = \"o\", unit = \"u\" }\nitems.B = { product = \"b\", \
+         option = \"o\", unit = \"u\" }",
     );
     let items = items.unwrap();
     let list = |ids: &[&str]| {
-        let product = |id: &&str| json!({"id": id, "options": [{"id": "o", "units": [{"id": "u"}]}]});
-        let (catalogue, mistakes) = catalogue::Catalogue::new(&items, &ids.iter().map(product).collect::<Vec<_>>());
+        let product =
+            |id: &&str| json!({"id": id, "options": [{"id": "o", "units": [{"id": "u"}]}]});
+        let (catalogue, mistakes) =
+            catalogue::Catalogue::new(&items, &ids.iter().map(product).collect::<Vec<_>>());
         Ok((std::sync::Arc::new(catalogue), mistakes))
     };
     let mut known = Known::default();
-    for (listed, finds_b, minutes) in [(&[][..], false, 1), (&["a"], false, 1), (&["a", "b"], true, 60), (&["a"], true, 1)] {
+    for (listed, finds_b, minutes) in
+        [(&[][..], false, 1), (&["a"], false, 1), (&["a", "b"], true, 60), (&["a"], true, 1)]
+    {
         known.learn(list(listed)).unwrap();
         assert_eq!(known.catalogue.as_ref().unwrap().find("B").is_some(), finds_b, "{listed:?}");
         let asks_in_s = known.ask_at.unwrap().left().as_secs_f64();
-        assert!(asks_in_s <= 60.0 * f64::from(minutes) && (minutes == 1 || asks_in_s > 60.0), "{listed:?}: {asks_in_s}");
+        assert!(
+            asks_in_s <= 60.0 * f64::from(minutes) && (minutes == 1 || asks_in_s > 60.0),
+            "{listed:?}: {asks_in_s}"
+        );
     }
 }

@@ -3,8 +3,9 @@
 use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, TimeZone as _};
 use chrono_tz::Tz;
 
-/// Reads a time such as `2031-07-01T10:00:00+01:00`. Its seconds and the colon or the minutes of its offset may be missing. A time without an
-/// offset is one in the `zone`, and a date is its midnight there.
+/// Reads a time such as `2031-07-01T10:00:00+01:00`. Its seconds and the colon or the minutes of
+/// its offset may be missing. A time without an offset is one in the `zone`, and a date is its
+/// midnight there.
 pub(super) fn read(text: &str, zone: Option<Tz>) -> Option<DateTime<FixedOffset>> {
     const WITH_OFFSET: [&str; 2] = ["%Y-%m-%dT%H:%M:%S%.f%#z", "%Y-%m-%dT%H:%M%#z"];
     const LOCAL: [&str; 2] = ["%Y-%m-%dT%H:%M:%S%.f", "%Y-%m-%dT%H:%M"];
@@ -34,7 +35,13 @@ mod tests {
         ] {
             assert_eq!(read(text, Some(Tz::Europe__London)), nine, "{text}");
         }
-        assert_eq!(read("2031-07-01", Some(Tz::Europe__London)), DateTime::parse_from_rfc3339("2031-06-30T23:00:00Z").ok());
-        assert_eq!([read("2031-07-01T10:00", None), read("slot 7", Some(Tz::Europe__London))], [None, None]);
+        assert_eq!(
+            read("2031-07-01", Some(Tz::Europe__London)),
+            DateTime::parse_from_rfc3339("2031-06-30T23:00:00Z").ok()
+        );
+        assert_eq!(
+            [read("2031-07-01T10:00", None), read("slot 7", Some(Tz::Europe__London))],
+            [None, None]
+        );
     }
 }

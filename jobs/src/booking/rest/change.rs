@@ -1,7 +1,7 @@
 //! Changes and cancels a booking.
 //!
-//! Both look the booking up first. Most systems name a booking by their own id, and some give the id of a deleted booking to the next one. A
-//! repeated request would then hit another guest.
+//! Both look the booking up first. Most systems name a booking by their own id, and some give the
+//! id of a deleted booking to the next one. A repeated request would then hit another guest.
 
 use entity::tables::reservation::Details;
 use serde_json::{Value, json};
@@ -14,13 +14,27 @@ use super::{RestBookingSystem, Unanswered};
 use crate::booking::{BookingSystem as _, Context, NoEffect, Reason, Refusal, SendResult, Unknown};
 
 impl RestBookingSystem {
-    pub(super) async fn send_change(&self, context: &Context<'_>, key: &str, after: &Details) -> Result<SendResult, Unanswered> {
-        let refused = |detail: String| Unanswered::Refused(Refusal::before_sending(Reason::Other, detail));
-        let (call, members) = self.mapping.change.as_ref().ok_or_else(|| refused("The booking system cannot change a booking.".into()))?;
+    pub(super) async fn send_change(
+        &self,
+        context: &Context<'_>,
+        key: &str,
+        after: &Details,
+    ) -> Result<SendResult, Unanswered> {
+        let refused =
+            |detail: String| Unanswered::Refused(Refusal::before_sending(Reason::Other, detail));
+        let (call, members) = self
+            .mapping
+            .change
+            .as_ref()
+            .ok_or_else(|| refused("The booking system cannot change a booking.".into()))?;
         let before = context.details.ok_or(Unanswered::NoEffect(NoEffect::NoConnection))?;
         let (old, new) = (json!(before), json!(after));
-        let names = [&old, &new].into_iter().filter_map(Value::as_object).flat_map(|members| members.keys());
-        let mut changed = names.filter(|name| *name != "client_reference" && old[name] != new[name]);
+        let names = [&old, &new]
+            .into_iter()
+            .filter_map(Value::as_object)
+            .flat_map(|members| members.keys());
+        let mut changed =
+            names.filter(|name| *name != "client_reference" && old[name] != new[name]);
         if let Some(fixed) = changed.find(|name| !members.contains(name)) {
             return Err(refused(format!("The booking system cannot change `{fixed}`.")));
         }
@@ -31,16 +45,34 @@ impl RestBookingSystem {
         let scope = self.scope(context, Some(after));
         let response = self.send_to(row, "change", call, &scope, context, key).await?;
         // Some systems accept a change and ignore it. A body that is no booking says nothing.
-        match response.body.map(|body| self.mapping.booking.owner(body, &self.form_of(context.reference), &scope)) {
-            Some(Ok(Owner::We(row))) if row.booking.shown.contradicts(before, after) => Ok(SendResult::Unknown(Unknown::NotShown)),
+        match response
+            .body
+            .map(|body| self.mapping.booking.owner(body, &self.form_of(context.reference), &scope))
+        {
+            Some(Ok(Owner::We(row))) if row.booking.shown.contradicts(before, after) => {
+                Ok(SendResult::Unknown(Unknown::NotShown))
+            }
             _ => Ok(SendResult::Done { status: response.status, result: () }),
         }
     }
 
-    pub(super) async fn send_cancellation(&self, context: &Context<'_>, key: &str) -> Result<SendResult, Unanswered> {
+    pub(super) async fn send_cancellation(
+        &self,
+        context: &Context<'_>,
+        key: &str,
+    ) -> Result<SendResult, Unanswered> {
         let status = match self.live_booking(context).await? {
             Some(row) => {
-                self.send_to(row, "cancel", &self.mapping.cancel, &self.scope(context, context.details), context, key).await?.status
+                self.send_to(
+                    row,
+                    "cancel",
+                    &self.mapping.cancel,
+                    &self.scope(context, context.details),
+                    context,
+                    key,
+                )
+                .await?
+                .status
             }
             None => 200,
         };
@@ -50,7 +82,8 @@ impl RestBookingSystem {
     /// The booking, unless it has ended. Nothing with an effect has been sent if this fails.
     async fn live_booking(&self, context: &Context<'_>) -> Result<Option<Row>, Unanswered> {
         match self.find(context, context.booking_id).await {
-            // The search may not show a new booking yet. "Busy" would make the gate hold back all other calls.
+            // The search may not show a new booking yet. "Busy" would make the gate hold back all
+            // other calls.
             Ok(None) if context.is_recent => Err(Unanswered::NoEffect(NoEffect::NoConnection)),
             Ok(found) => Ok(found.filter(Row::stands)),
             Err(Unanswered::Unknown(_)) => Err(Unanswered::NoEffect(NoEffect::NoConnection)),
@@ -68,7 +101,9 @@ impl RestBookingSystem {
         context: &Context<'_>,
         key: &str,
     ) -> Result<Response, Unanswered> {
-        let scope = scope.and(&Scope::of(&json!({"key": key, "booking_id": row.booking.booking_id, "row": row.json})));
+        let scope = scope.and(&Scope::of(
+            &json!({"key": key, "booking_id": row.booking.booking_id, "row": row.json}),
+        ));
         match self.call(name, call, &scope, context).await? {
             (Meaning::Done, response) => Ok(response),
             _ => Err(Unanswered::Unknown(Unknown::Unreadable)),

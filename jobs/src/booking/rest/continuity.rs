@@ -1,7 +1,8 @@
-//! Refuses a process whose protocol or form of references differs from that of the bookings in its database.
+//! Refuses a process whose protocol or form of references differs from that of the bookings in its
+//! database.
 //!
-//! It would find none of them. So it would book unsettled keys again, and take each cancellation for done. A cron job without `BOOKING_MAPPING` is
-//! enough for that.
+//! It would find none of them. So it would book unsettled keys again, and take each cancellation
+//! for done. A cron job without `BOOKING_MAPPING` is enough for that.
 
 use std::error::Error;
 
@@ -23,13 +24,21 @@ impl Mapping {
     }
 }
 
-/// Compares the `mapping` of this process, or its lack of one, with that of the latest server. They may differ, as when a mapping replaces a
-/// proxy, if no key is unsettled and `booking` finds the bookings of the database.
+/// Compares the `mapping` of this process, or its lack of one, with that of the latest server. They
+/// may differ, as when a mapping replaces a proxy, if no key is unsettled and `booking` finds the
+/// bookings of the database.
 ///
 /// # Errors
 /// One line for the user.
-pub async fn check_continuity(keys: &Keys, booking: &dyn BookingSystem, mapping: Option<&Mapping>) -> Result<(), Box<dyn Error>> {
-    let (noted, ours) = (booking_system::noted(keys.db()).await?.and_then(|noted| noted.mapping), mapping.map(Mapping::sample_reference));
+pub async fn check_continuity(
+    keys: &Keys,
+    booking: &dyn BookingSystem,
+    mapping: Option<&Mapping>,
+) -> Result<(), Box<dyn Error>> {
+    let (noted, ours) = (
+        booking_system::noted(keys.db()).await?.and_then(|noted| noted.mapping),
+        mapping.map(Mapping::sample_reference),
+    );
     if noted == ours {
         return Ok(());
     }
@@ -40,9 +49,11 @@ pub async fn check_continuity(keys: &Keys, booking: &dyn BookingSystem, mapping:
     };
     let backlog = keys.backlog().await?;
     if backlog.in_progress + backlog.outcome_unknown + backlog.released > 0 {
-        return Err(
-            format!("this database was used {was}, and has unsettled keys, which could book twice now. Use the earlier settings").into()
-        );
+        return Err(format!(
+            "this database was used {was}, and has unsettled keys, which could book twice now. \
+                 Use the earlier settings"
+        )
+        .into());
     }
     if finds_bookings(keys, booking).await? {
         return Ok(());
@@ -50,17 +61,23 @@ pub async fn check_continuity(keys: &Keys, booking: &dyn BookingSystem, mapping:
     // A sample has only letters, digits and hyphens.
     let value = ours.map_or_else(|| "NULL".into(), |sample| format!("'{sample}'"));
     Err(format!(
-        "this database was used {was}, and these settings find none of its latest bookings. Use the earlier settings or another DATABASE_URL. \
-         If all bookings are over, run: INSERT INTO booking_system VALUES (1, '', {value}) ON CONFLICT (id) DO UPDATE SET mapping = {value}"
+        "this database was used {was}, and these settings find none of its latest bookings. Use \
+         the earlier settings or another DATABASE_URL. \
+         If all bookings are over, run: INSERT INTO booking_system VALUES (1, '', {value}) ON \
+         CONFLICT (id) DO UPDATE SET mapping = {value}"
     )
     .into())
 }
 
-/// Returns true also if there are none. The reservations of the sandbox count: `ensure` would show them as booked.
+/// Returns true also if there are none. The reservations of the sandbox count: `ensure` would show
+/// them as booked.
 async fn finds_bookings(keys: &Keys, booking: &dyn BookingSystem) -> Result<bool, Box<dyn Error>> {
     let latest = reservation::latest_confirmed(keys.db(), BOOKINGS_TO_FIND).await?;
     for one in &latest {
-        if matches!(booking.standing(&Context::of(one.reference(), None, Some(one))).await, Standing::Booked(_) | Standing::Ended { .. }) {
+        if matches!(
+            booking.standing(&Context::of(one.reference(), None, Some(one))).await,
+            Standing::Booked(_) | Standing::Ended { .. }
+        ) {
             return Ok(true);
         }
     }

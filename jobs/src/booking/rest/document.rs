@@ -6,7 +6,8 @@ use serde_json::Value;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
-/// Something wrong in the file, found at the start or when an expression fails. The message contains no value of a request or a response.
+/// Something wrong in the file, found at the start or when an expression fails. The message
+/// contains no value of a request or a response.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line}: {message}")]
 pub struct Mistake {
@@ -25,7 +26,11 @@ pub(super) struct Place {
 impl Place {
     /// `what` continues a sentence that begins with the name of the value.
     pub(super) fn mistake(&self, what: impl std::fmt::Display) -> Mistake {
-        let message = if self.name.is_empty() { format!("the file {what}") } else { format!("`{}` {what}", self.name) };
+        let message = if self.name.is_empty() {
+            format!("the file {what}")
+        } else {
+            format!("`{}` {what}", self.name)
+        };
         Mistake { line: self.line, message }
     }
 }
@@ -52,7 +57,8 @@ pub(super) fn parse(text: &str) -> Result<Node, Mistake> {
     let root = DeTable::parse(text).map_err(|error| {
         let line = lines.of(error.span().map_or(0, |span| span.start));
         let written = text.lines().nth(line - 1).unwrap_or_default();
-        let message = typing_slip(written).map_or_else(|| error.message().replace('\n', " "), str::to_owned);
+        let message =
+            typing_slip(written).map_or_else(|| error.message().replace('\n', " "), str::to_owned);
         Mistake { line, message }
     })?;
     lines.node(String::new(), Spanned::new(0..0, DeValue::Table(root.into_inner())))
@@ -63,7 +69,8 @@ pub(super) fn typing_slip(text: &str) -> Option<&'static str> {
     if text.contains('\u{a0}') {
         return Some("a space here is a no-break space; type it again");
     }
-    text.contains(['“', '”', '‘', '’']).then_some("the quotation marks here are typographic; type straight ones instead")
+    text.contains(['“', '”', '‘', '’'])
+        .then_some("the quotation marks here are typographic; type straight ones instead")
 }
 
 /// The offsets of the line ends.
@@ -76,21 +83,38 @@ impl Lines {
 
     fn node(&self, name: String, value: Spanned<DeValue<'_>>) -> Result<Node, Mistake> {
         let place = Place { line: self.of(value.span().start), name };
-        let number = |number: Option<Value>| number.map(Content::Scalar).ok_or_else(|| place.mistake("is no number that JSON has"));
+        let number = |number: Option<Value>| {
+            number.map(Content::Scalar).ok_or_else(|| place.mistake("is no number that JSON has"))
+        };
         let content = match value.into_inner() {
             DeValue::String(text) => Content::Scalar(text.as_ref().into()),
             DeValue::Boolean(value) => Content::Scalar(value.into()),
-            DeValue::Integer(digits) => number(i64::from_str_radix(digits.as_str(), digits.radix()).ok().map(Value::from))?,
-            DeValue::Float(digits) => number(digits.as_str().parse().ok().and_then(serde_json::Number::from_f64).map(Value::from))?,
-            DeValue::Datetime(_) => return Err(place.mistake("is a date; put it in quotes")),
-            DeValue::Array(list) => {
-                Content::List(list.into_iter().map(|one| self.node(place.name.clone(), one)).collect::<Result<_, _>>()?)
+            DeValue::Integer(digits) => {
+                number(i64::from_str_radix(digits.as_str(), digits.radix()).ok().map(Value::from))?
             }
+            DeValue::Float(digits) => number(
+                digits
+                    .as_str()
+                    .parse()
+                    .ok()
+                    .and_then(serde_json::Number::from_f64)
+                    .map(Value::from),
+            )?,
+            DeValue::Datetime(_) => return Err(place.mistake("is a date; put it in quotes")),
+            DeValue::Array(list) => Content::List(
+                list.into_iter()
+                    .map(|one| self.node(place.name.clone(), one))
+                    .collect::<Result<_, _>>()?,
+            ),
             DeValue::Table(table) => {
                 let mut members = BTreeMap::new();
                 for (key, value) in table {
                     let key = key.into_inner().into_owned();
-                    let name = if place.name.is_empty() { key.clone() } else { format!("{}.{key}", place.name) };
+                    let name = if place.name.is_empty() {
+                        key.clone()
+                    } else {
+                        format!("{}.{key}", place.name)
+                    };
                     members.insert(key, self.node(name, value)?);
                 }
                 Content::Table(members)
@@ -109,12 +133,17 @@ impl Node {
     }
 
     pub(super) fn text(&self) -> Result<&str, Mistake> {
-        self.scalar().and_then(Value::as_str).ok_or_else(|| self.place.mistake("must be a text in quotes"))
+        self.scalar()
+            .and_then(Value::as_str)
+            .ok_or_else(|| self.place.mistake("must be a text in quotes"))
     }
 
     pub(super) fn number(&self, least: u16, most: u16) -> Result<u16, Mistake> {
-        let number = self.scalar().and_then(Value::as_u64).and_then(|number| u16::try_from(number).ok());
-        number.filter(|n| (least..=most).contains(n)).ok_or_else(|| self.place.mistake(format!("must be a number from {least} to {most}")))
+        let number =
+            self.scalar().and_then(Value::as_u64).and_then(|number| u16::try_from(number).ok());
+        number
+            .filter(|n| (least..=most).contains(n))
+            .ok_or_else(|| self.place.mistake(format!("must be a number from {least} to {most}")))
     }
 
     /// Returns the value that the word stands for.
@@ -122,7 +151,9 @@ impl Node {
         let text = self.text()?;
         let names = || choices.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
         let chosen = choices.iter().find(|(name, _)| *name == text);
-        chosen.map(|(_, value)| value.clone()).ok_or_else(|| self.place.mistake(format!("must be one of {}", names())))
+        chosen
+            .map(|(_, value)| value.clone())
+            .ok_or_else(|| self.place.mistake(format!("must be one of {}", names())))
     }
 
     /// A single value counts as a list of one.
@@ -145,7 +176,9 @@ impl Node {
     pub(super) fn table(self, known: &[&str]) -> Result<Table, Mistake> {
         let table = self.open_table()?;
         match table.members.iter().find(|(name, _)| !known.contains(&name.as_str())) {
-            Some((_, node)) => Err(node.place.mistake(format!("is unknown; this place has {}", known.join(", ")))),
+            Some((_, node)) => {
+                Err(node.place.mistake(format!("is unknown; this place has {}", known.join(", "))))
+            }
             None => Ok(table),
         }
     }
@@ -154,7 +187,9 @@ impl Node {
         match self.content {
             Content::Scalar(value) => value,
             Content::List(list) => list.into_iter().map(Self::into_json).collect(),
-            Content::Table(members) => members.into_iter().map(|(name, node)| (name, node.into_json())).collect(),
+            Content::Table(members) => {
+                members.into_iter().map(|(name, node)| (name, node.into_json())).collect()
+            }
         }
     }
 }

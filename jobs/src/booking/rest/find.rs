@@ -1,4 +1,5 @@
-//! Looks a booking up. "Absent" lets the engine book again, so it needs a response that is complete and in which every row could be read.
+//! Looks a booking up. "Absent" lets the engine book again, so it needs a response that is complete
+//! and in which every row could be read.
 
 use serde_json::Value;
 
@@ -10,12 +11,19 @@ use crate::booking::unreadable::because;
 use crate::booking::{BookingSystem as _, Context, Unknown, transcript};
 
 impl RestBookingSystem {
-    /// The booking of the reference: the one that stands, or else one that has ended. `None`: there is certainly none.
+    /// The booking of the reference: the one that stands, or else one that has ended. `None`: there
+    /// is certainly none.
     ///
     /// Of several that stand, it returns only the one with the id `among_several`.
-    pub(super) async fn find(&self, context: &Context<'_>, among_several: Option<&str>) -> Result<Option<Row>, Unanswered> {
+    pub(super) async fn find(
+        &self,
+        context: &Context<'_>,
+        among_several: Option<&str>,
+    ) -> Result<Option<Row>, Unanswered> {
         let scope = self.scope(context, context.details);
-        let (meaning, response) = self.call("look up", &self.mapping.find, &scope, &Context::new(context.reference)).await?;
+        let (meaning, response) = self
+            .call("look up", &self.mapping.find, &scope, &Context::new(context.reference))
+            .await?;
         let reference = self.form_of(context.reference);
         let (rows, complete) = match meaning {
             Meaning::Absent => return Ok(None),
@@ -35,7 +43,10 @@ impl RestBookingSystem {
             }
         }
         if has_others && self.mapping.find.sends.has("reference") {
-            transcript::doubt("the search for one reference returns bookings with others, so the system ignores the filter of [find]");
+            transcript::doubt(
+                "the search for one reference returns bookings with others, so the system ignores \
+                 the filter of [find]",
+            );
         }
         let (mut standing, mut ended): (Vec<_>, Vec<_>) = ours.into_iter().partition(Row::stands);
         if standing.len() > 1 {
@@ -44,8 +55,11 @@ impl RestBookingSystem {
                 reference = context.reference,
                 "several bookings have this reference; cancel all but one in the booking system"
             );
-            let named = standing.into_iter().find(|row| Some(&*row.booking.booking_id) == among_several);
-            return named.map(Some).ok_or_else(|| Unanswered::Unknown(because("several bookings have this reference")));
+            let named =
+                standing.into_iter().find(|row| Some(&*row.booking.booking_id) == among_several);
+            return named.map(Some).ok_or_else(|| {
+                Unanswered::Unknown(because("several bookings have this reference"))
+            });
         }
         match (standing.pop(), unreadable) {
             (Some(row), _) => Ok(Some(row)),
@@ -59,7 +73,13 @@ impl RestBookingSystem {
     }
 
     /// Reads a response that has one booking, which must be ours.
-    pub(super) fn only_row(&self, meaning: &Meaning, response: &Response, reference: &str, scope: &Scope) -> Result<Row, Unanswered> {
+    pub(super) fn only_row(
+        &self,
+        meaning: &Meaning,
+        response: &Response,
+        reference: &str,
+        scope: &Scope,
+    ) -> Result<Row, Unanswered> {
         let row = match (meaning, &response.body) {
             (Meaning::Booking { row: Some(row) }, _) => row.value(&response.scope)?,
             (Meaning::Booking { row: None }, Some(body)) => body.clone(),
@@ -68,7 +88,10 @@ impl RestBookingSystem {
         let is_whole_body = matches!(meaning, Meaning::Booking { row: None });
         let owner = self.mapping.booking.owner(row, reference, scope);
         if is_whole_body && !matches!(owner, Ok(Owner::We(_))) {
-            transcript::note("if the booking is a part of the body, give the rule a `row`, such as row = \"= body.data\"");
+            transcript::note(
+                "if the booking is a part of the body, give the rule a `row`, such as row = \"= \
+                 body.data\"",
+            );
         }
         match owner? {
             Owner::We(row) => Ok(*row),

@@ -1,4 +1,5 @@
-//! The table `[items]`: what each `item_code` books, and which requests it refuses before anything is sent.
+//! The table `[items]`: what each `item_code` books, and which requests it refuses before anything
+//! is sent.
 
 use serde_json::Value;
 
@@ -7,7 +8,8 @@ use super::template::Uses;
 use crate::booking::{Reason, Refusal};
 
 /// The members that a request may lack. `metadata.NAME` is one, too.
-pub(super) const OPTIONAL: [&str; 6] = ["starts_at", "ends_at", "note", "client_reference", "contact.email", "contact.phone"];
+pub(super) const OPTIONAL: [&str; 6] =
+    ["starts_at", "ends_at", "note", "client_reference", "contact.email", "contact.phone"];
 
 #[derive(Debug)]
 pub(super) struct Item {
@@ -19,29 +21,56 @@ pub(super) struct Item {
 }
 
 impl Item {
-    /// `created` and `searched` are the names that the requests of `[create]` and `[find]` use, and `all` those of the whole file.
-    pub(super) fn read(node: Node, created: &Uses, searched: &Uses, all: &Uses) -> Result<Self, Mistake> {
+    /// `created` and `searched` are the names that the requests of `[create]` and `[find]` use, and
+    /// `all` those of the whole file.
+    pub(super) fn read(
+        node: Node,
+        created: &Uses,
+        searched: &Uses,
+        all: &Uses,
+    ) -> Result<Self, Mistake> {
         let mut table = node.open_table()?;
-        let mut members = |name| table.list(name).iter().map(optional_member).collect::<Result<Vec<_>, _>>();
+        let mut members =
+            |name| table.list(name).iter().map(optional_member).collect::<Result<Vec<_>, _>>();
         let (mut requires, mut forbids) = (members("requires")?, members("forbids")?);
         // No lookup could find a booking without it.
         requires.extend(searched.has("window").then(|| "starts_at".to_owned()));
-        // Otherwise the service would confirm a time or a quantity that the booking system never heard of.
-        forbids.extend(["starts_at", "ends_at"].into_iter().filter(|time| !created.has(time)).map(str::to_owned));
+        // Otherwise the service would confirm a time or a quantity that the booking system never
+        // heard of.
+        forbids.extend(
+            ["starts_at", "ends_at"]
+                .into_iter()
+                .filter(|time| !created.has(time))
+                .map(str::to_owned),
+        );
         if let Some(both) = requires.iter().find(|member| forbids.contains(member)) {
-            return Err(table.place.mistake(format!("requires `{both}`, but forbids it, or [create] does not send it")));
+            return Err(table.place.mistake(format!(
+                "requires `{both}`, but forbids it, or [create] does not send it"
+            )));
         }
-        let max_quantity = table.optional("max_quantity").map_or(Ok(1), |node| node.number(1, 10_000))?;
+        let max_quantity =
+            table.optional("max_quantity").map_or(Ok(1), |node| node.number(1, 10_000))?;
         if max_quantity > 1 && !created.has("quantity") {
-            return Err(table.place.mistake("has a `max_quantity`, but [create] does not send `quantity`"));
+            return Err(table
+                .place
+                .mistake("has a `max_quantity`, but [create] does not send `quantity`"));
         }
-        if let Some((_, unused)) = table.members.iter().find(|(name, _)| !all.has(&format!("item.{name}"))) {
-            return Err(unused.place.mistake("is used by no expression, and is not `requires`, `forbids` or `max_quantity`"));
+        if let Some((_, unused)) =
+            table.members.iter().find(|(name, _)| !all.has(&format!("item.{name}")))
+        {
+            return Err(unused.place.mistake(
+                "is used by no expression, and is not `requires`, `forbids` or `max_quantity`",
+            ));
         }
-        if let Some((name, place)) = all.members("item").find(|(name, _)| !table.members.contains_key(*name)) {
-            return Err(table.place.mistake(format!("lacks `{name}`, which line {} uses", place.line)));
+        if let Some((name, place)) =
+            all.members("item").find(|(name, _)| !table.members.contains_key(*name))
+        {
+            return Err(table
+                .place
+                .mistake(format!("lacks `{name}`, which line {} uses", place.line)));
         }
-        let values = table.members.into_iter().map(|(name, node)| (name, node.into_json())).collect();
+        let values =
+            table.members.into_iter().map(|(name, node)| (name, node.into_json())).collect();
         Ok(Self { values, requires, forbids, max_quantity })
     }
 
@@ -49,19 +78,32 @@ impl Item {
         self.max_quantity
     }
 
-    /// `request` is the reservation as JSON. A change has no `contact` and `metadata` to check: it cannot alter them, and an erasure removes them.
+    /// `request` is the reservation as JSON. A change has no `contact` and `metadata` to check: it
+    /// cannot alter them, and an erasure removes them.
     pub(super) fn accepts(&self, request: &Value) -> Result<(), Refusal> {
         let refused = |reason, detail| Err(Refusal::before_sending(reason, detail));
-        let has = |member: &&String| !member.splitn(2, '.').fold(request, |whole, name| &whole[name]).is_null();
-        let applies = |member: &&String| member.split('.').next().is_some_and(|whole| request.get(whole).is_some());
-        if request["quantity"].as_u64().is_none_or(|quantity| quantity > u64::from(self.max_quantity)) {
-            return refused(Reason::TooMany, format!("The largest quantity of this item is {}.", self.max_quantity));
+        let has = |member: &&String| {
+            !member.splitn(2, '.').fold(request, |whole, name| &whole[name]).is_null()
+        };
+        let applies = |member: &&String| {
+            member.split('.').next().is_some_and(|whole| request.get(whole).is_some())
+        };
+        if request["quantity"]
+            .as_u64()
+            .is_none_or(|quantity| quantity > u64::from(self.max_quantity))
+        {
+            return refused(
+                Reason::TooMany,
+                format!("The largest quantity of this item is {}.", self.max_quantity),
+            );
         }
         if let Some(member) = self.requires.iter().filter(applies).find(|member| !has(member)) {
             return refused(Reason::Other, format!("This item needs `{member}`."));
         }
         match self.forbids.iter().find(has) {
-            Some(member) => refused(Reason::Other, format!("This item cannot be booked with `{member}`.")),
+            Some(member) => {
+                refused(Reason::Other, format!("This item cannot be booked with `{member}`."))
+            }
             None => Ok(()),
         }
     }

@@ -1,7 +1,7 @@
 //! The language of expressions: minijinja with limited work, without clock or chance.
 //!
-//! It has only the tests below and the filters of `filters.rs`. Others, such as `selectattr`, turn a misspelt member into an empty list, and an empty list means
-//! "not booked".
+//! It has only the tests below and the filters of `filters.rs`. Others, such as `selectattr`, turn
+//! a misspelt member into an empty list, and an empty list means "not booked".
 
 use std::sync::LazyLock;
 
@@ -21,7 +21,8 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     language.add_global("omit", Value::from_object(Omit));
     filters::add_to(&mut language);
     language.add_test("defined", tests::is_defined);
-    let kinds = [ValueKind::Map, ValueKind::None, ValueKind::Number, ValueKind::Seq, ValueKind::String];
+    let kinds =
+        [ValueKind::Map, ValueKind::None, ValueKind::Number, ValueKind::Seq, ValueKind::String];
     for (name, kind) in TESTS[1..].iter().zip(kinds) {
         language.add_test(*name, move |value: &Value| match value.kind() {
             ValueKind::Undefined => Err(Error::from(ErrorKind::UndefinedError)),
@@ -46,7 +47,8 @@ pub(super) fn failure(hint: &'static str) -> Error {
     Error::from(ErrorKind::InvalidOperation).with_source(Hint(hint))
 }
 
-/// Says why an expression failed, without the values that it worked on. They may be secret or personal.
+/// Says why an expression failed, without the values that it worked on. They may be secret or
+/// personal.
 pub(super) fn cause(error: &Error) -> String {
     let hint = std::error::Error::source(error).and_then(|source| source.downcast_ref::<Hint>());
     hint.map_or_else(|| error.kind().to_string(), ToString::to_string)
@@ -56,14 +58,29 @@ pub(super) fn cause(error: &Error) -> String {
 pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, String> {
     let compiled = ENVIRONMENT.compile_expression_owned(source.to_owned());
     let hint = super::document::typing_slip(source);
-    let compiled = compiled.map_err(|error| format!("is no expression: {}", hint.or(error.detail()).unwrap_or("syntax error")))?;
+    let compiled = compiled.map_err(|error| {
+        format!("is no expression: {}", hint.or(error.detail()).unwrap_or("syntax error"))
+    })?;
     // The library would notice an unknown name only when a booking needs it.
     let code = without_texts(source).replace('|', " | ");
-    let words: Vec<_> = code.split(|c: char| !c.is_alphanumeric() && !"_|.".contains(c)).filter(|w| !["", "not"].contains(w)).collect();
+    let words: Vec<_> = code
+        .split(|c: char| !c.is_alphanumeric() && !"_|.".contains(c))
+        .filter(|w| !["", "not"].contains(w))
+        .collect();
     for (before, name) in words.iter().zip(words.iter().skip(1)) {
         match *before {
-            "|" if !FILTERS.contains(name) => return Err(format!("has the unknown filter `{name}`; there are {}", FILTERS.join(", "))),
-            "is" if !TESTS.contains(name) => return Err(format!("has the unknown test `{name}`; there are {}", TESTS.join(", "))),
+            "|" if !FILTERS.contains(name) => {
+                return Err(format!(
+                    "has the unknown filter `{name}`; there are {}",
+                    FILTERS.join(", ")
+                ));
+            }
+            "is" if !TESTS.contains(name) => {
+                return Err(format!(
+                    "has the unknown test `{name}`; there are {}",
+                    TESTS.join(", ")
+                ));
+            }
             _ => {}
         }
     }
@@ -71,7 +88,8 @@ pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, Stri
     Ok(compiled)
 }
 
-/// `~` makes none the text "None", and the library has no way to change that. This finds the usual slip, a bare name beside `~`.
+/// `~` makes none the text "None", and the library has no way to change that. This finds the usual
+/// slip, a bare name beside `~`.
 /// An expression with `if` or `and` may have made its own test.
 fn refuse_none_as_text(code: &str) -> Result<(), String> {
     let is_of_name = |c: char| c.is_alphanumeric() || "_.".contains(c);
@@ -79,8 +97,10 @@ fn refuse_none_as_text(code: &str) -> Result<(), String> {
         return Ok(());
     }
     for (at, _) in code.match_indices('~') {
-        let (left, right) =
-            (code[..at].trim_end().rsplit(|c| !is_of_name(c)).next(), code[at + 1..].trim_start().split(|c| !is_of_name(c)).next());
+        let (left, right) = (
+            code[..at].trim_end().rsplit(|c| !is_of_name(c)).next(),
+            code[at + 1..].trim_start().split(|c| !is_of_name(c)).next(),
+        );
         let may_be_none = |name: &&str| super::items::OPTIONAL.contains(name);
         if let Some(name) = left.into_iter().chain(right).find(may_be_none) {
             return Err(format!("joins `{name}`, which may be none; write ({name} or '')"));
@@ -113,7 +133,9 @@ mod language_tests {
     use super::*;
 
     fn value_of(source: &str) -> Result<String, String> {
-        let body = Value::from(minijinja::value::Serde(serde_json::json!({"body": {"at": "2031-07-01T10:00:00Z"}})));
+        let body = Value::from(minijinja::value::Serde(
+            serde_json::json!({"body": {"at": "2031-07-01T10:00:00Z"}}),
+        ));
         compile(source)?.eval(body).map(|value| value.to_string()).map_err(|error| cause(&error))
     }
 
@@ -129,17 +151,33 @@ mod language_tests {
             assert!(!cause.contains("unknown"), "{filter}: {cause}");
         }
         for test in &TESTS[1..] {
-            assert_eq!(value_of(&format!("body.typo is not {test}")).unwrap_err(), "undefined value", "{test}");
+            assert_eq!(
+                value_of(&format!("body.typo is not {test}")).unwrap_err(),
+                "undefined value",
+                "{test}"
+            );
         }
-        for source in ["not body.typo", "body.typo == 1", "'a' ~ body.typo", "'a' in body.typo", "body.typo or []"] {
+        for source in [
+            "not body.typo",
+            "body.typo == 1",
+            "'a' ~ body.typo",
+            "'a' in body.typo",
+            "body.typo or []",
+        ] {
             assert_eq!(value_of(source).unwrap_err(), "undefined value", "{source}");
         }
-        assert_eq!(value_of("body.typo | default(7) if body.at is string and body.typo is not defined").unwrap(), "7");
+        assert_eq!(
+            value_of("body.typo | default(7) if body.at is string and body.typo is not defined")
+                .unwrap(),
+            "7"
+        );
     }
 
     #[test]
     fn an_unknown_filter_is_found_before_it_runs() {
-        assert!(compile("body|selectattr('a')").unwrap_err().contains("unknown filter `selectattr`"));
+        assert!(
+            compile("body|selectattr('a')").unwrap_err().contains("unknown filter `selectattr`")
+        );
         assert!(compile("body is not odd").unwrap_err().contains("unknown test `odd`"));
         compile(r#"'it\'s a|b' ~ "it is odd" ~ body.is ~ body | lower"#).unwrap();
     }
@@ -147,7 +185,11 @@ mod language_tests {
     #[test]
     fn none_never_becomes_a_text() {
         for filter in ["lower", "upper", "trim", "string", "replace('a', 'b')"] {
-            assert_eq!(value_of(&format!("none | {filter} is none")).unwrap().to_lowercase(), "true", "{filter}");
+            assert_eq!(
+                value_of(&format!("none | {filter} is none")).unwrap().to_lowercase(),
+                "true",
+                "{filter}"
+            );
         }
         for source in [
             "none | int",
@@ -168,7 +210,12 @@ mod language_tests {
         for source in ["'Note: ' ~ note", "contact.email~'!'", "'a' ~ note or ''"] {
             assert!(compile(source).unwrap_err().contains("which may be none"), "{source}");
         }
-        for source in ["'Note: ' ~ (note or '')", "'Note: ' ~ note if note else omit", "note and 'N: ' ~ note", "note or 'a' ~ row.note"] {
+        for source in [
+            "'Note: ' ~ (note or '')",
+            "'Note: ' ~ note if note else omit",
+            "note and 'N: ' ~ note",
+            "note or 'a' ~ row.note",
+        ] {
             compile(source).expect(source);
         }
     }
@@ -184,7 +231,9 @@ mod language_tests {
             ("2031-10-26T01:30:00Z", "%F %R %z", false),
             ("2031-10-26T01:30:00Z", "%F", false),
         ] {
-            let (_, remarks) = remarks::collect(|| value_of(&format!("'{at}' | time('{format}', 'Europe/Berlin')")).unwrap());
+            let (_, remarks) = remarks::collect(|| {
+                value_of(&format!("'{at}' | time('{format}', 'Europe/Berlin')")).unwrap()
+            });
             assert_eq!(remarks.unfit.is_some(), is_unfit, "{at} {format}");
         }
     }
@@ -199,14 +248,27 @@ mod language_tests {
         for (source, expected) in [
             ("body.at | time('%d.%m.%Y %H:%M', 'Europe/Berlin')", "01.07.2031 12:00"),
             ("body.at | time('%s', 'UTC') | int", "1940666400"),
-            ("'01.07.2031 12:00' | read_time('%d.%m.%Y %H:%M', 'Europe/Berlin')", "2031-07-01T10:00:00Z"),
+            (
+                "'01.07.2031 12:00' | read_time('%d.%m.%Y %H:%M', 'Europe/Berlin')",
+                "2031-07-01T10:00:00Z",
+            ),
             ("'2031-07-01' | read_time('%F', 'Asia/Tokyo')", "2031-06-30T15:00:00Z"),
             ("1940666400 | read_time('%s', 'Asia/Tokyo')", "2031-07-01T10:00:00Z"),
-            ("'2031-07-01 12:00 +0200' | read_time('%F %R %z', 'Asia/Tokyo')", "2031-07-01T10:00:00Z"),
+            (
+                "'2031-07-01 12:00 +0200' | read_time('%F %R %z', 'Asia/Tokyo')",
+                "2031-07-01T10:00:00Z",
+            ),
         ] {
             assert_eq!(value_of(source).as_deref(), Ok(expected), "{source}");
         }
-        assert_eq!(value_of("body.at | time('%Q', 'UTC')").unwrap_err(), "the format has an unknown %");
-        assert!(value_of("body.at | time('%F', 'Berlin')").unwrap_err().starts_with("the zone is no name"));
+        assert_eq!(
+            value_of("body.at | time('%Q', 'UTC')").unwrap_err(),
+            "the format has an unknown %"
+        );
+        assert!(
+            value_of("body.at | time('%F', 'Berlin')")
+                .unwrap_err()
+                .starts_with("the zone is no name")
+        );
     }
 }

@@ -1,4 +1,5 @@
-//! The table `[login]`: gets a token, such as by OAuth2 client credentials, and keeps it until shortly before it ends.
+//! The table `[login]`: gets a token, such as by OAuth2 client credentials, and keeps it until
+//! shortly before it ends.
 
 use reqwest::Url;
 use serde_json::json;
@@ -26,10 +27,17 @@ pub(super) struct Login {
 impl Login {
     pub(super) fn read(node: Node, uses: &mut Uses) -> Result<Self, Mistake> {
         let mut table = node.table(&[&request::MEMBERS[..], &["url", "seconds"]].concat())?;
-        let url = table.optional("url").map(|node| crate::config::base_address(node.text()?).map_err(|what| node.place.mistake(what)));
-        let seconds = table.required("seconds", "how long the token lasts, such as \"= body.expires_in\"")?;
+        let url = table.optional("url").map(|node| {
+            crate::config::base_address(node.text()?).map_err(|what| node.place.mistake(what))
+        });
+        let seconds =
+            table.required("seconds", "how long the token lasts, such as \"= body.expires_in\"")?;
         let seconds = Template::read_computed(seconds, &["body"], uses)?;
-        Ok(Self { url: url.transpose()?, request: Request::read(&mut table, &["secret"], uses)?, seconds })
+        Ok(Self {
+            url: url.transpose()?,
+            request: Request::read(&mut table, &["secret"], uses)?,
+            seconds,
+        })
     }
 }
 
@@ -59,27 +67,46 @@ impl Session {
     }
 
     /// The current token. Only one login runs at a time.
-    pub(super) async fn token(&self, login: &Login, secrets: &Scope, trace: &str) -> Result<Token, NoEffect> {
+    pub(super) async fn token(
+        &self,
+        login: &Login,
+        secrets: &Scope,
+        trace: &str,
+    ) -> Result<Token, NoEffect> {
         let mut latest = self.latest.lock().await;
         if let Some(attempt) = latest.as_ref().filter(|attempt| !attempt.ends_at.left().is_zero()) {
             return attempt.result.clone();
         }
         let attempt = match self.log_in(login, secrets, trace).await {
             Ok((ends_at, token)) => Attempt { ends_at, result: Ok(token) },
-            Err(why) => Attempt { ends_at: BootInstant::now().plus_ms(FAILURE_LASTS_MS), result: Err(why) },
+            Err(why) => {
+                Attempt { ends_at: BootInstant::now().plus_ms(FAILURE_LASTS_MS), result: Err(why) }
+            }
         };
         latest.insert(attempt).result.clone()
     }
 
     /// Forgets a token that the system did not accept, unless another call has already replaced it.
     pub(super) async fn forget(&self, token: &Token) {
-        self.latest.lock().await.take_if(|attempt| attempt.result.as_ref().is_ok_and(|latest| latest.number == token.number));
+        self.latest.lock().await.take_if(|attempt| {
+            attempt.result.as_ref().is_ok_and(|latest| latest.number == token.number)
+        });
     }
 
-    async fn log_in(&self, login: &Login, secrets: &Scope, trace: &str) -> Result<(BootInstant, Token), NoEffect> {
+    async fn log_in(
+        &self,
+        login: &Login,
+        secrets: &Scope,
+        trace: &str,
+    ) -> Result<(BootInstant, Token), NoEffect> {
         let began = BootInstant::now();
-        let request = login.request.build(&self.client, &Headers::default(), secrets, trace).map_err(|mistake| super::unsent(&mistake))?;
-        let reply = transcript::without_response_body(self.client.exchange("log in", request)).await.map_err(|_| NoEffect::NoConnection)?;
+        let request = login
+            .request
+            .build(&self.client, &Headers::default(), secrets, trace)
+            .map_err(|mistake| super::unsent(&mistake))?;
+        let reply = transcript::without_response_body(self.client.exchange("log in", request))
+            .await
+            .map_err(|_| NoEffect::NoConnection)?;
         let response = Response::of(&reply, &Scope::of(&json!({})));
         match response.status {
             200..300 => {}
@@ -87,15 +114,23 @@ impl Session {
             500.. => return Err(NoEffect::NoConnection),
             status => return Err(NoEffect::Misconfigured { status }),
         }
-        let seconds = login.seconds.typed(&response.scope, "a number of seconds", |value| as_text(value)?.parse::<u32>().ok());
+        let seconds = login.seconds.typed(&response.scope, "a number of seconds", |value| {
+            as_text(value)?.parse::<u32>().ok()
+        });
         let seconds = seconds.map_err(|mistake| super::unsent(&mistake))?;
-        for value in response.body.iter().filter_map(|body| body.as_object()).flat_map(|members| members.values()) {
+        for value in response
+            .body
+            .iter()
+            .filter_map(|body| body.as_object())
+            .flat_map(|members| members.values())
+        {
             // Shorter ones, such as `bearer`, are no tokens.
             if value.as_str().is_some_and(|text| text.len() > 7) {
                 transcript::hide(value);
             }
         }
-        let token = Token { scope: Scope::of(&json!({"login": response.body})), number: rand::random() };
+        let token =
+            Token { scope: Scope::of(&json!({"login": response.body})), number: rand::random() };
         // Nine tenths, so that a token does not end on its way.
         Ok((began.plus_ms(i64::from(seconds) * 900), token))
     }

@@ -1,4 +1,5 @@
-//! The file `BOOKING_MAPPING`. Reading it finds every mistake that can be found without the booking system.
+//! The file `BOOKING_MAPPING`. Reading it finds every mistake that can be found without the booking
+//! system.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -36,7 +37,8 @@ const TABLES: [&str; 13] = [
 pub(super) const OPTIONAL: [&str; 4] = ["starts_at", "ends_at", "note", "client_reference"];
 /// The other names that every call has.
 const BOOKING: [&str; 5] = ["reference", "reservation_id", "item", "item_code", "quantity"];
-/// `[find]` lacks these: after `person erase`, or after staff have corrected a name, it would miss the booking.
+/// `[find]` lacks these: after `person erase`, or after staff have corrected a name, it would miss
+/// the booking.
 const PERSONAL: [&str; 3] = ["reserved_by", "contact", "metadata"];
 
 /// How to book in one REST system.
@@ -77,7 +79,8 @@ impl Mapping {
     /// One line for the user, which names the line of the mistake.
     pub fn read(path: &Path) -> Result<Self, String> {
         let bytes = std::fs::read(path).map_err(|error| error.to_string())?;
-        let text = text_file::decode(&bytes, encoding_rs::UTF_8).map_err(|error| format!("{error}; save the file as UTF-8"))?;
+        let text = text_file::decode(&bytes, encoding_rs::UTF_8)
+            .map_err(|error| format!("{error}; save the file as UTF-8"))?;
         Self::parse(&text.replace("\r\n", "\n")).map_err(|mistake| mistake.to_string())
     }
 
@@ -88,54 +91,113 @@ impl Mapping {
     pub fn parse(text: &str) -> Result<Self, Mistake> {
         let mut file = document::parse(text)?.table(&TABLES)?;
         let format = file.required("format", "write `format = 1`")?;
-        format.number(1, 1).map_err(|_| format.place.mistake("must be 1, without quotes; this release knows no other"))?;
-        let deduplicates = deduplicates(&file.required("deduplicates", "false, or how long a repeated request makes no second booking")?)?;
-        let absent_after = file.required("absent_after", "how late a booking may show after a request has timed out, such as \"60s\"")?;
-        let absent_after = duration_or_zero(absent_after.text()?).map_err(|why| absent_after.place.mistake(format!("is wrong: {why}")))?;
+        format.number(1, 1).map_err(|_| {
+            format.place.mistake("must be 1, without quotes; this release knows no other")
+        })?;
+        let deduplicates = deduplicates(&file.required(
+            "deduplicates",
+            "false, or how long a repeated request makes no second booking",
+        )?)?;
+        let absent_after = file.required(
+            "absent_after",
+            "how late a booking may show after a request has timed out, such as \"60s\"",
+        )?;
+        let absent_after = duration_or_zero(absent_after.text()?)
+            .map_err(|why| absent_after.place.mistake(format!("is wrong: {why}")))?;
 
         let mut uses = Uses::default();
         let login = file.optional("login").map(|node| Login::read(node, &mut uses)).transpose()?;
         let credentials: &[&str] = if login.is_some() { &["secret", "login"] } else { &["secret"] };
         let headers = Headers::read(&mut file, credentials, &mut uses)?;
-        let rules = file.list("rules").into_iter().map(|node| Rule::read(node, &[], &[], &mut uses)).collect::<Result<_, _>>()?;
-        let booking = RowReader::read(file.required("booking", "a table that says how to read a booking")?, &mut uses)?;
+        let rules = file
+            .list("rules")
+            .into_iter()
+            .map(|node| Rule::read(node, &[], &[], &mut uses))
+            .collect::<Result<_, _>>()?;
+        let booking = RowReader::read(
+            file.required("booking", "a table that says how to read a booking")?,
+            &mut uses,
+        )?;
 
         let members = [&request::MEMBERS[..], &["rules"]].concat();
-        let mut call = |table: &mut Table, meanings, names: &[&str]| Call::read(table, meanings, names, credentials, &mut uses);
-        let mut table = file.required("create", "a table with the request that books")?.table(&members)?;
+        let mut call = |table: &mut Table, meanings, names: &[&str]| {
+            Call::read(table, meanings, names, credentials, &mut uses)
+        };
+        let mut table =
+            file.required("create", "a table with the request that books")?.table(&members)?;
         let create = call(&mut table, rules::CREATE, &[&PERSONAL[..], &["key"]].concat())?;
         if !create.sends.has("reference") {
-            return Err(table.place.mistake("does not send `reference`, so no lookup could find the booking"));
+            return Err(table
+                .place
+                .mistake("does not send `reference`, so no lookup could find the booking"));
         }
-        let find = call(&mut file.required("find", "a table with the request that looks up")?.table(&members)?, rules::FIND, &["window"])?;
+        let find = call(
+            &mut file
+                .required("find", "a table with the request that looks up")?
+                .table(&members)?,
+            rules::FIND,
+            &["window"],
+        )?;
         let existing = [&PERSONAL[..], &["key", "booking_id", "row"]].concat();
-        // After `person erase`, an expression with `metadata` would fail, and nobody could cancel the booking.
+        // After `person erase`, an expression with `metadata` would fail, and nobody could cancel
+        // the booking.
         let lasting: Vec<_> = existing.iter().copied().filter(|name| *name != "metadata").collect();
-        let cancel =
-            call(&mut file.required("cancel", "a table with the request that cancels")?.table(&members)?, rules::CHANGE, &lasting)?;
+        let cancel = call(
+            &mut file
+                .required("cancel", "a table with the request that cancels")?
+                .table(&members)?,
+            rules::CHANGE,
+            &lasting,
+        )?;
         let mut change = None;
         if let Some(node) = file.optional("change") {
             let mut table = node.table(&[&members[..], &["members"]].concat())?;
             let call = call(&mut table, rules::CHANGE, &existing)?;
-            let members = table.required("members", "what the request changes, such as [\"note\"]")?.list();
-            let members = members.iter().map(|node| changeable(node, &call, &find, &booking)).collect::<Result<_, _>>()?;
+            let members =
+                table.required("members", "what the request changes, such as [\"note\"]")?.list();
+            let members = members
+                .iter()
+                .map(|node| changeable(node, &call, &find, &booking))
+                .collect::<Result<_, _>>()?;
             change = Some((call, members));
         }
 
         for (whole, known) in [("contact", ["email", "phone"]), ("window", ["start", "end"])] {
-            if let Some((name, place)) = uses.members(whole).find(|(name, _)| !known.contains(name)) {
-                return Err(place.mistake(format!("uses `{whole}.{name}`; there are {}", known.join(" and "))));
+            if let Some((name, place)) = uses.members(whole).find(|(name, _)| !known.contains(name))
+            {
+                return Err(place
+                    .mistake(format!("uses `{whole}.{name}`; there are {}", known.join(" and "))));
             }
         }
-        let table = file.required("items", "a table such as [items.ROOM-101] for each item_code")?.open_table()?;
+        let table = file
+            .required("items", "a table such as [items.ROOM-101] for each item_code")?
+            .open_table()?;
         if table.members.is_empty() {
             return Err(table.place.mistake("is empty"));
         }
-        let items = table.members.into_iter().map(|(code, node)| Ok((code, Item::read(node, &create.sends, &find.sends, &uses)?)));
+        let items = table
+            .members
+            .into_iter()
+            .map(|(code, node)| Ok((code, Item::read(node, &create.sends, &find.sends, &uses)?)));
         let items = items.collect::<Result<_, Mistake>>()?;
         let reference = file.optional("reference").map(ReferenceForm::read).transpose()?;
-        let secrets = uses.members("secret").map(|(name, place)| (name.to_owned(), place.clone())).collect();
-        Ok(Self { deduplicates, absent_after, headers, rules, reference, login, items, create, find, booking, change, cancel, secrets })
+        let secrets =
+            uses.members("secret").map(|(name, place)| (name.to_owned(), place.clone())).collect();
+        Ok(Self {
+            deduplicates,
+            absent_after,
+            headers,
+            rules,
+            reference,
+            login,
+            items,
+            create,
+            find,
+            booking,
+            change,
+            cancel,
+            secrets,
+        })
     }
 
     /// The largest quantity of an item, or 1 if there is no such item.
@@ -150,13 +212,23 @@ impl Mapping {
 }
 
 impl Call {
-    /// `own` are the names that only this call has. Rules have no `credentials`, because callers see the text of a refusal.
-    fn read(table: &mut Table, meanings: &[&'static str], own: &[&str], credentials: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+    /// `own` are the names that only this call has. Rules have no `credentials`, because callers
+    /// see the text of a refusal.
+    fn read(
+        table: &mut Table,
+        meanings: &[&'static str],
+        own: &[&str],
+        credentials: &[&str],
+        uses: &mut Uses,
+    ) -> Result<Self, Mistake> {
         let (names, mut sends) = ([&BOOKING[..], &OPTIONAL, own].concat(), Uses::default());
         let request = Request::read(table, &[&names, credentials].concat(), &mut sends)?;
         uses.add(&sends);
         let rules = table.required("rules", "a list that says what each response means")?.list();
-        let rules = rules.into_iter().map(|node| Rule::read(node, meanings, &names, uses)).collect::<Result<_, _>>()?;
+        let rules = rules
+            .into_iter()
+            .map(|node| Rule::read(node, meanings, &names, uses))
+            .collect::<Result<_, _>>()?;
         Ok(Self { request, rules, sends })
     }
 }
@@ -171,15 +243,24 @@ fn deduplicates(node: &Node) -> Result<Option<Duration>, Mistake> {
     }
 }
 
-fn changeable(node: &Node, change: &Call, find: &Call, booking: &RowReader) -> Result<String, Mistake> {
+fn changeable(
+    node: &Node,
+    change: &Call,
+    find: &Call,
+    booking: &RowReader,
+) -> Result<String, Mistake> {
     match node.text()? {
-        name if !change.sends.has(name) => Err(node.place.mistake(format!("has `{name}`, which the request does not send"))),
-        name if find.sends.has(name) => Err(node
-            .place
-            .mistake(format!("has `{name}`, by which [find] searches; it would miss a changed booking. For times, use `window`"))),
-        name if SHOWN.contains(&name) && !booking.shows(name) => {
-            Err(node.place.mistake(format!("has `{name}`, which [booking] does not read; no lookup could tell whether it changed")))
+        name if !change.sends.has(name) => {
+            Err(node.place.mistake(format!("has `{name}`, which the request does not send")))
         }
+        name if find.sends.has(name) => Err(node.place.mistake(format!(
+            "has `{name}`, by which [find] searches; it would miss a changed booking. For \
+                     times, use `window`"
+        ))),
+        name if SHOWN.contains(&name) && !booking.shows(name) => Err(node.place.mistake(format!(
+            "has `{name}`, which [booking] does not read; no lookup could tell \
+                         whether it changed"
+        ))),
         name => Ok(name.to_owned()),
     }
 }

@@ -1,7 +1,7 @@
 //! Any REST system, as a mapping file describes it (`docs/connect.md`).
 //!
-//! The file says what to send and how to read a response. It decides nothing that can book twice: this adapter compares the references, and
-//! whatever the file does not explain is unknown.
+//! The file says what to send and how to read a response. It decides nothing that can book twice:
+//! this adapter compares the references, and whatever the file does not explain is unknown.
 
 mod change;
 mod continuity;
@@ -38,8 +38,8 @@ use crate::booking::client::{Client, Failed, HttpSettings};
 use crate::booking::secrets::Secrets;
 use crate::booking::shown::Shown;
 use crate::booking::{
-    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect, Reason, Refusal, SendResult,
-    Standing, Unknown, transcript, unreadable,
+    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking,
+    NoEffect, Reason, Refusal, SendResult, Standing, Unknown, transcript, unreadable,
 };
 use login::Session;
 use mapping::Call;
@@ -125,13 +125,21 @@ impl RestBookingSystem {
     ///
     /// # Errors
     /// One line for the user: a secret is not set, or the client cannot be made.
-    pub fn new(settings: &HttpSettings, mapping: Arc<Mapping>, secret: impl Fn(&str) -> Option<String>) -> Result<Self, Box<dyn Error>> {
+    pub fn new(
+        settings: &HttpSettings,
+        mapping: Arc<Mapping>,
+        secret: impl Fn(&str) -> Option<String>,
+    ) -> Result<Self, Box<dyn Error>> {
         let mut secrets = Map::new();
         for (name, place) in &mapping.secrets {
-            let missing = || format!("{name} is not set; line {} of BOOKING_MAPPING uses it", place.line);
+            let missing =
+                || format!("{name} is not set; line {} of BOOKING_MAPPING uses it", place.line);
             let value = secret(name).filter(|value| !value.is_empty()).ok_or_else(missing)?;
             if value.contains(char::is_control) {
-                return Err(format!("{name} contains a line end or another control character; remove it").into());
+                return Err(format!(
+                    "{name} contains a line end or another control character; remove it"
+                )
+                .into());
             }
             secrets.insert(name.clone(), value.into());
         }
@@ -147,15 +155,26 @@ impl RestBookingSystem {
         Ok(Self { client, mapping, secret_scope: Scope::of(&secrets), secrets, session })
     }
 
-    /// The names that expressions have for a booking. Without `details`, an expression that needs them fails.
+    /// The names that expressions have for a booking. Without `details`, an expression that needs
+    /// them fails.
     fn scope(&self, context: &Context<'_>, details: Option<&Details>) -> Scope {
-        let mut names = details.map_or_else(|| json!({}), |details| request_names(details, context.extras));
+        let mut names =
+            details.map_or_else(|| json!({}), |details| request_names(details, context.extras));
         if let Some(item) = details.and_then(|details| self.mapping.items.get(&details.item_code)) {
             names["item"] = item.values.clone();
         }
-        let times = || context.details.into_iter().chain(context.changed_to).flat_map(|one| [one.starts_at, one.ends_at]).flatten();
+        let times = || {
+            context
+                .details
+                .into_iter()
+                .chain(context.changed_to)
+                .flat_map(|one| [one.starts_at, one.ends_at])
+                .flatten()
+        };
         if let (Some(first), Some(last)) = (times().min(), times().max()) {
-            let moved = |time: Timestamp, by_us| Timestamp::from_micros(time.micros() + by_us).unwrap_or(time);
+            let moved = |time: Timestamp, by_us| {
+                Timestamp::from_micros(time.micros() + by_us).unwrap_or(time)
+            };
             names["window"] = json!({"start": moved(first, -DAY_US), "end": moved(last, DAY_US)});
         }
         names["reference"] = self.form_of(context.reference).into();
@@ -165,13 +184,20 @@ impl RestBookingSystem {
 
     /// `extras`: `None` for a change.
     fn accepts(&self, details: &Details, extras: Option<&Extras>) -> Result<(), Unanswered> {
-        let unknown = || Refusal::before_sending(Reason::NotAvailable, format!("There is no item `{}`.", details.item_code));
+        let unknown = || {
+            Refusal::before_sending(
+                Reason::NotAvailable,
+                format!("There is no item `{}`.", details.item_code),
+            )
+        };
         let item = self.mapping.items.get(&details.item_code).ok_or_else(unknown);
-        let request = extras.map_or_else(|| detail_names(details), |extras| request_names(details, extras));
+        let request =
+            extras.map_or_else(|| detail_names(details), |extras| request_names(details, extras));
         item.and_then(|item| item.accepts(&request)).map_err(Unanswered::Refused)
     }
 
-    /// Makes a call, after a login if the mapping has one. If the system no longer accepts the token, it logs in once more.
+    /// Makes a call, after a login if the mapping has one. If the system no longer accepts the
+    /// token, it logs in once more.
     async fn call<'a>(
         &'a self,
         name: &str,
@@ -186,9 +212,13 @@ impl RestBookingSystem {
         };
         let mut may_repeat = true;
         loop {
-            let token = session.token(login, secrets, context.reference).await.map_err(Unanswered::NoEffect)?;
+            let token = session
+                .token(login, secrets, context.reference)
+                .await
+                .map_err(Unanswered::NoEffect)?;
             let result = self.send(name, call, scope, &secrets.and(&token.scope), context).await;
-            if !matches!(result, Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: 1.. }))) {
+            if !matches!(result, Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: 1.. })))
+            {
                 return result;
             }
             session.forget(&token).await;
@@ -198,7 +228,8 @@ impl RestBookingSystem {
         }
     }
 
-    /// Sends one request, and finds the rule for its response. The meanings that all calls share become errors.
+    /// Sends one request, and finds the rule for its response. The meanings that all calls share
+    /// become errors.
     async fn send<'a>(
         &'a self,
         name: &str,
@@ -207,7 +238,14 @@ impl RestBookingSystem {
         credentials: &Scope,
         context: &Context<'_>,
     ) -> Result<(&'a Meaning, Response), Unanswered> {
-        let build = || call.request.build(&self.client, &self.mapping.headers, &scope.and(credentials), context.reference);
+        let build = || {
+            call.request.build(
+                &self.client,
+                &self.mapping.headers,
+                &scope.and(credentials),
+                context.reference,
+            )
+        };
         let (request, remarks) = remarks::collect(build);
         // A search or a cancellation may be vague about a time, and a booking may not.
         if let Some(why) = remarks.unfit.filter(|_| matches!(name, "book" | "change")) {
@@ -232,10 +270,16 @@ impl RestBookingSystem {
             return Err(match &rule.meaning {
                 Meaning::Refused { reason, text } => {
                     let mut secrets = Secrets::default();
-                    remarks.secrets.iter().chain([&self.secrets]).for_each(|value| secrets.add(value));
+                    remarks
+                        .secrets
+                        .iter()
+                        .chain([&self.secrets])
+                        .for_each(|value| secrets.add(value));
                     Unanswered::Refused(response.refusal(*reason, text.as_ref(), &secrets)?)
                 }
-                Meaning::Busy => Unanswered::NoEffect(NoEffect::Busy { retry_after_s: response.retry_after_s }),
+                Meaning::Busy => {
+                    Unanswered::NoEffect(NoEffect::Busy { retry_after_s: response.retry_after_s })
+                }
                 Meaning::Misconfigured => Unanswered::NoEffect(NoEffect::Misconfigured { status }),
                 Meaning::Undecided => Unanswered::Unknown(Unknown::Undecided),
                 Meaning::Unknown => Unanswered::Unknown(Unknown::Status(status)),
@@ -246,17 +290,34 @@ impl RestBookingSystem {
         Err(Unanswered::Unknown(Unknown::Status(status)))
     }
 
-    async fn book(&self, new: &NewBooking<'_>, extras: &Extras) -> Result<SendResult<Created>, Unanswered> {
+    async fn book(
+        &self,
+        new: &NewBooking<'_>,
+        extras: &Extras,
+    ) -> Result<SendResult<Created>, Unanswered> {
         self.accepts(new.details, Some(extras))?;
-        let context = Context { details: Some(new.details), extras, lease_lasts: new.lease_lasts, ..Context::new(new.reference) };
-        let scope = self.scope(&context, context.details).and(&Scope::of(&json!({"key": new.reference})));
+        let context = Context {
+            details: Some(new.details),
+            extras,
+            lease_lasts: new.lease_lasts,
+            ..Context::new(new.reference)
+        };
+        let scope =
+            self.scope(&context, context.details).and(&Scope::of(&json!({"key": new.reference})));
         let (meaning, response) = self.call("book", &self.mapping.create, &scope, &context).await?;
         let booking = match meaning {
-            Meaning::BookedAs(id) => Booking { booking_id: rows::booking_id(id, &response.scope)?, shown: Shown::default() },
+            Meaning::BookedAs(id) => Booking {
+                booking_id: rows::booking_id(id, &response.scope)?,
+                shown: Shown::default(),
+            },
             _ => match self.only_row(meaning, &response, &self.form_of(new.reference), &scope)? {
                 Row { state: State::Booked, booking, .. } => booking,
-                Row { state: State::Pending, .. } => return Err(Unanswered::Unknown(Unknown::Undecided)),
-                Row { .. } => return Err(Unanswered::Refused(Refusal::with_status(response.status))),
+                Row { state: State::Pending, .. } => {
+                    return Err(Unanswered::Unknown(Unknown::Undecided));
+                }
+                Row { .. } => {
+                    return Err(Unanswered::Refused(Refusal::with_status(response.status)));
+                }
             },
         };
         Ok(SendResult::Done { status: response.status, result: Created::Booked(booking) })
@@ -270,17 +331,27 @@ impl BookingSystem for RestBookingSystem {
         let reference = uuid::Uuid::now_v7().to_string();
         let sample = self.mapping.item_codes().next().and_then(crate::booking::sample);
         let mistake = |what: String| Err(CheckError::Mistakes(vec![what]));
-        match self.find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, None).await {
+        match self
+            .find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, None)
+            .await
+        {
             Ok(None) => Ok(()),
-            Ok(Some(_)) => mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into()),
-            Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. })) => mistake(format!(
-                "the booking system answers {status}: check BOOKING_URL, the secrets, and that the common `headers` stand above the first table"
-            )),
-            Err(Unanswered::NoEffect(NoEffect::NoConnection)) => {
-                Err(CheckError::Unavailable("no connection; check the scheme, the host and the port of BOOKING_URL".into()))
+            Ok(Some(_)) => {
+                mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into())
             }
+            Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. })) => {
+                mistake(format!(
+                    "the booking system answers {status}: check BOOKING_URL, the secrets, and that \
+                     the common `headers` stand above the first table"
+                ))
+            }
+            Err(Unanswered::NoEffect(NoEffect::NoConnection)) => Err(CheckError::Unavailable(
+                "no connection; check the scheme, the host and the port of BOOKING_URL".into(),
+            )),
             Err(Unanswered::Unknown(Unknown::Status(status))) => {
-                Err(CheckError::Unavailable(format!("no rule of [find] explains status {status}; check the path of BOOKING_URL")))
+                Err(CheckError::Unavailable(format!(
+                    "no rule of [find] explains status {status}; check the path of BOOKING_URL"
+                )))
             }
             Err(why) => Err(CheckError::Unavailable(inconclusive(why).to_string())),
         }
@@ -290,16 +361,28 @@ impl BookingSystem for RestBookingSystem {
         self.create_with(new, &Context::new(new.reference)).await
     }
 
-    async fn create_with(&self, new: &NewBooking<'_>, context: &Context<'_>) -> SendResult<Created> {
+    async fn create_with(
+        &self,
+        new: &NewBooking<'_>,
+        context: &Context<'_>,
+    ) -> SendResult<Created> {
         self.book(new, context.extras).await.unwrap_or_else(Into::into)
     }
 
-    async fn change(&self, reference: &str, key: &str, details: &Details, lease_lasts: LeaseLasts<'_>) -> SendResult {
+    async fn change(
+        &self,
+        reference: &str,
+        key: &str,
+        details: &Details,
+        lease_lasts: LeaseLasts<'_>,
+    ) -> SendResult {
         self.change_with(&Context { lease_lasts, ..Context::new(reference) }, key, details).await
     }
 
     async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
-        self.send_change(&Context { changed_to: Some(details), ..*context }, key, details).await.unwrap_or_else(Into::into)
+        self.send_change(&Context { changed_to: Some(details), ..*context }, key, details)
+            .await
+            .unwrap_or_else(Into::into)
     }
 
     async fn cancel(&self, reference: &str, key: &str) -> SendResult {
@@ -316,13 +399,18 @@ impl BookingSystem for RestBookingSystem {
 
     async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
         match self.find(context, None).await {
-            // The booking exists, and the search lags. After a refused cancellation, "not found" would count as cancelled.
-            Ok(None) if context.is_recent && context.booking_id.is_some() => LookupResult::Unknown(Unknown::Undecided),
+            // The booking exists, and the search lags. After a refused cancellation, "not found"
+            // would count as cancelled.
+            Ok(None) if context.is_recent && context.booking_id.is_some() => {
+                LookupResult::Unknown(Unknown::Undecided)
+            }
             Ok(None) => LookupResult::NotFound,
             Ok(Some(row)) => match row.state {
                 State::Booked => LookupResult::Found(row.booking),
                 State::Pending => LookupResult::Unknown(Unknown::Undecided),
-                State::Cancelled | State::Expired | State::Refused => LookupResult::Refused(Refusal::with_status(200)),
+                State::Cancelled | State::Expired | State::Refused => {
+                    LookupResult::Refused(Refusal::with_status(200))
+                }
             },
             Err(why) => LookupResult::Unknown(inconclusive(why)),
         }
@@ -333,7 +421,9 @@ impl BookingSystem for RestBookingSystem {
             Ok(None) => Standing::NotFound,
             Ok(Some(row)) => match row.state {
                 State::Booked => Standing::Booked(row.booking),
-                State::Cancelled | State::Expired => Standing::Ended { booking_id: row.booking.booking_id },
+                State::Cancelled | State::Expired => {
+                    Standing::Ended { booking_id: row.booking.booking_id }
+                }
                 State::Pending | State::Refused => Standing::Other,
             },
             Err(why) => Standing::Unknown(inconclusive(why)),
@@ -348,7 +438,8 @@ impl BookingSystem for RestBookingSystem {
         }
     }
 
-    /// A login or a lookup may come before a request, and a change that was delayed may undo a later one.
+    /// A login or a lookup may come before a request, and a change that was delayed may undo a
+    /// later one.
     fn holds_first(&self) -> bool {
         true
     }
@@ -360,7 +451,11 @@ fn inconclusive(why: Unanswered) -> Unknown {
         Unanswered::Unknown(why) => why,
         Unanswered::NoEffect(NoEffect::NoConnection) => Unknown::Disconnected,
         Unanswered::NoEffect(NoEffect::Busy { .. }) => Unknown::Status(429),
-        Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. }) => Unknown::Status(status),
-        Unanswered::NoEffect(NoEffect::Misconfigured { .. }) | Unanswered::Refused(_) => Unknown::Unreadable,
+        Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. }) => {
+            Unknown::Status(status)
+        }
+        Unanswered::NoEffect(NoEffect::Misconfigured { .. }) | Unanswered::Refused(_) => {
+            Unknown::Unreadable
+        }
     }
 }

@@ -4,7 +4,8 @@ use sha2::{Digest as _, Sha256};
 
 use super::document::{Mistake, Node};
 
-/// With fewer, two reservations could get the same reference, and one would take the other's booking for its own.
+/// With fewer, two reservations could get the same reference, and one would take the other's
+/// booking for its own.
 const LEAST_BITS: f64 = 64.0;
 
 /// A hash of the UUID. A part of the UUID itself would not do: it begins with the time.
@@ -22,14 +23,22 @@ impl ReferenceForm {
         let node = table.required("alphabet", "the characters that the system accepts")?;
         let alphabet = node.text()?.as_bytes().to_vec();
         // References are compared without regard to case.
-        let is_new = |at: usize| !alphabet[..at].iter().any(|earlier| earlier.eq_ignore_ascii_case(&alphabet[at]));
+        let is_new = |at: usize| {
+            !alphabet[..at].iter().any(|earlier| earlier.eq_ignore_ascii_case(&alphabet[at]))
+        };
         if !(0..alphabet.len()).all(|at| alphabet[at].is_ascii_alphanumeric() && is_new(at)) {
-            return Err(node.place.mistake("must have ASCII letters and digits, each once, and no letter in both cases"));
+            return Err(node.place.mistake(
+                "must have ASCII letters and digits, each once, and no letter in both cases",
+            ));
         }
         let length = table.required("length", "the number of characters")?.number(1, 40)?;
-        let bits = f64::from(length) * f64::from(u8::try_from(alphabet.len().max(1)).unwrap_or(1)).log2();
+        let bits =
+            f64::from(length) * f64::from(u8::try_from(alphabet.len().max(1)).unwrap_or(1)).log2();
         if bits < LEAST_BITS {
-            return Err(table.place.mistake(format!("has only {} bits; it needs {LEAST_BITS}, so that no two are the same", bits.floor())));
+            return Err(table.place.mistake(format!(
+                "has only {} bits; it needs {LEAST_BITS}, so that no two are the same",
+                bits.floor()
+            )));
         }
         Ok(Self { alphabet, length })
     }

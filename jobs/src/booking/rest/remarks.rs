@@ -1,4 +1,5 @@
-//! Collects the secrets and the unfit values of a request while it is built. A filter can return nothing but its value, so they travel beside it.
+//! Collects the secrets and the unfit values of a request while it is built. A filter can return
+//! nothing but its value, so they travel beside it.
 
 use std::cell::RefCell;
 

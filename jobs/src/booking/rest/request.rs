@@ -11,8 +11,13 @@ use crate::booking::client::Client;
 
 /// The members of a table that describe a request.
 pub(super) const MEMBERS: [&str; 6] = ["method", "path", "query", "headers", "json", "form"];
-const METHODS: [(&str, Method); 5] =
-    [("GET", Method::GET), ("POST", Method::POST), ("PUT", Method::PUT), ("PATCH", Method::PATCH), ("DELETE", Method::DELETE)];
+const METHODS: [(&str, Method); 5] = [
+    ("GET", Method::GET),
+    ("POST", Method::POST),
+    ("PUT", Method::PUT),
+    ("PATCH", Method::PATCH),
+    ("DELETE", Method::DELETE),
+];
 
 #[derive(Debug)]
 pub(super) struct Request {
@@ -27,11 +32,20 @@ pub(super) struct Request {
 
 impl Request {
     /// Takes the [`MEMBERS`] out of the table.
-    pub(super) fn read(table: &mut Table, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+    pub(super) fn read(
+        table: &mut Table,
+        names: &[&str],
+        uses: &mut Uses,
+    ) -> Result<Self, Mistake> {
         let method = table.required("method", "such as \"POST\"")?.choice(&METHODS)?;
-        let path = path(&table.required("path", "the address below BOOKING_URL, such as \"/bookings\"")?, names, uses)?;
+        let path = path(
+            &table.required("path", "the address below BOOKING_URL, such as \"/bookings\"")?,
+            names,
+            uses,
+        )?;
         let headers = Headers::read(table, names, uses)?;
-        let mut read = |name| table.optional(name).map(|node| Template::read(node, names, uses)).transpose();
+        let mut read =
+            |name| table.optional(name).map(|node| Template::read(node, names, uses)).transpose();
         let (query, json, form) = (read("query")?, read("json")?, read("form")?);
         if let (Some(_), Some(form)) = (&json, &form) {
             return Err(form.place.mistake("cannot stand beside `json`"));
@@ -40,12 +54,24 @@ impl Request {
     }
 
     /// `common` are the headers of every call. For `trace` see [`Client::request`].
-    pub(super) fn build(&self, client: &Client, common: &Headers, scope: &Scope, trace: &str) -> Result<RequestBuilder, Mistake> {
-        let segments = self.path.iter().map(|pieces| segment(pieces, scope)).collect::<Result<Vec<_>, _>>()?;
-        let mut request = client.request(self.method.clone(), &segments.iter().map(String::as_str).collect::<Vec<_>>(), trace);
+    pub(super) fn build(
+        &self,
+        client: &Client,
+        common: &Headers,
+        scope: &Scope,
+        trace: &str,
+    ) -> Result<RequestBuilder, Mistake> {
+        let segments =
+            self.path.iter().map(|pieces| segment(pieces, scope)).collect::<Result<Vec<_>, _>>()?;
+        let mut request = client.request(
+            self.method.clone(),
+            &segments.iter().map(String::as_str).collect::<Vec<_>>(),
+            trace,
+        );
         if let Some(query) = &self.query {
             let (client, built) = request.build_split();
-            let mut built = built.map_err(|_| query.place.mistake("belongs to no valid address"))?;
+            let mut built =
+                built.map_err(|_| query.place.mistake("belongs to no valid address"))?;
             built.url_mut().set_query(Some(&encoded(query, scope)?));
             request = RequestBuilder::from_parts(client, built);
         }
@@ -53,7 +79,9 @@ impl Request {
             request = request.json(&json.value(scope)?);
         }
         if let Some(form) = &self.form {
-            request = request.header(header::CONTENT_TYPE, "application/x-www-form-urlencoded").body(encoded(form, scope)?);
+            request = request
+                .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
+                .body(encoded(form, scope)?);
         }
         Ok(request.headers(common.values(scope)?).headers(self.headers.values(scope)?))
     }
@@ -78,13 +106,17 @@ fn path(node: &Node, names: &[&str], uses: &mut Uses) -> Result<Vec<Vec<Template
         let piece;
         if let Some(after) = rest.strip_prefix('{') {
             let source;
-            (source, rest) = after.split_once('}').ok_or_else(|| place.mistake("has a { without a }"))?;
+            (source, rest) =
+                after.split_once('}').ok_or_else(|| place.mistake("has a { without a }"))?;
             piece = Template::expression(source, place.clone(), &names, uses)?;
         } else {
             let text;
             (text, rest) = rest.split_at(rest.find(['/', '{']).unwrap_or(rest.len()));
             if text.contains(['?', '#', '%', '}']) {
-                return Err(place.mistake("cannot contain ?, #, % or a single }; use `query`, and write characters without encoding"));
+                return Err(place.mistake(
+                    "cannot contain ?, #, % or a single }; use `query`, and write characters \
+                         without encoding",
+                ));
             }
             piece = Template::literal(text, place.clone());
         }
@@ -95,7 +127,8 @@ fn path(node: &Node, names: &[&str], uses: &mut Uses) -> Result<Vec<Vec<Template
     Ok(segments)
 }
 
-/// The client encodes the segment. It would drop `.` and `..`, as well as tabs and line ends, and so reach another address.
+/// The client encodes the segment. It would drop `.` and `..`, as well as tabs and line ends, and
+/// so reach another address.
 fn segment(pieces: &[Template], scope: &Scope) -> Result<String, Mistake> {
     let mut segment = String::new();
     for piece in pieces {
@@ -108,17 +141,20 @@ fn segment(pieces: &[Template], scope: &Scope) -> Result<String, Mistake> {
     Ok(segment)
 }
 
-/// A caller gets a refusal for its own text. Any other is the operator's mistake, and no final answer.
+/// A caller gets a refusal for its own text. Any other is the operator's mistake, and no final
+/// answer.
 fn unfit(template: &Template, what: &str) -> Mistake {
     if template.is_callers() {
         remarks::unfit(
-            "A text of this request cannot be sent to the booking system: it is empty, has only dots, or has a control character.",
+            "A text of this request cannot be sent to the booking system: it is empty, has only \
+             dots, or has a control character.",
         );
     }
     template.place.mistake(what)
 }
 
-/// Encodes a query or a form. A list repeats its name. Null is a mistake: a search without its filter could miss the booking.
+/// Encodes a query or a form. A list repeats its name. Null is a mistake: a search without its
+/// filter could miss the booking.
 fn encoded(template: &Template, scope: &Scope) -> Result<String, Mistake> {
     template.typed(scope, "a table of texts and integers (`omit` leaves one out)", |table| {
         let Value::Object(members) = table else { return None };
@@ -138,14 +174,25 @@ pub(super) struct Headers(Vec<(HeaderName, Template)>);
 
 impl Headers {
     /// Takes `headers` out of the table.
-    pub(super) fn read(table: &mut Table, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+    pub(super) fn read(
+        table: &mut Table,
+        names: &[&str],
+        uses: &mut Uses,
+    ) -> Result<Self, Mistake> {
         let Some(node) = table.optional("headers") else { return Ok(Self::default()) };
         let mut headers = Vec::new();
         for (name, node) in node.open_table()?.members {
-            let ours = [header::HOST, header::CONTENT_LENGTH, header::TRANSFER_ENCODING, header::CONNECTION];
+            let ours = [
+                header::HOST,
+                header::CONTENT_LENGTH,
+                header::TRANSFER_ENCODING,
+                header::CONNECTION,
+            ];
             let name = HeaderName::try_from(name).ok().filter(|name| !ours.contains(name));
-            headers
-                .push((name.ok_or_else(|| node.place.mistake("is no header that a mapping can set"))?, Template::read(node, names, uses)?));
+            headers.push((
+                name.ok_or_else(|| node.place.mistake("is no header that a mapping can set"))?,
+                Template::read(node, names, uses)?,
+            ));
         }
         Ok(Self(headers))
     }
@@ -154,8 +201,10 @@ impl Headers {
         let mut headers = HeaderMap::new();
         for (name, template) in &self.0 {
             let Some(value) = template.optional(scope)? else { continue };
-            let text = as_text(value).ok_or_else(|| template.place.mistake("did not give a text"))?;
-            let mut value = HeaderValue::try_from(text).map_err(|_| unfit(template, "did not give a text on one line"))?;
+            let text =
+                as_text(value).ok_or_else(|| template.place.mistake("did not give a text"))?;
+            let mut value = HeaderValue::try_from(text)
+                .map_err(|_| unfit(template, "did not give a text on one line"))?;
             value.set_sensitive(true);
             headers.insert(name, value);
         }

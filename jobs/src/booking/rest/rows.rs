@@ -1,5 +1,6 @@
-//! Reads the bookings in a response, by the table `[booking]`. The mapping only says where the reference stands. This file compares it, because
-//! systems ignore a misspelt filter and return other people's bookings.
+//! Reads the bookings in a response, by the table `[booking]`. The mapping only says where the
+//! reference stands. This file compares it, because systems ignore a misspelt filter and return
+//! other people's bookings.
 
 use serde_json::{Map, Value, json};
 
@@ -67,15 +68,24 @@ impl RowReader {
         // Without `reference`: an expression that returned it would make every booking ours.
         const NAMES: [&str; 2] = ["row", "item"];
         let mut table = node.table(&[&["reference", "id", "state"][..], &SHOWN].concat())?;
-        let reference = Template::read_computed(table.required("reference", "such as \"= row.reference\"")?, &NAMES, uses)?;
-        let id = Template::read_computed(table.required("id", "such as \"= row.id\"")?, &NAMES, uses)?;
-        let state = table.required("state", "\"booked\" if the system deletes what is cancelled, otherwise an expression")?;
+        let reference = Template::read_computed(
+            table.required("reference", "such as \"= row.reference\"")?,
+            &NAMES,
+            uses,
+        )?;
+        let id =
+            Template::read_computed(table.required("id", "such as \"= row.id\"")?, &NAMES, uses)?;
+        let state = table.required(
+            "state",
+            "\"booked\" if the system deletes what is cancelled, otherwise an expression",
+        )?;
         if !state.text()?.trim_start().starts_with('=') {
             state.choice(&STATES[..1])?;
         }
         let state = Template::read(state, &NAMES, uses)?;
-        let shown =
-            SHOWN.into_iter().filter_map(|name| Some(Template::read_computed(table.optional(name)?, &NAMES, uses).map(|t| (name, t))));
+        let shown = SHOWN.into_iter().filter_map(|name| {
+            Some(Template::read_computed(table.optional(name)?, &NAMES, uses).map(|t| (name, t)))
+        });
         Ok(Self { reference, id, state, shown: shown.collect::<Result<_, _>>()? })
     }
 
@@ -84,27 +94,44 @@ impl RowReader {
     }
 
     /// Reads one row. `reference` is ours, in the form of the system.
-    pub(super) fn owner(&self, row: Value, reference: &str, booking: &Scope) -> Result<Owner, Mistake> {
+    pub(super) fn owner(
+        &self,
+        row: Value,
+        reference: &str,
+        booking: &Scope,
+    ) -> Result<Owner, Mistake> {
         // With a default, a list of bare ids would look like the bookings of other channels.
         if !row.is_object() && !row.is_array() {
-            return Err(self.reference.place.mistake("got a booking that is neither an object nor a list"));
+            return Err(self
+                .reference
+                .place
+                .mistake("got a booking that is neither an object nor a list"));
         }
         let mut names = json!({"row": row});
         let scope = booking.and(&Scope::of(&names));
         // A number is not accepted: it would have lost the zeros at its beginning.
-        let named = self.reference.typed(&scope, "a text or none", |value| serde_json::from_value::<Option<String>>(value).ok())?;
+        let named = self.reference.typed(&scope, "a text or none", |value| {
+            serde_json::from_value::<Option<String>>(value).ok()
+        })?;
         let named = named.as_deref().unwrap_or_default().trim();
         if !named.eq_ignore_ascii_case(reference) {
-            // With a misspelt member and a default, every booking would be somebody else's, and the service would book again.
+            // With a misspelt member and a default, every booking would be somebody else's, and the
+            // service would book again.
             if mentions(&names["row"], &reference.to_ascii_lowercase()) {
-                return Err(self.reference.place.mistake("does not give our reference, although the booking contains it; compare it with where [create] puts `reference`, and with \
-                     the `row` of the rule"));
+                return Err(self.reference.place.mistake(
+                    "does not give our reference, although the \
+                     booking contains it; compare it with where [create] puts `reference`, and \
+                     with \
+                     the `row` of the rule",
+                ));
             }
             return Ok(if named.is_empty() { Owner::Nobody } else { Owner::Other });
         }
-        let state = self.state.typed(&scope, "booked, pending, cancelled, expired or refused", |value| {
-            STATES.iter().find(|(name, _)| value == *name).map(|(_, state)| *state)
-        })?;
+        let state = self.state.typed(
+            &scope,
+            "booked, pending, cancelled, expired or refused",
+            |value| STATES.iter().find(|(name, _)| value == *name).map(|(_, state)| *state),
+        )?;
         let mut shown = Map::new();
         for (name, template) in &self.shown {
             let (expected, fits): (&str, fn(&Value) -> bool) = match *name {
@@ -112,9 +139,15 @@ impl RowReader {
                 "note" => ("a text or none", |value| value.is_string() || value.is_null()),
                 _ => ("a time with an offset, or none; see `read_time`", is_time),
             };
-            shown.insert((*name).to_owned(), template.typed(&scope, expected, |value| fits(&value).then_some(value))?);
+            shown.insert(
+                (*name).to_owned(),
+                template.typed(&scope, expected, |value| fits(&value).then_some(value))?,
+            );
         }
-        let booking = Booking { booking_id: booking_id(&self.id, &scope)?, shown: Shown::read(Value::from(shown).to_string().as_bytes()) };
+        let booking = Booking {
+            booking_id: booking_id(&self.id, &scope)?,
+            shown: Shown::read(Value::from(shown).to_string().as_bytes()),
+        };
         Ok(Owner::We(Box::new(Row { booking, state, json: names["row"].take() })))
     }
 }
@@ -122,7 +155,9 @@ impl RowReader {
 /// Whether any text in the value contains this one, which is in small letters.
 fn mentions(value: &Value, reference: &str) -> bool {
     match value {
-        Value::String(text) => text.len() >= reference.len() && text.to_ascii_lowercase().contains(reference),
+        Value::String(text) => {
+            text.len() >= reference.len() && text.to_ascii_lowercase().contains(reference)
+        }
         Value::Array(list) => list.iter().any(|one| mentions(one, reference)),
         Value::Object(members) => members.values().any(|one| mentions(one, reference)),
         Value::Null | Value::Bool(_) | Value::Number(_) => false,
@@ -130,11 +165,15 @@ fn mentions(value: &Value, reference: &str) -> bool {
 }
 
 fn is_time(value: &Value) -> bool {
-    value.is_null() || value.as_str().is_some_and(|text| entity::timestamp::Timestamp::parse(text).is_ok())
+    value.is_null()
+        || value.as_str().is_some_and(|text| entity::timestamp::Timestamp::parse(text).is_ok())
 }
 
 pub(super) fn booking_id(id: &Template, scope: &Scope) -> Result<String, Mistake> {
     id.typed(scope, "an id, which is a text or an integer", |value| {
-        Some(value).filter(|value| !value.is_boolean()).and_then(as_text).filter(|id| is_booking_id(id))
+        Some(value)
+            .filter(|value| !value.is_boolean())
+            .and_then(as_text)
+            .filter(|id| is_booking_id(id))
     })
 }

@@ -1,4 +1,5 @@
-//! The rules that say what a response means. The first that matches decides. Without one, or after an error in one, nobody knows.
+//! The rules that say what a response means. The first that matches decides. Without one, or after
+//! an error in one, nobody knows.
 
 use serde_json::{Map, Value, json};
 
@@ -10,8 +11,12 @@ use crate::booking::{Reason, Refusal};
 
 /// The names that rules have besides those of the booking.
 const RESPONSE: [&str; 4] = ["status", "headers", "body", "text"];
-const REASONS: [(&str, Reason); 4] =
-    [("sold_out", Reason::SoldOut), ("not_available", Reason::NotAvailable), ("too_many", Reason::TooMany), ("other", Reason::Other)];
+const REASONS: [(&str, Reason); 4] = [
+    ("sold_out", Reason::SoldOut),
+    ("not_available", Reason::NotAvailable),
+    ("too_many", Reason::TooMany),
+    ("other", Reason::Other),
+];
 
 /// The meanings that the rules of each call can give. All calls have [`ANY_CALL`].
 pub(super) const CREATE: &[&str] = &["booked", "exists", "undecided", "refused"];
@@ -55,51 +60,84 @@ pub(super) struct Rule {
 
 impl Rule {
     /// Reads a rule of a call that has these `meanings`.
-    pub(super) fn read(node: Node, meanings: &[&'static str], names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+    pub(super) fn read(
+        node: Node,
+        meanings: &[&'static str],
+        names: &[&str],
+        uses: &mut Uses,
+    ) -> Result<Self, Mistake> {
         let names = [&RESPONSE, names].concat();
-        let mut table = node.table(&["status", "when", "is", "id", "row", "rows", "complete", "reason", "text"])?;
+        let mut table = node
+            .table(&["status", "when", "is", "id", "row", "rows", "complete", "reason", "text"])?;
         let words: Vec<_> = meanings.iter().chain(&ANY_CALL).map(|word| (*word, *word)).collect();
         let word = table.required("is", "what the response means")?.choice(&words)?;
         let statuses = table.required("status", "such as [200, 201]")?.list();
-        let statuses = statuses.iter().map(|node| node.number(200, 599)).collect::<Result<Vec<_>, _>>()?;
+        let statuses =
+            statuses.iter().map(|node| node.number(200, 599)).collect::<Result<Vec<_>, _>>()?;
         let mut read = Uses::default();
-        let when = table.optional("when").map(|node| Template::read_computed(node, &names, &mut read)).transpose()?;
-        if let Some(when) = when.as_ref().filter(|_| !["headers", "body", "text"].iter().any(|name| read.has(name))) {
+        let when = table
+            .optional("when")
+            .map(|node| Template::read_computed(node, &names, &mut read))
+            .transpose()?;
+        if let Some(when) =
+            when.as_ref().filter(|_| !["headers", "body", "text"].iter().any(|name| read.has(name)))
+        {
             return Err(when.place.mistake("must read `body`, `text` or `headers`"));
         }
         uses.add(&read);
         let mut computed = |node: Node| Template::read_computed(node, &names, uses);
-        if let Some(status) = statuses.iter().find(|status| when.is_none() && !proves(**status, word)) {
-            let what =
-                format!("says that {status} is `{word}`, which this status alone does not prove; add a `when` that reads the response");
+        if let Some(status) =
+            statuses.iter().find(|status| when.is_none() && !proves(**status, word))
+        {
+            let what = format!(
+                "says that {status} is `{word}`, which this status alone does not prove; add a \
+                 `when` that reads the response"
+            );
             return Err(table.place.mistake(what));
         }
-        if let Some(status) = statuses.iter().find(|status| **status >= 500 && meanings != FIND && matches!(word, "busy" | "misconfigured"))
-        {
-            let what =
-                format!("says that {status} is `{word}`, but a booking may precede this status; remove the rule, so that a lookup decides");
+        if let Some(status) = statuses.iter().find(|status| {
+            **status >= 500 && meanings != FIND && matches!(word, "busy" | "misconfigured")
+        }) {
+            let what = format!(
+                "says that {status} is `{word}`, but a booking may precede this status; remove the \
+                 rule, so that a lookup decides"
+            );
             return Err(table.place.mistake(what));
         }
         let meaning = match word {
-            "booked" if table.members.contains_key("id") => Meaning::BookedAs(computed(table.required("id", "")?)?),
-            "booked" | "found" => Meaning::Booking { row: table.optional("row").map(computed).transpose()? },
+            "booked" if table.members.contains_key("id") => {
+                Meaning::BookedAs(computed(table.required("id", "")?)?)
+            }
+            "booked" | "found" => {
+                Meaning::Booking { row: table.optional("row").map(computed).transpose()? }
+            }
             "list" => Meaning::List {
-                rows: computed(table.required("rows", "the list of bookings, such as \"= body.results\"")?)?,
-                complete: computed(table.required("complete", "whether there is no further page, such as \"= body.next is none\"")?)?,
+                rows: computed(
+                    table.required("rows", "the list of bookings, such as \"= body.results\"")?,
+                )?,
+                complete: computed(table.required(
+                    "complete",
+                    "whether there is no further page, such as \"= body.next is none\"",
+                )?)?,
             },
             "absent" => Meaning::Absent,
             "done" => Meaning::Done,
             "exists" | "undecided" => Meaning::Undecided,
             "refused" => Meaning::Refused {
                 reason: table.optional("reason").map(|node| node.choice(&REASONS)).transpose()?,
-                text: table.optional("text").map(|node| Template::read(node, &names, uses)).transpose()?,
+                text: table
+                    .optional("text")
+                    .map(|node| Template::read(node, &names, uses))
+                    .transpose()?,
             },
             "busy" => Meaning::Busy,
             "misconfigured" => Meaning::Misconfigured,
             _ => Meaning::Unknown,
         };
         match table.members.values().next() {
-            Some(left) => Err(left.place.mistake(format!("does not belong to this rule for `{word}`"))),
+            Some(left) => {
+                Err(left.place.mistake(format!("does not belong to this rule for `{word}`")))
+            }
             None => Ok(Self { place: table.place, word, meaning, statuses, when }),
         }
     }
@@ -113,18 +151,23 @@ impl Rule {
             // A gateway's 404 may be empty.
             None if self.word == "absent" && response.status != 204 => Ok(response.body.is_some()),
             // A gateway's page says nothing about a booking.
-            None => Ok(!response.is_page || !matches!(self.word, "absent" | "booked" | "done" | "refused")),
+            None => {
+                Ok(!response.is_page
+                    || !matches!(self.word, "absent" | "booked" | "done" | "refused"))
+            }
         }
     }
 }
 
-/// Whether a status usually has this meaning. For example, a 409 may answer a copy of a request that is still booking, and a 500 may follow a
-/// booking.
+/// Whether a status usually has this meaning. For example, a 409 may answer a copy of a request
+/// that is still booking, and a 500 may follow a booking.
 fn proves(status: u16, word: &str) -> bool {
     match word {
         "booked" | "done" | "found" | "list" => matches!(status, 200 | 201 | 204),
         "absent" => matches!(status, 204 | 404 | 410),
-        "refused" => (400..500).contains(&status) && !matches!(status, 401 | 408 | 409 | 423 | 425 | 429),
+        "refused" => {
+            (400..500).contains(&status) && !matches!(status, 401 | 408 | 409 | 423 | 425 | 429)
+        }
         "busy" => status == 429,
         "misconfigured" => matches!(status, 301 | 307 | 308 | 400 | 401 | 403..=407 | 415),
         _ => true,
@@ -145,11 +188,18 @@ pub(super) struct Response {
 impl Response {
     /// `booking` has the names of the booking that the request was about.
     pub(super) fn of(reply: &Reply, booking: &Scope) -> Self {
-        let header = |(name, value): (&reqwest::header::HeaderName, &reqwest::header::HeaderValue)| {
-            (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into())
-        };
+        let header =
+            |(name, value): (&reqwest::header::HeaderName, &reqwest::header::HeaderValue)| {
+                (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into())
+            };
         let headers: Map<_, _> = reply.headers.iter().map(header).collect();
-        let mut names = json!({"status": reply.status, "headers": headers, "text": String::from_utf8_lossy(&reply.body)});
+        let mut names = json!(
+            {
+                "status": reply.status,
+                "headers": headers,
+                "text": String::from_utf8_lossy(&reply.body)
+            }
+        );
         if let Ok(body) = serde_json::from_slice(&reply.body) {
             names["body"] = body;
         }
@@ -160,9 +210,19 @@ impl Response {
     }
 
     /// Callers see the text, and a system may quote the request in it.
-    pub(super) fn refusal(&self, reason: Option<Reason>, text: Option<&Template>, secrets: &Secrets) -> Result<Refusal, Mistake> {
-        let text =
-            text.map(|text| text.typed(&self.scope, "a text", |value| value.as_str().map(|text| secrets.hidden_in(text)))).transpose()?;
+    pub(super) fn refusal(
+        &self,
+        reason: Option<Reason>,
+        text: Option<&Template>,
+        secrets: &Secrets,
+    ) -> Result<Refusal, Mistake> {
+        let text = text
+            .map(|text| {
+                text.typed(&self.scope, "a text", |value| {
+                    value.as_str().map(|text| secrets.hidden_in(text))
+                })
+            })
+            .transpose()?;
         let said = Refusal::said(self.status, None, text.as_deref());
         Ok(Refusal { reason: reason.or(said.reason), ..said })
     }

@@ -1,6 +1,7 @@
 //! The settings `BOOKING_PROTOCOL=rest` and `BOOKING_MAPPING`.
 //!
-//! Programs that match [`Protocol`] must keep compiling, so it has no variant for `rest`. It says `Http`, and [`RestArgs`] says the rest.
+//! Programs that match [`Protocol`] must keep compiling, so it has no variant for `rest`. It says
+//! `Http`, and [`RestArgs`] says the rest.
 
 use std::sync::Arc;
 
@@ -12,17 +13,23 @@ use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, ValueEnum as _};
 use super::Mapping;
 use crate::config::Protocol;
 
-/// A mapping says these things itself. A setting beside it would be ignored, although somebody relies on it.
-const REPLACED: [&str; 4] = ["booking_idempotent", "booking_lookup", "booking_key_retention", "absent_after"];
+/// A mapping says these things itself. A setting beside it would be ignored, although somebody
+/// relies on it.
+const REPLACED: [&str; 4] =
+    ["booking_idempotent", "booking_lookup", "booking_key_retention", "absent_after"];
 
 /// Parses `BOOKING_PROTOCOL`.
 pub(crate) fn protocol() -> impl TypedValueParser<Value = Protocol> {
-    let rest = PossibleValue::new("rest").help("Any REST system, as BOOKING_MAPPING describes it: docs/connect.md");
-    let names = Protocol::value_variants().iter().filter_map(Protocol::to_possible_value).chain([rest]);
-    PossibleValuesParser::new(names).map(|name| Protocol::from_str(&name, false).unwrap_or(Protocol::Http))
+    let rest = PossibleValue::new("rest")
+        .help("Any REST system, as BOOKING_MAPPING describes it: docs/connect.md");
+    let names =
+        Protocol::value_variants().iter().filter_map(Protocol::to_possible_value).chain([rest]);
+    PossibleValuesParser::new(names)
+        .map(|name| Protocol::from_str(&name, false).unwrap_or(Protocol::Http))
 }
 
-/// It must stand before the other settings of the booking system, because reading them removes their values.
+/// It must stand before the other settings of the booking system, because reading them removes
+/// their values.
 #[derive(Debug, Clone, Default)]
 pub struct RestArgs {
     mapping: Option<Arc<Mapping>>,
@@ -38,7 +45,11 @@ impl RestArgs {
 
 impl Args for RestArgs {
     fn augment_args(command: Command) -> Command {
-        let mapping = Arg::new("booking_mapping").long("booking-mapping").env("BOOKING_MAPPING").value_name("FILE").global(true);
+        let mapping = Arg::new("booking_mapping")
+            .long("booking-mapping")
+            .env("BOOKING_MAPPING")
+            .value_name("FILE")
+            .global(true);
         let help = "With BOOKING_PROTOCOL=rest: the TOML file that describes the booking system";
         command.arg(mapping.help(help).value_parser(PathBufValueParser::new()))
     }
@@ -51,22 +62,36 @@ impl Args for RestArgs {
 impl FromArgMatches for RestArgs {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let wrong = |line: String| clap::Error::raw(ErrorKind::ValueValidation, line);
-        let is_chosen = matches.get_raw("booking_protocol").is_some_and(|mut names| names.any(|name| name == "rest"));
+        let is_chosen = matches
+            .get_raw("booking_protocol")
+            .is_some_and(|mut names| names.any(|name| name == "rest"));
         let path = match (is_chosen, matches.get_one::<std::path::PathBuf>("booking_mapping")) {
             (false, None) => return Ok(Self::default()),
-            (false, Some(_)) => return Err(wrong("BOOKING_MAPPING is set: set BOOKING_PROTOCOL=rest, or remove BOOKING_MAPPING".into())),
+            (false, Some(_)) => {
+                return Err(wrong(
+                    "BOOKING_MAPPING is set: set BOOKING_PROTOCOL=rest, or remove BOOKING_MAPPING"
+                        .into(),
+                ));
+            }
             (true, None) => {
-                return Err(wrong("BOOKING_MAPPING is not set: name the file that describes the system (docs/connect.md)".into()));
+                return Err(wrong(
+                    "BOOKING_MAPPING is not set: name the file that describes the system \
+                         (docs/connect.md)"
+                        .into(),
+                ));
             }
             (true, Some(path)) => path,
         };
-        if let Some(name) = REPLACED.iter().find(|name| matches.value_source(name).is_some_and(|from| from != ValueSource::DefaultValue)) {
+        if let Some(name) = REPLACED.iter().find(|name| {
+            matches.value_source(name).is_some_and(|from| from != ValueSource::DefaultValue)
+        }) {
             return Err(wrong(format!(
                 "{} has no effect with BOOKING_PROTOCOL=rest: remove it; the mapping says this",
                 name.to_uppercase()
             )));
         }
-        let mapping = Mapping::read(path).map_err(|mistake| wrong(format!("BOOKING_MAPPING ({}): {mistake}", path.display())))?;
+        let mapping = Mapping::read(path)
+            .map_err(|mistake| wrong(format!("BOOKING_MAPPING ({}): {mistake}", path.display())))?;
         Ok(Self { mapping: Some(Arc::new(mapping)) })
     }
 

@@ -1,5 +1,6 @@
-//! A value of the mapping: JSON in which a text that begins with `=` is an expression. The result of an expression is data. Nothing reads it as
-//! an expression, a path or JSON again, so a caller's text stays text.
+//! A value of the mapping: JSON in which a text that begins with `=` is an expression. The result
+//! of an expression is data. Nothing reads it as an expression, a path or JSON again, so a caller's
+//! text stays text.
 
 use std::collections::BTreeMap;
 
@@ -36,13 +37,20 @@ pub(super) struct Uses(pub(super) BTreeMap<String, Place>);
 impl Uses {
     /// Whether an expression uses this name, a member of it, or the whole of which it is a member.
     pub(super) fn has(&self, name: &str) -> bool {
-        let is_within = |part: &str, whole: &str| part.strip_prefix(whole).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'));
+        let is_within = |part: &str, whole: &str| {
+            part.strip_prefix(whole).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+        };
         self.0.keys().any(|used| is_within(used, name) || is_within(name, used))
     }
 
     /// The members of `whole` that expressions use.
-    pub(super) fn members<'a>(&'a self, whole: &'a str) -> impl Iterator<Item = (&'a str, &'a Place)> {
-        self.0.iter().filter_map(move |(used, place)| Some((used.strip_prefix(whole)?.strip_prefix('.')?.split('.').next()?, place)))
+    pub(super) fn members<'a>(
+        &'a self,
+        whole: &'a str,
+    ) -> impl Iterator<Item = (&'a str, &'a Place)> {
+        self.0.iter().filter_map(move |(used, place)| {
+            Some((used.strip_prefix(whole)?.strip_prefix('.')?.split('.').next()?, place))
+        })
     }
 
     pub(super) fn add(&mut self, other: &Self) {
@@ -59,62 +67,97 @@ pub(super) struct Template {
 #[derive(Debug)]
 enum Form {
     Literal(Value),
-    Expression { compiled: Box<minijinja::Expression<'static, 'static>>, is_secret: bool, is_callers: bool },
+    Expression {
+        compiled: Box<minijinja::Expression<'static, 'static>>,
+        is_secret: bool,
+        is_callers: bool,
+    },
     List(Vec<Template>),
     Table(Vec<(String, Template)>),
 }
 
 impl Template {
-    /// Compiles a value whose expressions may use these `names`, and adds to `uses` what they do use.
+    /// Compiles a value whose expressions may use these `names`, and adds to `uses` what they do
+    /// use.
     pub(super) fn read(node: Node, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
         let form = match node.content {
-            Content::Scalar(value) => match value.as_str().and_then(|text| text.trim_start().strip_prefix('=')) {
-                Some(source) => return Self::expression(source, node.place, names, uses),
-                None if value.as_str().is_some_and(|text| has_placeholder(text, names)) => {
-                    return Err(node.place.mistake(
-                        "has a placeholder, which would be sent as it is; write an expression, such as \"= 'No. ' ~ reference\"",
-                    ));
+            Content::Scalar(value) => {
+                match value.as_str().and_then(|text| text.trim_start().strip_prefix('=')) {
+                    Some(source) => return Self::expression(source, node.place, names, uses),
+                    None if value.as_str().is_some_and(|text| has_placeholder(text, names)) => {
+                        return Err(node.place.mistake(
+                            "has a placeholder, which would be sent as it is; write an expression, \
+                         such as \"= 'No. ' ~ reference\"",
+                        ));
+                    }
+                    // Every guest would have the name "reserved_by".
+                    None if let Some(text) = value.as_str().filter(|text| is_name(text, names)) => {
+                        return Err(node.place.mistake(format!(
+                            "must be an expression: write \"= {text}\", or \"= '{text}'\" for \
+                                 this very text"
+                        )));
+                    }
+                    None => Form::Literal(value),
                 }
-                // Every guest would have the name "reserved_by".
-                None if let Some(text) = value.as_str().filter(|text| is_name(text, names)) => {
-                    return Err(node
-                        .place
-                        .mistake(format!("must be an expression: write \"= {text}\", or \"= '{text}'\" for this very text")));
-                }
-                None => Form::Literal(value),
-            },
-            Content::List(list) => Form::List(list.into_iter().map(|node| Self::read(node, names, uses)).collect::<Result<_, _>>()?),
+            }
+            Content::List(list) => Form::List(
+                list.into_iter()
+                    .map(|node| Self::read(node, names, uses))
+                    .collect::<Result<_, _>>()?,
+            ),
             Content::Table(members) => {
-                let members = members.into_iter().map(|(name, node)| Ok((name, Self::read(node, names, uses)?)));
+                let members = members
+                    .into_iter()
+                    .map(|(name, node)| Ok((name, Self::read(node, names, uses)?)));
                 Form::Table(members.collect::<Result<_, Mistake>>()?)
             }
         };
         Ok(Self { place: node.place, form })
     }
 
-    /// As [`Template::read`], for a value that makes no sense as a plain text. A forgotten `=` would make every booking somebody else's.
-    pub(super) fn read_computed(node: Node, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+    /// As [`Template::read`], for a value that makes no sense as a plain text. A forgotten `=`
+    /// would make every booking somebody else's.
+    pub(super) fn read_computed(
+        node: Node,
+        names: &[&str],
+        uses: &mut Uses,
+    ) -> Result<Self, Mistake> {
         let template = Self::read(node, names, uses)?;
         match template.form {
-            Form::Literal(Value::String(_)) => Err(template.place.mistake("must be an expression, which begins with =")),
+            Form::Literal(Value::String(_)) => {
+                Err(template.place.mistake("must be an expression, which begins with ="))
+            }
             _ => Ok(template),
         }
     }
 
-    pub(super) fn expression(source: &str, place: Place, names: &[&str], uses: &mut Uses) -> Result<Self, Mistake> {
+    pub(super) fn expression(
+        source: &str,
+        place: Place,
+        names: &[&str],
+        uses: &mut Uses,
+    ) -> Result<Self, Mistake> {
         let compiled = language::compile(source).map_err(|what| place.mistake(what))?;
-        let (mut used, mut is_secret) = (Vec::from_iter(compiled.undeclared_variables(true)), false);
+        let (mut used, mut is_secret) =
+            (Vec::from_iter(compiled.undeclared_variables(true)), false);
         used.sort();
-        let is_callers = used.iter().any(|name| name.split('.').next().is_some_and(|whole| CALLERS_TEXTS.contains(&whole)));
+        let is_callers = used
+            .iter()
+            .any(|name| name.split('.').next().is_some_and(|whole| CALLERS_TEXTS.contains(&whole)));
         for name in used {
             let whole = name.split('.').next().unwrap_or_default();
             if whole != "omit" && !names.contains(&whole) {
-                return Err(place.mistake(format!("uses `{whole}`; this place has {}", names.join(", "))));
+                return Err(
+                    place.mistake(format!("uses `{whole}`; this place has {}", names.join(", ")))
+                );
             }
             is_secret |= matches!(whole, "secret" | "login");
             uses.0.entry(name).or_insert_with(|| place.clone());
         }
-        Ok(Self { place, form: Form::Expression { compiled: Box::new(compiled), is_secret, is_callers } })
+        Ok(Self {
+            place,
+            form: Form::Expression { compiled: Box::new(compiled), is_secret, is_callers },
+        })
     }
 
     pub(super) fn literal(text: &str, place: Place) -> Self {
@@ -130,15 +173,25 @@ impl Template {
     pub(super) fn optional(&self, scope: &Scope) -> Result<Option<Value>, Mistake> {
         Ok(Some(match &self.form {
             Form::Literal(value) => value.clone(),
-            Form::List(list) => list.iter().filter_map(|one| one.optional(scope).transpose()).collect::<Result<_, _>>()?,
+            Form::List(list) => list
+                .iter()
+                .filter_map(|one| one.optional(scope).transpose())
+                .collect::<Result<_, _>>()?,
             Form::Table(members) => {
-                let member = |(name, one): &(String, Self)| one.optional(scope).map(|value| Some((name.clone(), value?))).transpose();
+                let member = |(name, one): &(String, Self)| {
+                    one.optional(scope).map(|value| Some((name.clone(), value?))).transpose()
+                };
                 members.iter().filter_map(member).collect::<Result<_, _>>()?
             }
             Form::Expression { compiled, is_secret, .. } => {
                 let value = compiled.eval(scope.0.clone()).map_err(|error| language::cause(&error));
-                let value = value.and_then(|value| json(&value, &mut { VALUE_LIMIT }).map_err(str::to_owned));
-                let Some(value) = value.map_err(|cause| self.place.mistake(format!("failed: {cause}")))? else { return Ok(None) };
+                let value = value
+                    .and_then(|value| json(&value, &mut { VALUE_LIMIT }).map_err(str::to_owned));
+                let Some(value) =
+                    value.map_err(|cause| self.place.mistake(format!("failed: {cause}")))?
+                else {
+                    return Ok(None);
+                };
                 if *is_secret {
                     transcript::hide(&value);
                     super::remarks::secret(&value);
@@ -153,8 +206,14 @@ impl Template {
     }
 
     /// The value, if `convert` accepts it. `expected` says what it accepts.
-    pub(super) fn typed<T>(&self, scope: &Scope, expected: &str, convert: impl FnOnce(Value) -> Option<T>) -> Result<T, Mistake> {
-        convert(self.value(scope)?).ok_or_else(|| self.place.mistake(format!("did not give {expected}")))
+    pub(super) fn typed<T>(
+        &self,
+        scope: &Scope,
+        expected: &str,
+        convert: impl FnOnce(Value) -> Option<T>,
+    ) -> Result<T, Mistake> {
+        convert(self.value(scope)?)
+            .ok_or_else(|| self.place.mistake(format!("did not give {expected}")))
     }
 
     pub(super) fn is_true(&self, scope: &Scope) -> Result<bool, Mistake> {
@@ -164,12 +223,15 @@ impl Template {
 
 /// Whether the text has `{name}` or `{{ name }}`, as other tools want it.
 fn has_placeholder(text: &str, names: &[&str]) -> bool {
-    text.split('{').skip(1).any(|rest| rest.trim_start().split(['}', '.', ' ']).next().is_some_and(|name| names.contains(&name)))
+    text.split('{').skip(1).any(|rest| {
+        rest.trim_start().split(['}', '.', ' ']).next().is_some_and(|name| names.contains(&name))
+    })
 }
 
 /// Whether the text is one of these names, or a member of one.
 fn is_name(text: &str, names: &[&str]) -> bool {
-    text.chars().all(|c| c.is_alphanumeric() || "_.".contains(c)) && text.split('.').next().is_some_and(|whole| names.contains(&whole))
+    text.chars().all(|c| c.is_alphanumeric() || "_.".contains(c))
+        && text.split('.').next().is_some_and(|whole| names.contains(&whole))
 }
 
 /// A text, an integer or a truth value as it stands in an address or a header.
@@ -195,9 +257,11 @@ fn json(value: &minijinja::Value, left: &mut usize) -> Result<Option<Value>, &'s
         ValueKind::Bool | ValueKind::Number | ValueKind::String => {
             serde_json::to_value(value).ok().filter(|value| !value.is_null()).ok_or(no_json)?
         }
-        ValueKind::Seq | ValueKind::Iterable => {
-            value.try_iter().map_err(|_| no_json)?.filter_map(|one| json(&one, left).transpose()).collect::<Result<_, _>>()?
-        }
+        ValueKind::Seq | ValueKind::Iterable => value
+            .try_iter()
+            .map_err(|_| no_json)?
+            .filter_map(|one| json(&one, left).transpose())
+            .collect::<Result<_, _>>()?,
         ValueKind::Map => {
             let mut members = serde_json::Map::new();
             for name in value.try_iter().map_err(|_| no_json)? {

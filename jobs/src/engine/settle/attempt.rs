@@ -25,7 +25,8 @@ pub(super) struct Attempt<'a> {
     pub(super) lease: Lease,
     pub(super) trigger: Trigger,
     pub(super) live_lease: &'a LiveLease,
-    /// The reservation that this key changes or cancels, once its claim or this attempt has read it.
+    /// The reservation that this key changes or cancels, once its claim or this attempt has read
+    /// it.
     pub(super) before: Option<Arc<Reservation>>,
     /// Those of the reservation that this key creates.
     pub(super) extras: Extras,
@@ -38,7 +39,8 @@ pub(super) struct Attempt<'a> {
     is_accepted: bool,
     /// When this attempt began its last request to the booking system that may have had an effect.
     pub(super) last_sent: Option<BootInstant>,
-    /// No booking exists under the current reference, and no earlier request can still make one: a lookup showed this, or the reference is new.
+    /// No booking exists under the current reference, and no earlier request can still make one: a
+    /// lookup showed this, or the reference is new.
     pub(super) absent: bool,
     /// The latest reference that replaced a spent one.
     pub(super) replacement_reference: Option<String>,
@@ -58,7 +60,8 @@ impl<'a> Attempt<'a> {
         mut ticket: Option<Ticket>,
     ) -> Self {
         let LeasedKey { lease, origin, record, before } = leased;
-        // The clock starts after the claim returned, so the ages that `situation` returns are never too large.
+        // The clock starts after the claim returned, so the ages that `situation` returns are never
+        // too large.
         let started = BootInstant::now();
         Self {
             settler,
@@ -86,7 +89,11 @@ impl<'a> Attempt<'a> {
         if let Some(before) = &self.before {
             self.replacement_reference.clone_from(&before.booked_as);
         } else if self.origin != Origin::First || self.record.operation != Operation::Create {
-            match self.settler.latest_reference(self.record.operation, &self.record.reservation_id).await {
+            match self
+                .settler
+                .latest_reference(self.record.operation, &self.record.reservation_id)
+                .await
+            {
                 Ok(reference) => self.replacement_reference = reference,
                 Err(error) => {
                     tracing::warn!(%error, "cannot read the booking's reference");
@@ -94,9 +101,13 @@ impl<'a> Attempt<'a> {
                 }
             }
         }
-        if self.trigger == Trigger::Request && self.origin == Origin::TakeOver && !self.situation().may_unclaim() {
+        if self.trigger == Trigger::Request
+            && self.origin == Origin::TakeOver
+            && !self.situation().may_unclaim()
+        {
             // The lease keeps further retries out meanwhile.
-            let pause = policy::pause_before_takeover(self.record.attempt).min(self.settings().answer_within / 4);
+            let pause = policy::pause_before_takeover(self.record.attempt)
+                .min(self.settings().answer_within / 4);
             if !pause.is_zero() {
                 self.ticket = None;
                 tokio::time::sleep(pause).await;
@@ -119,19 +130,32 @@ impl<'a> Attempt<'a> {
             unclaimed: matches!(outcome, Outcome::Unclaimed(_)).then_some(self.lease.digest),
             ..self.entry("attempt", (outcome.name().into(), None), self.started)
         });
-        tracing::info!(operation = operation.as_str(), %reference, attempt, outcome = outcome.name(), "attempt ended");
+        tracing::info!(
+            operation = operation.as_str(),
+            %reference,
+            attempt,
+            outcome = outcome.name(),
+            "attempt ended"
+        );
         if let Outcome::Unclaimed(no_effect) = outcome {
             self.log_unclaimed(*no_effect);
             self.note_order(outcome);
         }
     }
 
-    /// The key is deleted with its request, and somebody who asks about it may know only the number of the order.
+    /// The key is deleted with its request, and somebody who asks about it may know only the number
+    /// of the order.
     fn note_order(&self, outcome: &Outcome) {
         let details = crate::engine::representation::stored_details(&self.record).ok();
-        if let Some(order) = details.and_then(|details| details.client_reference).filter(|_| self.record.operation == Operation::Create) {
+        if let Some(order) = details
+            .and_then(|details| details.client_reference)
+            .filter(|_| self.record.operation == Operation::Create)
+        {
             let unclaimed = Some(crate::operator::order_digest(&self.record.account, &order));
-            self.settler.0.journal.note(Entry { unclaimed, ..self.entry("attempt", (outcome.name().into(), None), self.started) });
+            self.settler.0.journal.note(Entry {
+                unclaimed,
+                ..self.entry("attempt", (outcome.name().into(), None), self.started)
+            });
         }
     }
 
@@ -142,17 +166,27 @@ impl<'a> Attempt<'a> {
         match no_effect {
             NoEffect::Misconfigured { status } => {
                 if let Some(left_out) = pass("misconfigured") {
-                    tracing::error!(%reference, status, left_out, "the booking system does not accept our calls; check BOOKING_URL and BOOKING_TOKEN");
+                    tracing::error!(
+                        %reference,
+                        status,
+                        left_out,
+                        "the booking system does not accept our calls; check BOOKING_URL and \
+                         BOOKING_TOKEN"
+                    );
                 }
             }
             NoEffect::NoConnection => {
                 if let Some(left_out) = pass("no connection") {
-                    tracing::warn!(%reference, left_out, "a request could not be sent to the booking system");
+                    tracing::warn!(
+                        %reference, left_out, "a request could not be sent to the booking system"
+                    );
                 }
             }
             NoEffect::Busy { retry_after_s } => {
                 if let Some(left_out) = pass("busy") {
-                    tracing::warn!(%reference, retry_after_s, left_out, "the booking system is too busy");
+                    tracing::warn!(
+                        %reference, retry_after_s, left_out, "the booking system is too busy"
+                    );
                 }
             }
         }
@@ -166,16 +200,26 @@ impl<'a> Attempt<'a> {
         &self.settings().timing
     }
 
-    /// What is known at this moment. Ages are measured by the database's clock up to the claim, and by our own since.
+    /// What is known at this moment. Ages are measured by the database's clock up to the claim, and
+    /// by our own since.
     pub(super) fn situation(&self) -> Situation {
         let mut capabilities = self.settings().capabilities;
-        // A request under an earlier reference may still be under way, and only repetitions under the same reference are recognised.
+        // A request under an earlier reference may still be under way, and only repetitions under
+        // the same reference are recognised.
         capabilities.idempotent &= self.replacement_reference.is_none();
-        let recorded = Situation::of(&self.record, self.started.elapsed_ms(), capabilities, self.timing());
-        Situation { unknown_send_age_ms: self.last_sent.map(BootInstant::elapsed_ms).or(recorded.unknown_send_age_ms), ..recorded }
+        let recorded =
+            Situation::of(&self.record, self.started.elapsed_ms(), capabilities, self.timing());
+        Situation {
+            unknown_send_age_ms: self
+                .last_sent
+                .map(BootInstant::elapsed_ms)
+                .or(recorded.unknown_send_age_ms),
+            ..recorded
+        }
     }
 
-    /// Waits for a turn at the gate. Minutes may pass, so everything that depends on the time is decided afterwards.
+    /// Waits for a turn at the gate. Minutes may pass, so everything that depends on the time is
+    /// decided afterwards.
     async fn turn(&mut self, kind: Kind) -> Option<Turn> {
         if let Some(ticket) = self.ticket.take() {
             let turn = ticket.turn().await;
@@ -183,16 +227,29 @@ impl<'a> Attempt<'a> {
             return turn;
         }
         // A lookup may wait beyond `ANSWER_WITHIN`. Without it, a refusal could not be stored.
-        let left = self.answer_left_ms().filter(|_| kind == Kind::Send).map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
-        self.settler.gate().turn(self.lane(kind), Priority::Settling, left.unwrap_or(self.settings().answer_within)).await
+        let left = self
+            .answer_left_ms()
+            .filter(|_| kind == Kind::Send)
+            .map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
+        self.settler
+            .gate()
+            .turn(
+                self.lane(kind),
+                Priority::Settling,
+                left.unwrap_or(self.settings().answer_within),
+            )
+            .await
     }
 
     fn lane(&self, kind: Kind) -> Lane {
-        let item = representation::stored_details(&self.record).map(|details| details.item_code).unwrap_or_default();
+        let item = representation::stored_details(&self.record)
+            .map(|details| details.item_code)
+            .unwrap_or_default();
         Lane::new(&self.record.account, &item, kind)
     }
 
-    /// Lines an accepted request up again if it got 429 as a probe, and returns whether it did. Otherwise each probe of a pause would undo a 202.
+    /// Lines an accepted request up again if it got 429 as a probe, and returns whether it did.
+    /// Otherwise each probe of a pause would undo a 202.
     pub(super) fn lines_up_again(&mut self, was_probe: bool, no_effect: NoEffect) -> bool {
         let again = self.is_accepted && was_probe && matches!(no_effect, NoEffect::Busy { .. });
         if again {
@@ -211,18 +268,22 @@ impl<'a> Attempt<'a> {
         self.has_time_to_send().await.then_some(turn)
     }
 
-    /// Checks that the lease lasts longer than it takes to connect, and that a request is still within `ANSWER_WITHIN`.
+    /// Checks that the lease lasts longer than it takes to connect, and that a request is still
+    /// within `ANSWER_WITHIN`.
     async fn has_time_to_send(&self) -> bool {
-        self.answer_left_ms().is_none_or(|left| left > 0) && self.live_lease.has_left(self.settings().connect_timeout).await
+        self.answer_left_ms().is_none_or(|left| left > 0)
+            && self.live_lease.has_left(self.settings().connect_timeout).await
     }
 
     /// What is left of `ANSWER_WITHIN`. `None`: nobody waits for this attempt.
     fn answer_left_ms(&self) -> Option<i64> {
-        (self.trigger == Trigger::Request).then(|| millis(self.settings().answer_within) - self.answer_from.elapsed_ms())
+        (self.trigger == Trigger::Request)
+            .then(|| millis(self.settings().answer_within) - self.answer_from.elapsed_ms())
     }
 
-    /// Pauses before the next call, longer each time. Returns false if the attempt should stop instead: `ANSWER_WITHIN` would be over by then, or
-    /// this is the release job, which comes again later.
+    /// Pauses before the next call, longer each time. Returns false if the attempt should stop
+    /// instead: `ANSWER_WITHIN` would be over by then, or this is the release job, which comes
+    /// again later.
     pub(super) async fn pause(&mut self) -> bool {
         let Some(left_ms) = self.answer_left_ms() else { return false };
         let full_ms = policy::pause_ms(self.record.attempt, self.pauses);
@@ -236,7 +297,12 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) fn log_unknown(&self, call: &str, why: &Unknown) {
-        tracing::warn!(reference = %self.record.reference, call, why = %unreadable::explain(why), "inconclusive response of the booking system");
+        tracing::warn!(
+            reference = %self.record.reference,
+            call,
+            why = %unreadable::explain(why),
+            "inconclusive response of the booking system"
+        );
     }
 
     /// Ends the attempt without an outcome.
@@ -249,18 +315,33 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Ends the attempt because no worker of this version can ever settle the key. An operator has to look at it.
+    /// Ends the attempt because no worker of this version can ever settle the key. An operator has
+    /// to look at it.
     pub(super) async fn stop_unreadable(&mut self, error: &UnreadableRequest) -> Outcome {
-        tracing::error!(%error, reference = %self.record.reference, "cannot settle this key; an operator must do it");
+        tracing::error!(
+            %error,
+            reference = %self.record.reference,
+            "cannot settle this key; an operator must do it"
+        );
         let situation = self.situation();
         self.mark_unknown(&situation).await
     }
 
-    pub(super) fn note(&self, what: &'static str, result: (String, Option<u16>), began: BootInstant) {
+    pub(super) fn note(
+        &self,
+        what: &'static str,
+        result: (String, Option<u16>),
+        began: BootInstant,
+    ) {
         self.settler.0.journal.note(self.entry(what, result, began));
     }
 
-    fn entry(&self, what: &'static str, (result, status): (String, Option<u16>), began: BootInstant) -> Entry {
+    fn entry(
+        &self,
+        what: &'static str,
+        (result, status): (String, Option<u16>),
+        began: BootInstant,
+    ) -> Entry {
         Entry {
             reference: self.record.reference.clone(),
             attempt: self.record.attempt,

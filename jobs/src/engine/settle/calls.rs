@@ -1,10 +1,13 @@
-//! The calls of an attempt to the booking system. Each needs a turn at the gate, and leaves an entry in the journal.
+//! The calls of an attempt to the booking system. Each needs a turn at the gate, and leaves an
+//! entry in the journal.
 
 use entity::tables::reservation::Details;
 
 use super::attempt::Attempt;
 use super::journal::{CallEntry, lookup_entry, send_entry};
-use crate::booking::{Booking, Context, Created, LeaseLasts, LookupResult, NewBooking, SendResult, Unknown};
+use crate::booking::{
+    Booking, Context, Created, LeaseLasts, LookupResult, NewBooking, SendResult, Unknown,
+};
 use crate::engine::representation;
 use crate::gate::Turn;
 use crate::process::boot_clock::BootInstant;
@@ -15,23 +18,45 @@ impl Attempt<'_> {
         self.replacement_reference.as_deref().unwrap_or(&self.record.reservation_id)
     }
 
-    fn new_booking<'a>(&'a self, details: &'a Details, used_before: bool, lease_lasts: LeaseLasts<'a>) -> NewBooking<'a> {
-        NewBooking { reference: self.booking_reference(), reservation_id: &self.record.reservation_id, details, used_before, lease_lasts }
+    fn new_booking<'a>(
+        &'a self,
+        details: &'a Details,
+        used_before: bool,
+        lease_lasts: LeaseLasts<'a>,
+    ) -> NewBooking<'a> {
+        NewBooking {
+            reference: self.booking_reference(),
+            reservation_id: &self.record.reservation_id,
+            details,
+            used_before,
+            lease_lasts,
+        }
     }
 
     /// `request` is what the key asks for, unless it cancels.
-    fn context<'a>(&'a self, request: Option<&'a Details>, lease_lasts: LeaseLasts<'a>) -> Context<'a> {
-        let age_ms = self.before.as_ref().map_or(0, |before| self.record.now_ms + self.started.elapsed_ms() - before.updated_at_ms);
+    fn context<'a>(
+        &'a self,
+        request: Option<&'a Details>,
+        lease_lasts: LeaseLasts<'a>,
+    ) -> Context<'a> {
+        let age_ms = self.before.as_ref().map_or(0, |before| {
+            self.record.now_ms + self.started.elapsed_ms() - before.updated_at_ms
+        });
         let is_recent = age_ms < self.timing().settles_after_ms();
-        Context { is_recent, lease_lasts, ..Context::of(self.booking_reference(), request, self.before.as_deref()).or_extras(&self.extras) }
+        Context {
+            is_recent,
+            lease_lasts,
+            ..Context::of(self.booking_reference(), request, self.before.as_deref())
+                .or_extras(&self.extras)
+        }
     }
 
     fn lease_lasts(&self) -> bool {
         self.live_lease.left() > self.settings().connect_timeout
     }
 
-    /// The latest time at which a request with an unknown outcome was sent. An adapter may first ask for availability, so this can be later than
-    /// the start of the call.
+    /// The latest time at which a request with an unknown outcome was sent. An adapter may first
+    /// ask for availability, so this can be later than the start of the call.
     pub(super) fn latest_send(&self, began: BootInstant) -> BootInstant {
         if self.settler.booking().holds_first() { BootInstant::now() } else { began }
     }
@@ -41,19 +66,34 @@ impl Attempt<'_> {
         self.note(call, (entry.result, entry.status), began);
     }
 
-    pub(super) async fn send_creation(&self, turn: Turn, details: &Details, used_before: bool) -> SendResult<Created> {
+    pub(super) async fn send_creation(
+        &self,
+        turn: Turn,
+        details: &Details,
+        used_before: bool,
+    ) -> SendResult<Created> {
         let began = BootInstant::now();
         let lease_lasts = || self.lease_lasts();
-        let (new, context) = (self.new_booking(details, used_before, &lease_lasts), self.context(Some(details), &lease_lasts));
+        let (new, context) = (
+            self.new_booking(details, used_before, &lease_lasts),
+            self.context(Some(details), &lease_lasts),
+        );
         let result = turn.call(self.settler.booking().create_with(&new, &context)).await;
         self.call_ended("book", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn send_confirmation(&self, turn: Turn, details: &Details) -> SendResult<Booking> {
+    pub(super) async fn send_confirmation(
+        &self,
+        turn: Turn,
+        details: &Details,
+    ) -> SendResult<Booking> {
         let began = BootInstant::now();
         let lease_lasts = || self.lease_lasts();
-        let (held, context) = (self.new_booking(details, true, &lease_lasts), self.context(Some(details), &lease_lasts));
+        let (held, context) = (
+            self.new_booking(details, true, &lease_lasts),
+            self.context(Some(details), &lease_lasts),
+        );
         let result = turn.call(self.settler.booking().confirm_with(&held, &context)).await;
         self.call_ended("confirm", send_entry(&result), began);
         result
@@ -63,15 +103,23 @@ impl Attempt<'_> {
         let began = BootInstant::now();
         let lease_lasts = || self.lease_lasts();
         let context = self.context(Some(details), &lease_lasts);
-        let result = turn.call(self.settler.booking().change_with(&context, &self.record.reference, details)).await;
+        let result = turn
+            .call(self.settler.booking().change_with(&context, &self.record.reference, details))
+            .await;
         self.call_ended("change", send_entry(&result), began);
         result
     }
 
     pub(super) async fn send_cancellation(&self, turn: Turn) -> SendResult {
         let began = BootInstant::now();
-        let result =
-            turn.call(self.settler.booking().cancel_with(&self.context(None, &|| self.lease_lasts()), &self.record.reference)).await;
+        let result = turn
+            .call(
+                self.settler.booking().cancel_with(
+                    &self.context(None, &|| self.lease_lasts()),
+                    &self.record.reference,
+                ),
+            )
+            .await;
         self.call_ended("cancel", send_entry(&result), began);
         result
     }
@@ -79,19 +127,23 @@ impl Attempt<'_> {
     pub(super) async fn look_up(&self, turn: Turn) -> LookupResult {
         let began = BootInstant::now();
         let request = representation::stored_details(&self.record).ok();
-        let result = turn.call(self.settler.booking().look_up_with(&self.context(request.as_ref(), &|| true))).await;
+        let result = turn
+            .call(self.settler.booking().look_up_with(&self.context(request.as_ref(), &|| true)))
+            .await;
         self.call_ended("look up", lookup_entry(&result), began);
         result
     }
 
-    /// Looks the booking up after a refusal; `None` if the booking system offers no lookup. While the caller waits, an inconclusive lookup is
-    /// repeated.
+    /// Looks the booking up after a refusal; `None` if the booking system offers no lookup. While
+    /// the caller waits, an inconclusive lookup is repeated.
     pub(super) async fn look_up_after_refusal(&mut self) -> Option<LookupResult> {
         if !self.settings().capabilities.lookup {
             return None;
         }
         loop {
-            let Some(turn) = self.turn_to_look_up().await else { return Some(LookupResult::Unknown(Unknown::TimedOut)) };
+            let Some(turn) = self.turn_to_look_up().await else {
+                return Some(LookupResult::Unknown(Unknown::TimedOut));
+            };
             let result = self.look_up(turn).await;
             let LookupResult::Unknown(why) = &result else { return Some(result) };
             self.log_unknown("look up", why);

@@ -1,6 +1,7 @@
 //! Change or cancel a reservation.
 //!
-//! Repeating either has no further effect, so a worker simply sends an inconclusive request again under its key.
+//! Repeating either has no further effect, so a worker simply sends an inconclusive request again
+//! under its key.
 
 use std::sync::Arc;
 
@@ -18,7 +19,8 @@ use crate::process::boot_clock::BootInstant;
 
 /// The values that a `PATCH` changes.
 struct Update {
-    /// The reservation without this change. The claim saw it confirmed, and no other change is possible until this key is settled.
+    /// The reservation without this change. The claim saw it confirmed, and no other change is
+    /// possible until this key is settled.
     before: Arc<Reservation>,
     /// All values after the change.
     details: Details,
@@ -45,11 +47,13 @@ impl Attempt<'_> {
                 self.reservation().await;
                 None
             }
-            Operation::Create | Operation::Change => match (representation::stored_details(&self.record), self.reservation().await) {
-                (Ok(details), Some(before)) => Some(Update { before, details }),
-                (Err(error), _) => return self.stop_unreadable(&error).await,
-                (Ok(_), None) => return self.stop().await,
-            },
+            Operation::Create | Operation::Change => {
+                match (representation::stored_details(&self.record), self.reservation().await) {
+                    (Ok(details), Some(before)) => Some(Update { before, details }),
+                    (Err(error), _) => return self.stop_unreadable(&error).await,
+                    (Ok(_), None) => return self.stop().await,
+                }
+            }
         };
         loop {
             let Some(turn) = self.turn_to_send().await else { return self.stop().await };
@@ -82,12 +86,22 @@ impl Attempt<'_> {
             SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 self.refused_or_applied(change, refusal, before.may_unclaim(), began).await
             }
-            SendResult::NoEffect(no_effect) if before.may_unclaim() && self.lines_up_again(is_probe, no_effect) => Round::LinedUp,
-            SendResult::NoEffect(no_effect) if before.may_unclaim() => Round::Ended(self.unclaim(no_effect).await),
-            SendResult::Refused(_) | SendResult::Spent | SendResult::NoEffect(_) => Round::Inconclusive,
+            SendResult::NoEffect(no_effect)
+                if before.may_unclaim() && self.lines_up_again(is_probe, no_effect) =>
+            {
+                Round::LinedUp
+            }
+            SendResult::NoEffect(no_effect) if before.may_unclaim() => {
+                Round::Ended(self.unclaim(no_effect).await)
+            }
+            SendResult::Refused(_) | SendResult::Spent | SendResult::NoEffect(_) => {
+                Round::Inconclusive
+            }
             // An earlier copy had its time. What a lookup shows now is what the booking will show.
             SendResult::Unknown(Unknown::NotShown)
-                if self.settings().capabilities.lookup && !before.may_unclaim() && before.refusal_is_trusted(self.timing()) =>
+                if self.settings().capabilities.lookup
+                    && !before.may_unclaim()
+                    && before.refusal_is_trusted(self.timing()) =>
             {
                 self.refused_or_applied(change, Refusal::not_made(), false, began).await
             }
@@ -96,7 +110,8 @@ impl Attempt<'_> {
                 self.last_sent = Some(began);
                 self.log_unknown("change", &why);
                 if self.settings().capabilities.lookup {
-                    // An earlier recheck would send once more, and so postpone the moment from which a lookup decides.
+                    // An earlier recheck would send once more, and so postpone the moment from
+                    // which a lookup decides.
                     self.recheck_after_ms = self.timing().settles_after_ms();
                 }
                 Round::Undecidable
@@ -109,16 +124,30 @@ impl Attempt<'_> {
         }
     }
 
-    /// The refusal may answer a copy of our request, or a repetition of one that was applied. The booking itself decides. `first`: no
-    /// inconclusive request was sent before.
-    async fn refused_or_applied(&mut self, change: Option<&Update>, refusal: Refusal, first: bool, sent: BootInstant) -> Round {
+    /// The refusal may answer a copy of our request, or a repetition of one that was applied. The
+    /// booking itself decides. `first`: no inconclusive request was sent before.
+    async fn refused_or_applied(
+        &mut self,
+        change: Option<&Update>,
+        refusal: Refusal,
+        first: bool,
+        sent: BootInstant,
+    ) -> Round {
         // Nothing was ever sent, so nothing was applied.
         if refusal.status.is_none() && first {
             return Round::Refused(refusal);
         }
         match (self.look_up_after_refusal().await, change) {
             (None, _) | (Some(LookupResult::Found(_)), None) => return Round::Refused(refusal),
-            (Some(LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled | LookupResult::Refused(_)), change) => {
+            (
+                Some(
+                    LookupResult::NotFound
+                    | LookupResult::Spent
+                    | LookupResult::HoldCancelled
+                    | LookupResult::Refused(_),
+                ),
+                change,
+            ) => {
                 return if change.is_some() { Round::Refused(refusal) } else { Round::Applied };
             }
             (Some(LookupResult::Found(booking)), Some(change)) => {
@@ -143,19 +172,37 @@ impl Attempt<'_> {
         let Some(Update { before, details }) = change else {
             return self.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await;
         };
-        let busy_for_ms = self.situation().delays_next_change_ms(self.timing(), self.settler.booking().holds_first());
+        let busy_for_ms = self
+            .situation()
+            .delays_next_change_ms(self.timing(), self.settler.booking().holds_first());
         // An earlier release may have claimed the key, without the reference.
-        let details = Details { client_reference: before.details.client_reference.clone(), ..details };
-        let after = Reservation { details, version: before.version + 1, updated_at_ms: at_ms, ..Arc::unwrap_or_clone(before) };
+        let details =
+            Details { client_reference: before.details.client_reference.clone(), ..details };
+        let after = Reservation {
+            details,
+            version: before.version + 1,
+            updated_at_ms: at_ms,
+            ..Arc::unwrap_or_clone(before)
+        };
         self.finalize(representation::changed(&after), Effect::Change { after, busy_for_ms }).await
     }
 
     /// The reservation before the change. `None`: it cannot be read now.
     async fn reservation(&mut self) -> Option<Arc<Reservation>> {
         if self.before.is_none() {
-            let found = reservation::find(self.settler.keys().db(), &self.record.account, &self.record.reservation_id).await;
-            self.before =
-                found.inspect_err(|error| tracing::warn!(%error, "cannot read the reservation to change")).ok().flatten().map(Arc::new);
+            let found = reservation::find(
+                self.settler.keys().db(),
+                &self.record.account,
+                &self.record.reservation_id,
+            )
+            .await;
+            self.before = found
+                .inspect_err(
+                    |error| tracing::warn!(%error, "cannot read the reservation to change"),
+                )
+                .ok()
+                .flatten()
+                .map(Arc::new);
         }
         self.before.clone()
     }
@@ -164,7 +211,11 @@ impl Attempt<'_> {
         match self.record.operation {
             Operation::Cancel => self.refuse_cancellation(refusal).await,
             Operation::Create | Operation::Change => {
-                let response = representation::rejected(&self.settings().public_base, &self.record.reservation_id, &refusal);
+                let response = representation::rejected(
+                    &self.settings().public_base,
+                    &self.record.reservation_id,
+                    &refusal,
+                );
                 self.finalize(response, Effect::Refused).await
             }
         }

@@ -1,5 +1,5 @@
-//! Counts what the workers of this process did, for `jobs report`. Counting writes nothing: the numbers are added up here, and one statement stores
-//! them every second and at the stop.
+//! Counts what the workers of this process did, for `jobs report`. Counting writes nothing: the
+//! numbers are added up here, and one statement stores them every second and at the stop.
 //!
 //! A name has the form `group` or `group/detail`.
 
@@ -67,7 +67,8 @@ impl Counts {
     pub(super) async fn write(self, db: Database, closing: CancellationToken) {
         loop {
             let is_last = tokio::time::timeout(WRITE_EVERY, closing.cancelled()).await.is_ok();
-            let counts = std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
+            let counts =
+                std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner));
             if let Err(error) = daily_count::add(&db, &counts).await {
                 tracing::warn!(%error, ?counts, "cannot store the numbers for `jobs report`");
             }

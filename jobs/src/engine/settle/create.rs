@@ -41,7 +41,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Looks up the booking. Each of these calls returns the outcome of the attempt, or its next step.
+    /// Looks up the booking. Each of these calls returns the outcome of the attempt, or its next
+    /// step.
     async fn look_up_booking(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
         let Some(turn) = self.turn_to_look_up().await else { return Continue(Step::Stop) };
         // The result is as old as the beginning of the lookup: a request may have arrived since.
@@ -60,15 +61,29 @@ impl Attempt<'_> {
     }
 
     /// Acts on a conclusive lookup.
-    async fn conclude(&mut self, found: LookupResult, details: &Details, began: &Situation) -> ControlFlow<Outcome, Step> {
+    async fn conclude(
+        &mut self,
+        found: LookupResult,
+        details: &Details,
+        began: &Situation,
+    ) -> ControlFlow<Outcome, Step> {
         match found {
-            LookupResult::Found(booking) => Break(self.store_booking(details.clone(), booking).await),
+            LookupResult::Found(booking) => {
+                Break(self.store_booking(details.clone(), booking).await)
+            }
             LookupResult::Held => Continue(Step::Confirm),
             LookupResult::Spent => Continue(began.after_spent(self.trigger, self.timing())),
-            // The supplier cancelled the hold, or one of our workers did after its confirmation was refused.
-            LookupResult::Refused(_) | LookupResult::HoldCancelled if !began.refusal_is_trusted(self.timing()) => Continue(Step::Stop),
+            // The supplier cancelled the hold, or one of our workers did after its confirmation was
+            // refused.
+            LookupResult::Refused(_) | LookupResult::HoldCancelled
+                if !began.refusal_is_trusted(self.timing()) =>
+            {
+                Continue(Step::Stop)
+            }
             LookupResult::Refused(refusal) => Break(self.reject(&refusal).await),
-            LookupResult::HoldCancelled | LookupResult::NotFound => Break(self.reject(&Refusal::default()).await),
+            LookupResult::HoldCancelled | LookupResult::NotFound => {
+                Break(self.reject(&Refusal::default()).await)
+            }
             LookupResult::Unknown(_) => Continue(Step::Stop),
         }
     }
@@ -82,19 +97,32 @@ impl Attempt<'_> {
             return Continue(Step::Stop);
         }
         // `absent` is also set for a new reference, which was never used.
-        let used_before = (self.absent || self.record.maybe_sent_until_ms.is_some()) && !self.has_new_reference;
+        let used_before =
+            (self.absent || self.record.maybe_sent_until_ms.is_some()) && !self.has_new_reference;
         self.absent = false;
         let is_probe = turn.is_probe();
         match self.send_creation(turn, details, used_before).await {
-            SendResult::Done { result: Created::Booked(booking), .. } => Break(self.store_booking(details.clone(), booking).await),
+            SendResult::Done { result: Created::Booked(booking), .. } => {
+                Break(self.store_booking(details.clone(), booking).await)
+            }
             SendResult::Done { result: Created::Held, .. } => Continue(Step::Confirm),
             SendResult::Spent => Continue(before.after_spent(self.trigger, self.timing())),
             SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
-                tracing::info!(reference = %self.record.reference, status = refusal.status, "the booking system refused");
+                tracing::info!(
+                    reference = %self.record.reference,
+                    status = refusal.status,
+                    "the booking system refused"
+                );
                 self.refused_or_booked(details, refusal, began, &before).await
             }
-            SendResult::NoEffect(no_effect) if before.may_unclaim() && self.lines_up_again(is_probe, no_effect) => Continue(Step::Send),
-            SendResult::NoEffect(no_effect) if before.may_unclaim() => Break(self.unclaim(no_effect).await),
+            SendResult::NoEffect(no_effect)
+                if before.may_unclaim() && self.lines_up_again(is_probe, no_effect) =>
+            {
+                Continue(Step::Send)
+            }
+            SendResult::NoEffect(no_effect) if before.may_unclaim() => {
+                Break(self.unclaim(no_effect).await)
+            }
             // An earlier request may still arrive there, so this response proves nothing.
             SendResult::Refused(_) | SendResult::NoEffect(_) => Continue(self.next_step().await),
             SendResult::Unknown(why) => {
@@ -105,8 +133,9 @@ impl Attempt<'_> {
         }
     }
 
-    /// A proxy or the HTTP client may have sent our request twice. Then the refusal answers the second copy, and the first has booked. So a
-    /// lookup decides; if it is inconclusive, the refusal counts as no response.
+    /// A proxy or the HTTP client may have sent our request twice. Then the refusal answers the
+    /// second copy, and the first has booked. So a lookup decides; if it is inconclusive, the
+    /// refusal counts as no response.
     async fn refused_or_booked(
         &mut self,
         details: &Details,
@@ -119,7 +148,9 @@ impl Attempt<'_> {
             return Break(self.reject(&refusal).await);
         }
         match self.look_up_after_refusal().await {
-            Some(LookupResult::NotFound | LookupResult::Spent) | None => Break(self.reject(&refusal).await),
+            Some(LookupResult::NotFound | LookupResult::Spent) | None => {
+                Break(self.reject(&refusal).await)
+            }
             Some(LookupResult::Unknown(_)) => {
                 self.last_sent = Some(sent);
                 Continue(Step::Stop)
@@ -135,22 +166,28 @@ impl Attempt<'_> {
         let result = self.send_confirmation(turn, details).await;
         let began = self.latest_send(began);
         match result {
-            SendResult::Done { result: booking, .. } => Break(self.store_booking(details.clone(), booking).await),
+            SendResult::Done { result: booking, .. } => {
+                Break(self.store_booking(details.clone(), booking).await)
+            }
             SendResult::Unknown(why) => {
                 self.last_sent = Some(began);
                 self.log_unknown("confirm", &why);
                 Continue(self.next_step().await)
             }
-            SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => match self.look_up_after_refusal().await {
-                Some(LookupResult::Held) => self.cancel_hold(&refusal).await,
-                Some(LookupResult::Unknown(_)) | None => {
-                    self.last_sent = Some(began);
-                    Continue(Step::Stop)
+            SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
+                match self.look_up_after_refusal().await {
+                    Some(LookupResult::Held) => self.cancel_hold(&refusal).await,
+                    Some(LookupResult::Unknown(_)) | None => {
+                        self.last_sent = Some(began);
+                        Continue(Step::Stop)
+                    }
+                    Some(found) => self.conclude(found, details, &before).await,
                 }
-                Some(found) => self.conclude(found, details, &before).await,
-            },
+            }
             SendResult::Spent => match self.look_up_after_refusal().await {
-                Some(LookupResult::NotFound | LookupResult::Spent) => Continue(before.after_spent(self.trigger, self.timing())),
+                Some(LookupResult::NotFound | LookupResult::Spent) => {
+                    Continue(before.after_spent(self.trigger, self.timing()))
+                }
                 Some(LookupResult::Unknown(_) | LookupResult::Held) | None => {
                     // This may be the response to a copy of our request.
                     self.last_sent = Some(began);
@@ -162,7 +199,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Cancels a hold whose confirmation was refused. Otherwise nobody else can book the place until the hold expires.
+    /// Cancels a hold whose confirmation was refused. Otherwise nobody else can book the place
+    /// until the hold expires.
     async fn cancel_hold(&mut self, refusal: &Refusal) -> ControlFlow<Outcome, Step> {
         let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
         match self.send_cancellation(turn).await {
@@ -174,14 +212,22 @@ impl Attempt<'_> {
         }
     }
 
-    /// Notes a new reference and returns the next step. The note is committed before the reference is used, so every later worker finds it. One
-    /// attempt does this once: a supplier that refuses every reference must not get one hold after the other.
+    /// Notes a new reference and returns the next step. The note is committed before the reference
+    /// is used, so every later worker finds it. One attempt does this once: a supplier that refuses
+    /// every reference must not get one hold after the other.
     async fn note_new_reference(&mut self) -> Step {
         if std::mem::replace(&mut self.has_new_reference, true) {
             return Step::Stop;
         }
         let reference = uuid::Uuid::new_v4().to_string();
-        match booking_reference::note(self.settler.keys().db(), &self.lease, &self.record.reservation_id, &reference).await {
+        match booking_reference::note(
+            self.settler.keys().db(),
+            &self.lease,
+            &self.record.reservation_id,
+            &reference,
+        )
+        .await
+        {
             Ok(true) => {
                 self.replacement_reference = Some(reference);
                 self.absent = true;
@@ -196,7 +242,11 @@ impl Attempt<'_> {
     }
 
     async fn reject(&mut self, refusal: &Refusal) -> Outcome {
-        let response = representation::rejected(&self.settings().public_base, &self.record.reservation_id, refusal);
+        let response = representation::rejected(
+            &self.settings().public_base,
+            &self.record.reservation_id,
+            refusal,
+        );
         self.finalize(response, Effect::Refused).await
     }
 
@@ -206,19 +256,31 @@ impl Attempt<'_> {
     }
 
     async fn store_booking(&mut self, details: Details, booking: Booking) -> Outcome {
-        let (response, effect) = booked(&self.settings().public_base, &self.record, (details, self.extras.clone()), booking);
+        let (response, effect) = booked(
+            &self.settings().public_base,
+            &self.record,
+            (details, self.extras.clone()),
+            booking,
+        );
         self.finalize(response, effect).await
     }
 }
 
-/// The response and the reservation that follow from a booking. They are the same whoever finds the booking, and whenever.
+/// The response and the reservation that follow from a booking. They are the same whoever finds the
+/// booking, and whenever.
 pub(crate) fn booked(
     public_base: &str,
     record: &Record,
     (details, extras): (Details, Extras),
     booking: Booking,
 ) -> (Arc<StoredResponse>, Effect) {
-    let new = Reservation::new(record.reservation_id.clone(), record.account.clone(), details, booking.booking_id, record.created_at_ms);
+    let new = Reservation::new(
+        record.reservation_id.clone(),
+        record.account.clone(),
+        details,
+        booking.booking_id,
+        record.created_at_ms,
+    );
     let new = Reservation { extras, ..new };
     (representation::created(public_base, &new), Effect::Create(new))
 }

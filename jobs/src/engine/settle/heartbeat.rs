@@ -16,7 +16,8 @@ pub(super) struct LiveLease {
     length: Duration,
     /// By our own clock, counted from before the claim or renewal was sent.
     deadline: watch::Sender<BootInstant>,
-    /// The worker has begun to store its outcome. From now on that statement tells who owns the key.
+    /// The worker has begun to store its outcome. From now on that statement tells who owns the
+    /// key.
     closed: AtomicBool,
 }
 
@@ -28,15 +29,18 @@ impl LiveLease {
         Self { lease: leased.lease.clone(), length, deadline, closed: AtomicBool::new(false) }
     }
 
-    /// Renews the lease each time that a third of it has passed. Returns once another worker has it, and never after [`LiveLease::close`].
+    /// Renews the lease each time that a third of it has passed. Returns once another worker has
+    /// it, and never after [`LiveLease::close`].
     pub(super) async fn renew_until_lost(&self, keys: &Keys) {
         let pause = (self.length / 12).max(Duration::from_millis(10));
         loop {
-            // In short steps, because the clock of `sleep` stands still while the machine is suspended.
+            // In short steps, because the clock of `sleep` stands still while the machine is
+            // suspended.
             while self.closed.load(Ordering::Relaxed) || self.left() > self.length * 2 / 3 {
                 sleep(pause).await;
             }
-            // The database counts the new lease from some moment during the statement, never from an earlier one.
+            // The database counts the new lease from some moment during the statement, never from
+            // an earlier one.
             let sent = BootInstant::now();
             match keys.renew(&self.lease, millis(self.length)).await {
                 Ok(Transition::Applied) => {
@@ -56,7 +60,8 @@ impl LiveLease {
         self.deadline.borrow().left()
     }
 
-    /// Whether more than `least` is left. A slow claim may leave too little; then this waits for the renewal, until the lease is over.
+    /// Whether more than `least` is left. A slow claim may leave too little; then this waits for
+    /// the renewal, until the lease is over.
     pub(super) async fn has_left(&self, least: Duration) -> bool {
         // Listen first, so that no renewal is missed.
         let mut renewed = self.deadline.subscribe();

@@ -21,7 +21,11 @@ struct Leased {
 async fn leased() -> Leased {
     let folder = tempfile::tempdir().expect("a folder");
     let file = folder.path().join("test.db").display().to_string();
-    let settings = DatabaseSettings { url: format!("sqlite://{file}?mode=rwc"), pool: 2, acquire_timeout: Duration::from_secs(60) };
+    let settings = DatabaseSettings {
+        url: format!("sqlite://{file}?mode=rwc"),
+        pool: 2,
+        acquire_timeout: Duration::from_secs(60),
+    };
     let db = Database::connect(&settings).await.expect("a database");
     db.migrate().await.expect("a schema");
     let keys = Keys::new(db);
@@ -56,7 +60,8 @@ impl Leased {
         LiveLease::new(&theirs, self.claim_sent_at, LEASE)
     }
 
-    /// Runs the heartbeat of `lease` beside `work`, as a worker does. `None` if the lease is lost first.
+    /// Runs the heartbeat of `lease` beside `work`, as a worker does. `None` if the lease is lost
+    /// first.
     async fn beside<T>(&self, lease: &LiveLease, work: impl Future<Output = T>) -> Option<T> {
         let work = async { tokio::time::timeout(LEASE * 20, work).await.expect("the work ends") };
         tokio::select! {
@@ -67,7 +72,9 @@ impl Leased {
     }
 
     async fn lock(&self) -> sea_orm::DatabaseConnection {
-        let writer = sea_orm::Database::connect(format!("sqlite://{}", self.file)).await.expect("a connection");
+        let writer = sea_orm::Database::connect(format!("sqlite://{}", self.file))
+            .await
+            .expect("a connection");
         writer.execute_unprepared("BEGIN IMMEDIATE").await.expect("a lock");
         writer
     }
@@ -77,7 +84,8 @@ async fn renewed(lease: &LiveLease) {
     lease.deadline.subscribe().changed().await.expect("the lease exists");
 }
 
-/// The database counts the new lease from some moment during the statement. The worker must not count it from a later one.
+/// The database counts the new lease from some moment during the statement. The worker must not
+/// count it from a later one.
 #[tokio::test]
 async fn a_renewal_counts_from_before_it_was_sent() {
     let leased = leased().await;
@@ -107,10 +115,22 @@ async fn a_lease_is_renewed_beside_the_work() {
     let lease = leased.lease();
     assert!(lease.left() <= LEASE);
     leased.beside(&lease, renewed(&lease)).await.expect("the lease is not lost");
-    assert!(lease.left() > LEASE * 2 / 3 && lease.has_left(LEASE / 2).await, "{:?} left", lease.left());
-    let stored = leased.keys.find(&leased.key.lease.digest).await.expect("a result").expect("a record").state;
-    let (State::InProgress { lease_until_ms: first, .. }, State::InProgress { lease_until_ms: now, .. }) =
-        (&leased.key.record.state, stored)
+    assert!(
+        lease.left() > LEASE * 2 / 3 && lease.has_left(LEASE / 2).await,
+        "{:?} left",
+        lease.left()
+    );
+    let stored = leased
+        .keys
+        .find(&leased.key.lease.digest)
+        .await
+        .expect("a result")
+        .expect("a record")
+        .state;
+    let (
+        State::InProgress { lease_until_ms: first, .. },
+        State::InProgress { lease_until_ms: now, .. },
+    ) = (&leased.key.record.state, stored)
     else {
         panic!("not in progress")
     };
@@ -124,7 +144,8 @@ async fn a_lost_lease_stops_its_worker() {
     assert_eq!(leased.beside(&lease, std::future::pending::<()>()).await, None);
 }
 
-/// A renewal was under way when the worker began to store its outcome. The statement that stores it tells who owns the key.
+/// A renewal was under way when the worker began to store its outcome. The statement that stores it
+/// tells who owns the key.
 #[tokio::test]
 async fn a_late_renewal_does_not_interrupt_a_worker_that_stores_its_outcome() {
     let leased = leased().await;

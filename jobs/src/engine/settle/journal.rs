@@ -1,6 +1,8 @@
-//! Writes the attempt journal beside the work. For an attempt, an entry costs one send on a channel; one statement stores hundreds.
+//! Writes the attempt journal beside the work. For an attempt, an entry costs one send on a
+//! channel; one statement stores hundreds.
 //!
-//! If the channel is full or the database does not answer, entries are dropped and the work goes on: the journal is evidence, not state.
+//! If the channel is full or the database does not answer, entries are dropped and the work goes
+//! on: the journal is evidence, not state.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -35,7 +37,8 @@ impl Journal {
     #[must_use]
     pub fn start(db: Database, worker: String) -> Self {
         let (entries, waiting) = mpsc::channel(CAPACITY);
-        let (closing, writer, counts) = (CancellationToken::new(), TaskTracker::new(), Counts::default());
+        let (closing, writer, counts) =
+            (CancellationToken::new(), TaskTracker::new(), Counts::default());
         writer.spawn(counts.clone().write(db.clone(), closing.clone()));
         writer.spawn(write(db, worker, waiting, closing.clone()));
         writer.close();
@@ -59,7 +62,12 @@ impl Journal {
     }
 }
 
-async fn write(db: Database, worker: String, mut waiting: mpsc::Receiver<(BootInstant, Entry)>, closing: CancellationToken) {
+async fn write(
+    db: Database,
+    worker: String,
+    mut waiting: mpsc::Receiver<(BootInstant, Entry)>,
+    closing: CancellationToken,
+) {
     let mut collected = Vec::with_capacity(BATCH);
     loop {
         tokio::select! {
@@ -78,7 +86,10 @@ async fn write(db: Database, worker: String, mut waiting: mpsc::Receiver<(BootIn
         if collected.is_empty() && closing.is_cancelled() {
             return;
         }
-        let entries = collected.drain(..).map(|(ended, entry)| Entry { ended_ms_ago: ended.elapsed_ms(), ..entry }).collect();
+        let entries = collected
+            .drain(..)
+            .map(|(ended, entry)| Entry { ended_ms_ago: ended.elapsed_ms(), ..entry })
+            .collect();
         let entries = without_plain_calls(entries);
         if let Err(error) = attempt_journal::write(&db, &worker, &entries).await {
             tracing::warn!(%error, lost = entries.len(), "cannot write the journal");
@@ -86,7 +97,8 @@ async fn write(db: Database, worker: String, mut waiting: mpsc::Receiver<(BootIn
     }
 }
 
-/// Leaves out the call of a first attempt that succeeded at once. The end of the attempt tells as much, and gets the status of the call.
+/// Leaves out the call of a first attempt that succeeded at once. The end of the attempt tells as
+/// much, and gets the status of the call.
 fn without_plain_calls(entries: Vec<Entry>) -> Vec<Entry> {
     let mut kept: Vec<Option<Entry>> = Vec::with_capacity(entries.len());
     // Where the calls of the first attempts are that have not ended.
@@ -133,7 +145,11 @@ impl CallEntry {
             | Unknown::Unreadable
             | Unknown::ContentCoding(_)
             | Unknown::Undecided
-            | Unknown::NotShown => Self { class: "unknown", result: format!("unknown: {}", unreadable::explain(why)), status: None },
+            | Unknown::NotShown => Self {
+                class: "unknown",
+                result: format!("unknown: {}", unreadable::explain(why)),
+                status: None,
+            },
         }
     }
 }
@@ -144,7 +160,9 @@ pub(super) fn send_entry<T>(result: &SendResult<T>) -> CallEntry {
         SendResult::Refused(refusal) => CallEntry::new("refused", refusal.status),
         SendResult::Spent => CallEntry::new("hold expired", None),
         SendResult::NoEffect(NoEffect::NoConnection) => CallEntry::new("no connection", None),
-        SendResult::NoEffect(NoEffect::Misconfigured { status }) => CallEntry::new("not accepted", Some(*status)),
+        SendResult::NoEffect(NoEffect::Misconfigured { status }) => {
+            CallEntry::new("not accepted", Some(*status))
+        }
         SendResult::NoEffect(NoEffect::Busy { .. }) => CallEntry::new("busy", Some(429)),
         SendResult::Unknown(why) => CallEntry::unknown(why),
     }
@@ -195,7 +213,11 @@ mod tests {
         ];
         let kept = without_plain_calls(entries);
         assert_eq!(kept.len(), 11);
-        let plain: Vec<_> = kept.iter().filter(|entry| entry.reference == "plain").map(|entry| (entry.what, entry.status)).collect();
+        let plain: Vec<_> = kept
+            .iter()
+            .filter(|entry| entry.reference == "plain")
+            .map(|entry| (entry.what, entry.status))
+            .collect();
         assert_eq!(plain, [("attempt", Some(201))]);
     }
 }

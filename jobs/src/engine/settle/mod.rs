@@ -1,11 +1,14 @@
-//! The engine: it works on one leased key until the key is settled, or until another worker has to go on.
+//! The engine: it works on one leased key until the key is settled, or until another worker has to
+//! go on.
 //!
-//! This is the only code path that books. The first attempt, a retry that takes over a lapsed lease, and the release job all use it. Start
-//! reading at `Settler::run`; `policy.rs` decides each step.
+//! This is the only code path that books. The first attempt, a retry that takes over a lapsed
+//! lease, and the release job all use it. Start reading at `Settler::run`; `policy.rs` decides each
+//! step.
 //!
 //! - The work runs in its own task, so a caller that hangs up changes nothing.
 //! - No transaction and no pooled connection stays open while the booking system works.
-//! - A crash at any point leaves the key `in_progress` under a lease that lapses. The next worker first asks the booking system what happened.
+//! - A crash at any point leaves the key `in_progress` under a lease that lapses. The next worker
+//!   first asks the booking system what happened.
 
 mod attempt;
 mod calls;
@@ -102,7 +105,13 @@ struct Inner {
 impl Settler {
     /// As [`Settler::with_gate`], without a limit on calls.
     #[must_use]
-    pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>, settings: SettleSettings, journal: Journal, tasks: TaskTracker) -> Self {
+    pub fn new(
+        keys: Keys,
+        booking: Arc<dyn BookingSystem>,
+        settings: SettleSettings,
+        journal: Journal,
+        tasks: TaskTracker,
+    ) -> Self {
         let timeout = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs());
         let gate = Gate::new(&GateSettings { concurrency: Concurrency::Off, rate: None, timeout });
         Self::with_gate(keys, booking, gate, settings, journal, tasks)
@@ -131,16 +140,24 @@ impl Settler {
         }))
     }
 
-    /// Works on the key and returns how the attempt ended. `claim_sent_at` is taken before the claim or takeover was sent. So this
-    /// worker believes that its lease ends a little earlier than it does, never later.
+    /// Works on the key and returns how the attempt ended. `claim_sent_at` is taken before the
+    /// claim or takeover was sent. So this worker believes that its lease ends a little earlier
+    /// than it does, never later.
     ///
-    /// Dropping the future would stop the work between two steps, so callers run it in a task of its own ([`Settler::tasks`]). If the task
-    /// panics or the process stops, the lease lapses and another worker takes over.
-    pub async fn run(&self, leased: LeasedKey, claim_sent_at: BootInstant, trigger: Trigger) -> Outcome {
+    /// Dropping the future would stop the work between two steps, so callers run it in a task of
+    /// its own ([`Settler::tasks`]). If the task panics or the process stops, the lease lapses and
+    /// another worker takes over.
+    pub async fn run(
+        &self,
+        leased: LeasedKey,
+        claim_sent_at: BootInstant,
+        trigger: Trigger,
+    ) -> Outcome {
         self.run_with_ticket(leased, claim_sent_at, trigger, None).await
     }
 
-    /// As [`Settler::run`]. The first call uses the `ticket`, and waits for its turn however long that takes: its caller may have got a 202.
+    /// As [`Settler::run`]. The first call uses the `ticket`, and waits for its turn however long
+    /// that takes: its caller may have got a 202.
     pub async fn run_with_ticket(
         &self,
         leased: LeasedKey,
@@ -149,7 +166,14 @@ impl Settler {
         ticket: Option<Ticket>,
     ) -> Outcome {
         let Record { reference, attempt, operation, .. } = &*leased.record;
-        let span = tracing::debug_span!(target: TRACE, "attempt", %reference, attempt, operation = operation.as_str(), outcome = Empty);
+        let span = tracing::debug_span!(
+            target: TRACE,
+            "attempt",
+            %reference,
+            attempt,
+            operation = operation.as_str(),
+            outcome = Empty
+        );
         if leased.origin != Origin::First
             && let Some(first) = &leased.record.trace
         {
@@ -220,9 +244,14 @@ impl Settler {
         &self.0.booking
     }
 
-    /// The latest reference of a booking. A new one replaces a reference whose hold has expired, and an operator may have adopted the booking under
-    /// another one. `None`: it is still the reservation's id.
-    pub(crate) async fn latest_reference(&self, operation: Operation, reservation_id: &str) -> Result<Option<String>, StoreError> {
+    /// The latest reference of a booking. A new one replaces a reference whose hold has expired,
+    /// and an operator may have adopted the booking under another one. `None`: it is still the
+    /// reservation's id.
+    pub(crate) async fn latest_reference(
+        &self,
+        operation: Operation,
+        reservation_id: &str,
+    ) -> Result<Option<String>, StoreError> {
         match self.booking().holds_first() || operation != Operation::Create {
             true => booking_reference::latest(self.keys().db(), reservation_id).await,
             false => Ok(None),

@@ -1,6 +1,7 @@
 //! Decides what a worker may do next and what it may believe (contract, section 5).
 //!
-//! These functions use no clock, no network and no database. The model check runs them over every order of events.
+//! These functions use no clock, no network and no database. The model check runs them over every
+//! order of events.
 
 use std::time::Duration;
 
@@ -84,16 +85,25 @@ pub enum Leave {
 pub struct Situation {
     /// What the booking system can do for this key now.
     pub capabilities: Capabilities,
-    /// Age of the last request that may have had an effect, counted from the latest time at which it could have begun. `None` if there was none.
+    /// Age of the last request that may have had an effect, counted from the latest time at which
+    /// it could have begun. `None` if there was none.
     pub unknown_send_age_ms: Option<i64>,
 }
 
 impl Situation {
-    /// A booking system that has forgotten our key no longer deduplicates, so this capability ends with the age of the reference.
+    /// A booking system that has forgotten our key no longer deduplicates, so this capability ends
+    /// with the age of the reference.
     #[must_use]
-    pub fn new(capabilities: Capabilities, timing: &Timing, reference_age_ms: i64, unknown_send_age_ms: Option<i64>) -> Self {
-        let remembered = reference_age_ms < timing.booking_key_retention_ms - timing.settles_after_ms();
-        let capabilities = Capabilities { idempotent: capabilities.idempotent && remembered, ..capabilities };
+    pub fn new(
+        capabilities: Capabilities,
+        timing: &Timing,
+        reference_age_ms: i64,
+        unknown_send_age_ms: Option<i64>,
+    ) -> Self {
+        let remembered =
+            reference_age_ms < timing.booking_key_retention_ms - timing.settles_after_ms();
+        let capabilities =
+            Capabilities { idempotent: capabilities.idempotent && remembered, ..capabilities };
         Self { capabilities, unknown_send_age_ms }
     }
 
@@ -101,19 +111,26 @@ impl Situation {
     #[must_use]
     pub fn of(record: &Record, since_ms: i64, capabilities: Capabilities, timing: &Timing) -> Self {
         let age_of = |at_ms: i64| record.now_ms - at_ms + since_ms;
-        Self::new(capabilities, timing, age_of(record.created_at_ms), record.maybe_sent_until_ms.map(age_of))
+        Self::new(
+            capabilities,
+            timing,
+            age_of(record.created_at_ms),
+            record.maybe_sent_until_ms.map(age_of),
+        )
     }
 
-    /// How long the next change of the reservation has to wait: an earlier copy of this one may still arrive. Without deduplication it would
-    /// undo the next one, and so it would in a booking system that `holds_first`.
+    /// How long the next change of the reservation has to wait: an earlier copy of this one may
+    /// still arrive. Without deduplication it would undo the next one, and so it would in a booking
+    /// system that `holds_first`.
     #[must_use]
     pub fn delays_next_change_ms(&self, timing: &Timing, holds_first: bool) -> Option<i64> {
-        let age = self.unknown_send_age_ms.filter(|_| !self.capabilities.idempotent || holds_first)?;
+        let age =
+            self.unknown_send_age_ms.filter(|_| !self.capabilities.idempotent || holds_first)?;
         Some(timing.settles_after_ms() - age).filter(|ms| *ms > 0)
     }
 
-    /// Whether an earlier request may still arrive at the booking system. Until then neither a refusal nor, without deduplication, "not
-    /// found" proves anything.
+    /// Whether an earlier request may still arrive at the booking system. Until then neither a
+    /// refusal nor, without deduplication, "not found" proves anything.
     fn may_still_arrive(&self, timing: &Timing) -> bool {
         self.unknown_send_age_ms.is_some_and(|age| age < timing.settles_after_ms())
     }
@@ -124,7 +141,8 @@ impl Situation {
         !self.may_still_arrive(timing)
     }
 
-    /// Whether "no connection", 401, 403, 404, 405 or 429 proves that there is no booking. That is so only if nothing was sent before.
+    /// Whether "no connection", 401, 403, 404, 405 or 429 proves that there is no booking. That is
+    /// so only if nothing was sent before.
     #[must_use]
     pub const fn may_unclaim(&self) -> bool {
         self.unknown_send_age_ms.is_none()
@@ -136,15 +154,17 @@ impl Situation {
         self.capabilities.idempotent || !self.may_still_arrive(timing)
     }
 
-    /// Whether "not found" holds forever, because no earlier request can arrive any more. Where the booking system deduplicates,
-    /// `absence_is_trusted` is true earlier: a second request would not book twice.
+    /// Whether "not found" holds forever, because no earlier request can arrive any more. Where the
+    /// booking system deduplicates, `absence_is_trusted` is true earlier: a second request would
+    /// not book twice.
     #[must_use]
     pub fn absence_is_certain(&self, timing: &Timing) -> bool {
         !self.may_still_arrive(timing)
     }
 
-    /// Whether sending now can make no second booking. Ask immediately before the send, because the booking system may have forgotten our key
-    /// meanwhile. `absent`: a lookup since the last send found nothing, and that was certain.
+    /// Whether sending now can make no second booking. Ask immediately before the send, because the
+    /// booking system may have forgotten our key meanwhile. `absent`: a lookup since the last send
+    /// found nothing, and that was certain.
     #[must_use]
     pub const fn may_send(&self, absent: bool) -> bool {
         self.unknown_send_age_ms.is_none() || self.capabilities.idempotent || absent
@@ -156,7 +176,8 @@ impl Situation {
         match origin {
             Origin::First => Step::Send,
             Origin::AfterRelease if self.capabilities.lookup => Step::LookUp,
-            // Without lookup only an operator releases a key, and an operator's "not booked" is believed.
+            // Without lookup only an operator releases a key, and an operator's "not booked" is
+            // believed.
             Origin::AfterRelease => Step::Send,
             Origin::TakeOver | Origin::Recheck if self.capabilities.lookup => Step::LookUp,
             Origin::TakeOver | Origin::Recheck => match (self.unknown_send_age_ms, trigger) {
@@ -168,7 +189,8 @@ impl Situation {
         }
     }
 
-    /// The step after "not found". Call it on the situation in which the lookup began, because the result is as old as that.
+    /// The step after "not found". Call it on the situation in which the lookup began, because the
+    /// result is as old as that.
     #[must_use]
     pub fn after_not_found(&self, trigger: Trigger, timing: &Timing) -> Step {
         if !self.absence_is_trusted(timing) {
@@ -180,8 +202,9 @@ impl Situation {
         }
     }
 
-    /// The step after the reference turned out to be spent: its hold has expired. A confirmation that may still arrive could revive the hold, so
-    /// nothing is booked anew until then. Call it on the situation in which the call began.
+    /// The step after the reference turned out to be spent: its hold has expired. A confirmation
+    /// that may still arrive could revive the hold, so nothing is booked anew until then. Call it
+    /// on the situation in which the call began.
     #[must_use]
     pub fn after_spent(&self, trigger: Trigger, timing: &Timing) -> Step {
         match trigger {
@@ -202,8 +225,8 @@ impl Situation {
         }
     }
 
-    /// How to leave a key that cannot be settled now. `sent`: this attempt sent a request and does not know its effect. `repeatable`: the
-    /// request may always be sent again (a change).
+    /// How to leave a key that cannot be settled now. `sent`: this attempt sent a request and does
+    /// not know its effect. `repeatable`: the request may always be sent again (a change).
     #[must_use]
     pub const fn leave(&self, trigger: Trigger, sent: bool, repeatable: bool) -> Leave {
         let only_an_operator_can_tell = !repeatable && !self.capabilities.reveal_outcomes();
@@ -216,8 +239,9 @@ impl Situation {
         }
     }
 
-    /// When the release job asks again about an unknown key: as soon as time alone settles it, otherwise after a pause that doubles with each
-    /// recheck. `None`: only an operator can settle it.
+    /// When the release job asks again about an unknown key: as soon as time alone settles it,
+    /// otherwise after a pause that doubles with each recheck. `None`: only an operator can settle
+    /// it.
     #[must_use]
     pub fn next_check_in_ms(&self, timing: &Timing, recheck_count: i64) -> Option<i64> {
         if !self.capabilities.reveal_outcomes() {
@@ -225,23 +249,24 @@ impl Situation {
         }
         let pause = backoff_ms(recheck_count);
         Some(match self.unknown_send_age_ms {
-            Some(age) if self.may_still_arrive(timing) => {
-                (timing.settles_after_ms() - age).max(1).max(if recheck_count == 0 { 0 } else { pause })
-            }
+            Some(age) if self.may_still_arrive(timing) => (timing.settles_after_ms() - age)
+                .max(1)
+                .max(if recheck_count == 0 { 0 } else { pause }),
             Some(_) | None => pause,
         })
     }
 }
 
-/// The longest pause of a request's worker after an inconclusive call: 0.1 s, 0.2 s, ... 3.2 s. A later `attempt` begins with longer ones, up to
-/// four times as long, so a retry does not start the series again.
+/// The longest pause of a request's worker after an inconclusive call: 0.1 s, 0.2 s, ... 3.2 s. A
+/// later `attempt` begins with longer ones, up to four times as long, so a retry does not start the
+/// series again.
 #[must_use]
 pub fn pause_ms(attempt: i64, pauses: u32) -> u64 {
     100 << (pauses.min(5) + u32::try_from(attempt.clamp(1, 8) - 1).unwrap_or(0)).min(7)
 }
 
-/// How long a retry waits before its first call about an unknown send. Otherwise each retry of an impatient caller would cost a lookup. The first
-/// takeover asks at once.
+/// How long a retry waits before its first call about an unknown send. Otherwise each retry of an
+/// impatient caller would cost a lookup. The first takeover asks at once.
 #[must_use]
 pub fn pause_before_takeover(attempt: i64) -> Duration {
     Duration::from_millis(if attempt <= 2 { 0 } else { pause_ms(attempt, 0) })
@@ -258,7 +283,8 @@ pub fn backoff_ms(recheck_count: i64) -> i64 {
 mod tests {
     use super::*;
 
-    const TIMING: Timing = Timing { booking_timeout_ms: 10, absent_after_ms: 60, booking_key_retention_ms: 1000 };
+    const TIMING: Timing =
+        Timing { booking_timeout_ms: 10, absent_after_ms: 60, booking_key_retention_ms: 1000 };
     const BOTH: Capabilities = Capabilities { idempotent: true, lookup: true };
     const LOOKUP: Capabilities = Capabilities { idempotent: false, lookup: true };
     const DEDUP: Capabilities = Capabilities { idempotent: true, lookup: false };
@@ -271,7 +297,10 @@ mod tests {
 
     #[test]
     fn a_lookup_or_a_repetition_reveals_the_outcome() {
-        assert_eq!([BOTH, LOOKUP, DEDUP, NEITHER].map(Capabilities::reveal_outcomes), [true, true, true, false]);
+        assert_eq!(
+            [BOTH, LOOKUP, DEDUP, NEITHER].map(Capabilities::reveal_outcomes),
+            [true, true, true, false]
+        );
     }
 
     #[test]
@@ -285,13 +314,24 @@ mod tests {
             }
         }
         assert_eq!(seen(NEITHER, None).begin(Origin::TakeOver, JOB), Step::Release);
-        assert_eq!(seen(LOOKUP, Some(999)).begin(Origin::AfterRelease, Trigger::Request), Step::LookUp);
-        assert_eq!(seen(NEITHER, Some(999)).begin(Origin::AfterRelease, Trigger::Request), Step::Send);
+        assert_eq!(
+            seen(LOOKUP, Some(999)).begin(Origin::AfterRelease, Trigger::Request),
+            Step::LookUp
+        );
+        assert_eq!(
+            seen(NEITHER, Some(999)).begin(Origin::AfterRelease, Trigger::Request),
+            Step::Send
+        );
     }
 
     #[test]
     fn a_request_uses_the_capabilities_and_the_job_comes_again() {
-        for (capabilities, next) in [(BOTH, Step::LookUp), (LOOKUP, Step::LookUp), (DEDUP, Step::Send), (NEITHER, Step::Stop)] {
+        for (capabilities, next) in [
+            (BOTH, Step::LookUp),
+            (LOOKUP, Step::LookUp),
+            (DEDUP, Step::Send),
+            (NEITHER, Step::Stop),
+        ] {
             assert_eq!(seen(capabilities, Some(0)).after_inconclusive(Trigger::Request), next);
             assert_eq!(seen(capabilities, Some(0)).after_inconclusive(JOB), Step::Stop);
         }
@@ -319,11 +359,17 @@ mod tests {
         assert_eq!(seen(NEITHER, None).leave(JOB, false, false), Leave::EndLease);
         assert_eq!(seen(NEITHER, Some(0)).leave(JOB, false, false), Leave::MarkUnknown);
         assert_eq!(seen(NEITHER, None).leave(Trigger::Request, false, false), Leave::EndLease);
-        assert_eq!(seen(NEITHER, Some(0)).leave(Trigger::Request, false, false), Leave::MarkUnknown);
+        assert_eq!(
+            seen(NEITHER, Some(0)).leave(Trigger::Request, false, false),
+            Leave::MarkUnknown
+        );
         assert_eq!(seen(NEITHER, Some(0)).leave(Trigger::Request, true, false), Leave::EndLease);
         for capabilities in [BOTH, LOOKUP, DEDUP] {
             assert_eq!(seen(capabilities, None).leave(JOB, false, false), Leave::MarkUnknown);
-            assert_eq!(seen(capabilities, Some(0)).leave(Trigger::Request, false, false), Leave::EndLease);
+            assert_eq!(
+                seen(capabilities, Some(0)).leave(Trigger::Request, false, false),
+                Leave::EndLease
+            );
         }
         // A change may always be sent again.
         assert_eq!(seen(NEITHER, None).leave(JOB, false, true), Leave::MarkUnknown);
@@ -345,10 +391,17 @@ mod tests {
         assert!(seen(NEITHER, None).may_send(false));
         assert!(seen(DEDUP, Some(0)).may_send(false));
         assert!(!seen(LOOKUP, Some(999)).may_send(false));
-        assert!(!seen(LOOKUP, Some(69)).absence_is_certain(&TIMING) && seen(LOOKUP, Some(70)).absence_is_certain(&TIMING));
+        assert!(
+            !seen(LOOKUP, Some(69)).absence_is_certain(&TIMING)
+                && seen(LOOKUP, Some(70)).absence_is_certain(&TIMING)
+        );
         assert!(seen(LOOKUP, Some(70)).may_send(true));
-        // The booking system deduplicated at the time of the lookup and has forgotten our key since.
-        assert!(seen(BOTH, Some(5)).absence_is_trusted(&TIMING) && !seen(BOTH, Some(5)).absence_is_certain(&TIMING));
+        // The booking system deduplicated at the time of the lookup and has forgotten our key
+        // since.
+        assert!(
+            seen(BOTH, Some(5)).absence_is_trusted(&TIMING)
+                && !seen(BOTH, Some(5)).absence_is_certain(&TIMING)
+        );
         assert!(!Situation::new(BOTH, &TIMING, 930, Some(5)).may_send(false));
     }
 

@@ -1,4 +1,5 @@
-//! Stores the outcome of an attempt. If the database does not answer, the statement is repeated until the lease is over.
+//! Stores the outcome of an attempt. If the database does not answer, the statement is repeated
+//! until the lease is over.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,41 +19,71 @@ use crate::engine::retry::add_jitter_ms;
 use crate::process::boot_clock::{BootInstant, millis};
 
 impl Attempt<'_> {
-    /// Stores the final response and what it says about the reservation. Callers see the response only after this commits.
-    pub(super) async fn finalize(&mut self, response: Arc<StoredResponse>, effect: Effect) -> Outcome {
+    /// Stores the final response and what it says about the reservation. Callers see the response
+    /// only after this commits.
+    pub(super) async fn finalize(
+        &mut self,
+        response: Arc<StoredResponse>,
+        effect: Effect,
+    ) -> Outcome {
         let retention_ms = millis(self.settings().retention);
-        let stored = self.store(|| self.settler.keys().finalize(&self.lease, &response, &effect, retention_ms)).await;
+        let stored = self
+            .store(|| self.settler.keys().finalize(&self.lease, &response, &effect, retention_ms))
+            .await;
         ended(stored, Outcome::Completed(response))
     }
 
-    /// Completes and expires the key in one statement, so that the next cancellation is a new request.
+    /// Completes and expires the key in one statement, so that the next cancellation is a new
+    /// request.
     pub(super) async fn refuse_cancellation(&mut self, refusal: Refusal) -> Outcome {
-        let response = representation::rejected(&self.settings().public_base, &self.record.reservation_id, &refusal);
-        let stored = self.store(|| self.settler.keys().finalize(&self.lease, &response, &Effect::Refused, 0)).await;
+        let response = representation::rejected(
+            &self.settings().public_base,
+            &self.record.reservation_id,
+            &refusal,
+        );
+        let stored = self
+            .store(|| self.settler.keys().finalize(&self.lease, &response, &Effect::Refused, 0))
+            .await;
         ended(stored, Outcome::CancellationRefused(refusal))
     }
 
-    /// The booking system did nothing, so the key is deleted. If the acknowledgement is lost, this looks like a lost lease.
+    /// The booking system did nothing, so the key is deleted. If the acknowledgement is lost, this
+    /// looks like a lost lease.
     pub(super) async fn unclaim(&mut self, no_effect: NoEffect) -> Outcome {
-        ended(self.store(|| self.settler.keys().unclaim(&self.lease)).await, Outcome::Unclaimed(no_effect))
+        ended(
+            self.store(|| self.settler.keys().unclaim(&self.lease)).await,
+            Outcome::Unclaimed(no_effect),
+        )
     }
 
     /// There is no booking. With lookup the release becomes final only after a final check.
     pub(super) async fn release(&mut self) -> Outcome {
-        let final_check = self.settings().capabilities.lookup.then(|| self.timing().settles_after_ms());
+        let final_check =
+            self.settings().capabilities.lookup.then(|| self.timing().settles_after_ms());
         let (sent, retention_ms) = (self.last_sent_ms_ago(), millis(self.settings().retention));
-        ended(self.store(|| self.settler.keys().release(&self.lease, sent, final_check, retention_ms)).await, Outcome::Released)
+        ended(
+            self.store(|| {
+                self.settler.keys().release(&self.lease, sent, final_check, retention_ms)
+            })
+            .await,
+            Outcome::Released,
+        )
     }
 
     pub(super) async fn mark_unknown(&mut self, situation: &Situation) -> Outcome {
         let next_check = match self.record.operation {
-            Operation::Create => situation.next_check_in_ms(self.timing(), self.record.recheck_count),
+            Operation::Create => {
+                situation.next_check_in_ms(self.timing(), self.record.recheck_count)
+            }
             // A change may always be sent again, so the release job always goes on.
-            Operation::Change | Operation::Cancel => Some(policy::backoff_ms(self.record.recheck_count).max(self.recheck_after_ms)),
+            Operation::Change | Operation::Cancel => {
+                Some(policy::backoff_ms(self.record.recheck_count).max(self.recheck_after_ms))
+            }
         };
         let next_check = next_check.map(add_jitter_ms);
         let sent = self.last_sent_ms_ago();
-        let stored = self.store(|| self.settler.keys().mark_unknown(&self.lease, sent, next_check)).await;
+        let stored =
+            self.store(|| self.settler.keys().mark_unknown(&self.lease, sent, next_check)).await;
         if stored == Some(Transition::Applied) && self.origin != Origin::Recheck {
             self.settler.counts().add(counts::UNKNOWN);
         }
@@ -61,14 +92,18 @@ impl Attempt<'_> {
 
     pub(super) async fn end_lease(&mut self) -> Outcome {
         let sent = self.last_sent_ms_ago();
-        ended(self.store(|| self.settler.keys().end_lease(&self.lease, sent)).await, Outcome::Pending)
+        ended(
+            self.store(|| self.settler.keys().end_lease(&self.lease, sent)).await,
+            Outcome::Pending,
+        )
     }
 
     fn last_sent_ms_ago(&self) -> Option<i64> {
         self.last_sent.map(BootInstant::elapsed_ms)
     }
 
-    /// `None` if the database does not answer before the lease is over. Then the lease lapses, and another worker takes over.
+    /// `None` if the database does not answer before the lease is over. Then the lease lapses, and
+    /// another worker takes over.
     async fn store<F>(&self, statement: impl FnMut() -> F) -> Option<Transition>
     where
         F: Future<Output = Result<Transition, StoreError>>,
@@ -91,7 +126,8 @@ impl Attempt<'_> {
         let answer = statement
             .retry(backoff)
             .when(|error| matches!(error, StoreError::Unavailable(_)))
-            // The lease also runs while a statement is under way. A statement that has begun is never cut short.
+            // The lease also runs while a statement is under way. A statement that has begun is
+            // never cut short.
             .adjust(|_, pause| pause.filter(|pause| *pause < self.live_lease.left()))
             .notify(|error, _| {
                 self.settler.health().outcome_not_stored();
@@ -100,7 +136,9 @@ impl Attempt<'_> {
                 }
             })
             .await;
-        answer.inspect_err(|error| tracing::error!(%error, "giving up on a database statement")).ok()
+        answer
+            .inspect_err(|error| tracing::error!(%error, "giving up on a database statement"))
+            .ok()
     }
 }
 

@@ -4,20 +4,46 @@ use super::cells::{begins_a_reference, is_real_id, is_rounded, plain, unquoted};
 use super::{Export, ExportError, ExportFormat, Flaw, Forms, Table};
 use crate::operator::bookings::{Listed, Standing};
 
-// All names and words are in `plain` letters. Of several names, the best comes first. OCTO has `resellerReference` and `id`.
+// All names and words are in `plain` letters. Of several names, the best comes first. OCTO has
+// `resellerReference` and `id`.
 const REFERENCE: [&str; 3] = ["resellerreference", "reference", "参照番号"];
-const BOOKING_ID: [&str; 6] = ["bookingid", "bookingno", "bookingnumber", "予約番号", "予約id", "id"];
+const BOOKING_ID: [&str; 6] =
+    ["bookingid", "bookingno", "bookingnumber", "予約番号", "予約id", "id"];
 const QUANTITY: [&str; 3] = ["quantity", "qty", "数量"];
 
 const STATUS: [&str; 4] = ["status", "bookingstatus", "reservationstatus", "state"];
-const CANCELLED: [&str; 6] = ["cancelled", "canceled", "iscancelled", "iscanceled", "cancelledat", "canceledat"];
-const AFFIRMED: [&str; 8] = ["confirmed", "isconfirmed", "booked", "isbooked", "active", "isactive", "success", "valid"];
+const CANCELLED: [&str; 6] =
+    ["cancelled", "canceled", "iscancelled", "iscanceled", "cancelledat", "canceledat"];
+const AFFIRMED: [&str; 8] =
+    ["confirmed", "isconfirmed", "booked", "isbooked", "active", "isactive", "success", "valid"];
 /// Parts of the name of a column that may be a status.
-const LIKE_STATUS: [&str; 12] =
-    ["status", "state", "result", "outcome", "zustand", "statut", "estado", "stato", "ステータス", "状態", "状況", "結果"];
+const LIKE_STATUS: [&str; 12] = [
+    "status",
+    "state",
+    "result",
+    "outcome",
+    "zustand",
+    "statut",
+    "estado",
+    "stato",
+    "ステータス",
+    "状態",
+    "状況",
+    "結果",
+];
 /// Parts of the name of a column that may speak against a booking.
-const LIKE_CANCELLED: [&str; 10] =
-    ["cancel", "deleted", "refunded", "voided", "rejected", "failed", "storn", "annul", "キャンセル", "取消"];
+const LIKE_CANCELLED: [&str; 10] = [
+    "cancel",
+    "deleted",
+    "refunded",
+    "voided",
+    "rejected",
+    "failed",
+    "storn",
+    "annul",
+    "キャンセル",
+    "取消",
+];
 /// A column with one of these words may be a status, whatever its name.
 const STATUS_WORDS: [&str; 17] = [
     "confirmed",
@@ -40,12 +66,24 @@ const STATUS_WORDS: [&str; 17] = [
 ];
 
 /// The status of a booking that stands. Any other may mean, in any language, that it does not.
-const CONFIRMED: [&str; 10] = ["confirmed", "booked", "active", "ok", "paid", "completed", "redeemed", "noshow", "upgraded", "rebooked"];
+const CONFIRMED: [&str; 10] = [
+    "confirmed",
+    "booked",
+    "active",
+    "ok",
+    "paid",
+    "completed",
+    "redeemed",
+    "noshow",
+    "upgraded",
+    "rebooked",
+];
 /// How databases and spreadsheets write "no" and "yes".
 const NO: [&str; 6] = ["false", "f", "no", "n", "0", "null"];
 const YES: [&str; 5] = ["true", "t", "yes", "y", "1"];
 
-/// How a column speaks about a booking. A column that only may be a status never shows a cancellation: it may be about the payment.
+/// How a column speaks about a booking. A column that only may be a status never shows a
+/// cancellation: it may be about the payment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
     Status,
@@ -83,16 +121,29 @@ pub(super) struct Columns {
 }
 
 /// The places of the columns that have the `given` name, or else the best of the `usual` ones.
-fn places<'a>(names: impl IntoIterator<Item = &'a String>, given: Option<&str>, usual: &[&str]) -> Vec<usize> {
+fn places<'a>(
+    names: impl IntoIterator<Item = &'a String>,
+    given: Option<&str>,
+    usual: &[&str],
+) -> Vec<usize> {
     let names: Vec<_> = names.into_iter().map(|name| plain(name)).collect();
-    let called = |wanted: &str| (0..names.len()).filter(|at| !wanted.is_empty() && names[*at] == wanted).collect::<Vec<_>>();
+    let called = |wanted: &str| {
+        (0..names.len()).filter(|at| !wanted.is_empty() && names[*at] == wanted).collect::<Vec<_>>()
+    };
     match given {
         Some(name) => called(&plain(name)),
-        None => usual.iter().map(|name| called(name)).find(|places| !places.is_empty()).unwrap_or_default(),
+        None => usual
+            .iter()
+            .map(|name| called(name))
+            .find(|places| !places.is_empty())
+            .unwrap_or_default(),
     }
 }
 
-pub(super) fn names_a_reference<'a>(names: impl IntoIterator<Item = &'a String>, format: &ExportFormat) -> bool {
+pub(super) fn names_a_reference<'a>(
+    names: impl IntoIterator<Item = &'a String>,
+    format: &ExportFormat,
+) -> bool {
     !places(names, format.list.reference_column.as_deref(), &REFERENCE).is_empty()
 }
 
@@ -114,19 +165,42 @@ impl Columns {
     pub(super) fn find(table: &Table, format: &ExportFormat) -> Result<Self, ExportError> {
         let header = table.names.as_deref().unwrap_or_default();
         // Without a header, the reference comes first and the booking id second.
-        let required = |given: Option<&str>, usual: &[&str], (unnamed, wanted): (usize, &str), option| match places(header, given, usual) {
+        let required = |given: Option<&str>,
+                        usual: &[&str],
+                        (unnamed, wanted): (usize, &str),
+                        option| match places(header, given, usual) {
             _ if table.names.is_none() && given.is_none() => Ok(vec![unnamed]),
             places if places.is_empty() => {
-                let found = table.names.as_ref().map_or_else(|| "no header".into(), |names| names.join(", ").chars().take(300).collect());
+                let found = table.names.as_ref().map_or_else(
+                    || "no header".into(),
+                    |names| names.join(", ").chars().take(300).collect(),
+                );
                 Err(ExportError::NoColumn { wanted: given.unwrap_or(wanted).into(), option, found })
             }
             places => Ok(places),
         };
-        let reference = required(format.list.reference_column.as_deref(), &REFERENCE, (0, "reference"), "--reference-column")?[0];
-        let booking_id = required(format.list.booking_id_column.as_deref(), &BOOKING_ID, (1, "booking_id"), "--booking-id-column")?;
+        let reference = required(
+            format.list.reference_column.as_deref(),
+            &REFERENCE,
+            (0, "reference"),
+            "--reference-column",
+        )?[0];
+        let booking_id = required(
+            format.list.booking_id_column.as_deref(),
+            &BOOKING_ID,
+            (1, "booking_id"),
+            "--booking-id-column",
+        )?;
         let width = table.rows.first().map_or(0, |(_, cells)| cells.len());
-        let names = table.names.clone().unwrap_or_else(|| (1..=width).map(|number| number.to_string()).collect());
-        let named = match format.status_column.as_deref().map(|name| (name, places(&names, Some(name), &[]))) {
+        let names = table
+            .names
+            .clone()
+            .unwrap_or_else(|| (1..=width).map(|number| number.to_string()).collect());
+        let named = match format
+            .status_column
+            .as_deref()
+            .map(|name| (name, places(&names, Some(name), &[])))
+        {
             None => None,
             Some((name, places)) if name == "none" || !places.is_empty() => Some(places),
             Some((name, _)) => Some(required(Some(name), &[], (0, ""), "--status-column")?),
@@ -140,14 +214,26 @@ impl Columns {
             name if STATUS.contains(&name) => Some(Kind::Status),
             name if AFFIRMED.contains(&name) => Some(Kind::Affirmed),
             "cancellable" | "cancelable" | "iscancellable" | "cancancel" => None,
-            name if LIKE_CANCELLED.iter().any(|part| name.contains(part)) => Some(Kind::MaybeCancelled),
+            name if LIKE_CANCELLED.iter().any(|part| name.contains(part)) => {
+                Some(Kind::MaybeCancelled)
+            }
             name if LIKE_STATUS.iter().any(|part| name.contains(part)) => Some(Kind::MaybeStatus),
             _ => (table.names.is_none() || has_status_word(at)).then_some(Kind::MaybeStatus),
         };
         let statuses: Vec<_> = (0..names.len()).filter_map(|at| Some((at, kind(at)?))).collect();
-        let is_filled = statuses.iter().any(|(at, kind)| *kind == Kind::Status && column(*at).any(|cell| !unquoted(cell).is_empty()));
+        let is_filled = statuses.iter().any(|(at, kind)| {
+            *kind == Kind::Status && column(*at).any(|cell| !unquoted(cell).is_empty())
+        });
         let quantity = places(header, None, &QUANTITY).first().copied();
-        Ok(Self { names, reference, booking_id, quantity, statuses, is_filled, confirmed: format.list.confirmed_status.clone() })
+        Ok(Self {
+            names,
+            reference,
+            booking_id,
+            quantity,
+            statuses,
+            is_filled,
+            confirmed: format.list.confirmed_status.clone(),
+        })
     }
 
     /// An export without rows, which names the columns.
@@ -173,13 +259,27 @@ impl Columns {
             None => Ok(Row::Other { reference: named.into(), booking_id }),
             Some(_) if !references.is_empty() => Err(Flaw::SeveralReferences),
             Some(_) if is_rounded(&booking_id) => Err(Flaw::Rounded(booking_id)),
-            Some(_) if !is_real_id(&booking_id) || self.booking_id.iter().any(|at| cell(*at) != booking_id) => Err(Flaw::NoBookingId),
+            Some(_)
+                if !is_real_id(&booking_id)
+                    || self.booking_id.iter().any(|at| cell(*at) != booking_id) =>
+            {
+                Err(Flaw::NoBookingId)
+            }
             Some(reference) => {
-                let said: Vec<_> = self.statuses.iter().map(|(at, kind)| self.standing(*kind, cell(*at))).collect();
+                let said: Vec<_> = self
+                    .statuses
+                    .iter()
+                    .map(|(at, kind)| self.standing(*kind, cell(*at)))
+                    .collect();
                 let cancelled = said.iter().find(|said| **said == Standing::Cancelled);
-                let standing = cancelled.or_else(|| said.iter().find(|said| **said != Standing::Confirmed));
+                let standing =
+                    cancelled.or_else(|| said.iter().find(|said| **said != Standing::Confirmed));
                 let quantity = self.quantity.and_then(|at| cell(at).parse().ok());
-                Ok(Row::Ours { booking: Listed { reference, booking_id }, standing: *standing.unwrap_or(&Standing::Confirmed), quantity })
+                Ok(Row::Ours {
+                    booking: Listed { reference, booking_id },
+                    standing: *standing.unwrap_or(&Standing::Confirmed),
+                    quantity,
+                })
             }
         }
     }
@@ -187,13 +287,22 @@ impl Columns {
     fn standing<'a>(&self, kind: Kind, cell: &'a str) -> Standing<'a> {
         let word = &*plain(cell);
         // A mark such as ✓ has no letters, so it is compared as it is.
-        let is_named = self.confirmed.as_deref().is_some_and(|named| named == cell || (!word.is_empty() && plain(named) == word));
+        let is_named = self
+            .confirmed
+            .as_deref()
+            .is_some_and(|named| named == cell || (!word.is_empty() && plain(named) == word));
         match kind {
             Kind::Status if matches!(word, "cancelled" | "canceled") => Standing::Cancelled,
             Kind::Status if cell.is_empty() && self.is_filled => Standing::Unclear("(empty)"),
             Kind::Cancelled if YES.contains(&word) => Standing::Cancelled,
-            Kind::Status | Kind::MaybeStatus if cell.is_empty() || CONFIRMED.contains(&word) || is_named => Standing::Confirmed,
-            Kind::Cancelled | Kind::MaybeCancelled if cell.is_empty() || NO.contains(&word) => Standing::Confirmed,
+            Kind::Status | Kind::MaybeStatus
+                if cell.is_empty() || CONFIRMED.contains(&word) || is_named =>
+            {
+                Standing::Confirmed
+            }
+            Kind::Cancelled | Kind::MaybeCancelled if cell.is_empty() || NO.contains(&word) => {
+                Standing::Confirmed
+            }
             Kind::Affirmed if YES.contains(&word) || is_named => Standing::Confirmed,
             _ => Standing::Unclear(cell),
         }

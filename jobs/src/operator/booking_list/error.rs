@@ -13,11 +13,17 @@ pub enum ListError {
     NoText(&'static str),
     #[error("{0}; say with --encoding what the list is, such as windows-1252 or shift_jis")]
     Encoding(#[from] Undecodable),
-    #[error("the list contains NUL characters; if it is UTF-16 without a byte order mark, add --encoding utf-16le")]
+    #[error(
+        "the list contains NUL characters; if it is UTF-16 without a byte order mark, add \
+         --encoding utf-16le"
+    )]
     Nul,
     #[error("the list begins like JSON, but is not: {0}")]
     Json(String),
-    #[error("no line names the columns `reference` and `booking_id`, and none begins with a reference; see --reference-column")]
+    #[error(
+        "no line names the columns `reference` and `booking_id`, and none begins with a reference; \
+         see --reference-column"
+    )]
     Columns,
     #[error("{row}: this reference has no readable booking id")]
     BookingId { row: String },
@@ -27,7 +33,10 @@ pub enum ListError {
     References { row: String },
     #[error("a quotation mark after line {line} is never closed")]
     Quote { line: u64 },
-    #[error("none of the {0} bookings in the list has a reference of this service (a UUID of version 7); see --reference-column")]
+    #[error(
+        "none of the {0} bookings in the list has a reference of this service (a UUID of version \
+         7); see --reference-column"
+    )]
     NothingOfOurs(usize),
 }
 
@@ -37,9 +46,13 @@ pub enum ListError {
 pub enum ExportError {
     #[error(transparent)]
     List(#[from] ListError),
-    #[error("no column is called `{wanted}`; the list has {found}; name the right one with {option}")]
+    #[error(
+        "no column is called `{wanted}`; the list has {found}; name the right one with {option}"
+    )]
     NoColumn { wanted: String, option: &'static str, found: String },
-    #[error("the list is not complete: it is one page of several ({0}); export all pages as one list")]
+    #[error(
+        "the list is not complete: it is one page of several ({0}); export all pages as one list"
+    )]
     Page(String),
 }
 
@@ -47,21 +60,29 @@ impl From<&ExportError> for Cause {
     fn from(error: &ExportError) -> Self {
         let text = error.to_string();
         match error {
-            ExportError::NoColumn { option: "--reference-column", found, .. } => Self::about("no_reference_column", found, text),
-            ExportError::NoColumn { option: "--booking-id-column", found, .. } => Self::about("no_booking_id_column", found, text),
+            ExportError::NoColumn { option: "--reference-column", found, .. } => {
+                Self::about("no_reference_column", found, text)
+            }
+            ExportError::NoColumn { option: "--booking-id-column", found, .. } => {
+                Self::about("no_booking_id_column", found, text)
+            }
             ExportError::NoColumn { found, .. } => Self::about("no_status_column", found, text),
             ExportError::Page(sign) => Self::about("list_is_a_page", sign, text),
             ExportError::List(error) => match error {
                 ListError::Empty => Self::new("list_empty", text),
                 ListError::NoText(_) => Self::new("list_not_text", text),
-                ListError::Encoding(Undecodable { line, .. }) => Self::about("list_encoding", line, text),
+                ListError::Encoding(Undecodable { line, .. }) => {
+                    Self::about("list_encoding", line, text)
+                }
                 ListError::Nul => Self::new("list_has_nul", text),
                 ListError::Json(why) => Self::about("list_not_json", why, text),
                 ListError::Quote { line } => Self::about("quote_not_closed", line, text),
                 ListError::NothingOfOurs(_) => Self::new("nothing_of_ours", text),
                 ListError::Columns => Self::new("no_columns", text),
                 // Only `read` fails for a single row.
-                ListError::BookingId { .. } | ListError::Rounded { .. } | ListError::References { .. } => Self::new("other", text),
+                ListError::BookingId { .. }
+                | ListError::Rounded { .. }
+                | ListError::References { .. } => Self::new("other", text),
             },
         }
     }

@@ -1,4 +1,5 @@
-//! Our references as a booking system shows them that accepts no UUID. Such a form is a hash, so only the database can say whose it is.
+//! Our references as a booking system shows them that accepts no UUID. Such a form is a hash, so
+//! only the database can say whose it is.
 
 use std::collections::HashMap;
 
@@ -11,7 +12,8 @@ use crate::operator::{Operator, OperatorError};
 /// Reservations that are read at once.
 const PAGE: u64 = 1000;
 
-/// The forms of all references that we know. The default is for a system that shows them as they are.
+/// The forms of all references that we know. The default is for a system that shows them as they
+/// are.
 #[derive(Debug, Default)]
 pub struct Forms {
     /// `None`: there are no forms.
@@ -32,7 +34,8 @@ impl Forms {
         let Some(length) = self.length else { return found };
         let field = field.nfkc().collect::<String>().to_ascii_uppercase();
         for word in field.split(|c: char| !c.is_ascii_alphanumeric()) {
-            for id in (length..=word.len()).filter_map(|end| self.ids.get(&word[end - length..end])) {
+            for id in (length..=word.len()).filter_map(|end| self.ids.get(&word[end - length..end]))
+            {
                 if !found.contains(id) {
                     found.push(id.clone());
                 }
@@ -49,17 +52,31 @@ impl Operator {
     /// The database cannot be read.
     pub async fn forms(&self) -> Result<Forms, OperatorError> {
         let any = uuid::Uuid::nil().to_string();
-        let Some(booking) = self.booking.as_ref().filter(|booking| booking.form_of(&any) != any) else { return Ok(Forms::default()) };
+        let Some(booking) = self.booking.as_ref().filter(|booking| booking.form_of(&any) != any)
+        else {
+            return Ok(Forms::default());
+        };
         let mut ids = HashMap::new();
         // Keys come first: one that is settled meanwhile has its reservation by then.
-        self.each_open_key(|key| _ = ids.insert(booking.form_of(&key.reservation_id).to_ascii_uppercase(), key.reservation_id)).await?;
+        self.each_open_key(|key| {
+            _ = ids.insert(
+                booking.form_of(&key.reservation_id).to_ascii_uppercase(),
+                key.reservation_id,
+            )
+        })
+        .await?;
         let mut after = String::new();
         loop {
             let page = reservation::page(self.keys.db(), &after, PAGE).await?;
-            let Some(last) = page.last() else { return Ok(Forms { length: Some(booking.form_of(&any).len()), ids }) };
+            let Some(last) = page.last() else {
+                return Ok(Forms { length: Some(booking.form_of(&any).len()), ids });
+            };
             after.clone_from(&last.id);
             for one in page {
-                ids.insert(booking.form_of(one.booked_as.as_ref().unwrap_or(&one.id)).to_ascii_uppercase(), one.id);
+                ids.insert(
+                    booking.form_of(one.booked_as.as_ref().unwrap_or(&one.id)).to_ascii_uppercase(),
+                    one.id,
+                );
             }
         }
     }

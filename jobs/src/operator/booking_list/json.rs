@@ -1,4 +1,5 @@
-//! Finds the bookings in JSON, however they are wrapped, and notices a list that is only one page of several.
+//! Finds the bookings in JSON, however they are wrapped, and notices a list that is only one page
+//! of several.
 
 use std::collections::BTreeSet;
 
@@ -10,9 +11,14 @@ use super::{ExportError, ExportFormat, ListError, Place, Table};
 
 type Object = Map<String, Value>;
 
-pub(super) fn read(text: &str, format: &ExportFormat, complete: bool) -> Result<Table, ExportError> {
+pub(super) fn read(
+    text: &str,
+    format: &ExportFormat,
+    complete: bool,
+) -> Result<Table, ExportError> {
     // Some systems write one object per line.
-    let values = serde_json::Deserializer::from_str(text).into_iter().collect::<Result<Vec<Value>, _>>();
+    let values =
+        serde_json::Deserializer::from_str(text).into_iter().collect::<Result<Vec<Value>, _>>();
     let mut values = values.map_err(|error| ListError::Json(error.to_string()))?;
     let whole = if values.len() == 1 { values.remove(0) } else { Value::Array(values) };
     let mut walk = Walk { format, bookings: Vec::new(), beside: Vec::new() };
@@ -20,20 +26,26 @@ pub(super) fn read(text: &str, format: &ExportFormat, complete: bool) -> Result<
         walk.visit(&whole, None);
     } else {
         // The error will show its names.
-        let unnamed = || if references(text).is_empty() { ListError::Empty } else { ListError::Columns };
+        let unnamed =
+            || if references(text).is_empty() { ListError::Empty } else { ListError::Columns };
         walk.bookings.push(first_element(&whole).ok_or_else(unnamed)?.clone());
     }
     let Walk { bookings, beside, .. } = walk;
-    if complete && let Some(sign) = beside.into_iter().find_map(|(name, value)| sign_of_a_page(name, value, bookings.len())) {
+    if complete
+        && let Some(sign) =
+            beside.into_iter().find_map(|(name, value)| sign_of_a_page(name, value, bookings.len()))
+    {
         return Err(ExportError::Page(sign));
     }
-    let names: Vec<String> = bookings.iter().flat_map(Map::keys).collect::<BTreeSet<_>>().into_iter().cloned().collect();
+    let names: Vec<String> =
+        bookings.iter().flat_map(Map::keys).collect::<BTreeSet<_>>().into_iter().cloned().collect();
     let cell = |value: Option<&Value>| match value {
         Some(Value::String(text)) => text.clone(),
         Some(Value::Null) | None => String::new(),
         Some(other) => other.to_string(),
     };
-    let rows = bookings.iter().map(|booking| names.iter().map(|name| cell(booking.get(name))).collect());
+    let rows =
+        bookings.iter().map(|booking| names.iter().map(|name| cell(booking.get(name))).collect());
     Ok(Table { rows: (1..).map(Place::Object).zip(rows).collect(), names: Some(names) })
 }
 
@@ -49,28 +61,47 @@ impl<'a> Walk<'a> {
         match value {
             Value::Array(values) => values.iter().any(|value| self.holds_bookings(value)),
             Value::Object(object) => {
-                names_a_reference(object.keys(), self.format) || object.values().any(|value| self.holds_bookings(value))
+                names_a_reference(object.keys(), self.format)
+                    || object.values().any(|value| self.holds_bookings(value))
             }
             _ => false,
         }
     }
 
-    /// `around` has the members of the array's element that the value is part of. An order's status counts for the booking in it.
+    /// `around` has the members of the array's element that the value is part of. An order's status
+    /// counts for the booking in it.
     fn visit(&mut self, value: &'a Value, around: Option<&Object>) {
         match value {
-            Value::Array(values) => values.iter().for_each(|value| self.visit(value, Some(around.unwrap_or(&Object::new())))),
+            Value::Array(values) => values
+                .iter()
+                .for_each(|value| self.visit(value, Some(around.unwrap_or(&Object::new())))),
             // A booking may lack the reference, because it came through another sales channel.
-            Value::Object(object) if names_a_reference(object.keys(), self.format) || !self.holds_bookings(value) => {
-                let members = around.into_iter().flatten().chain(object).map(|(name, value)| (name.clone(), value.clone()));
+            Value::Object(object)
+                if names_a_reference(object.keys(), self.format) || !self.holds_bookings(value) =>
+            {
+                let members = around
+                    .into_iter()
+                    .flatten()
+                    .chain(object)
+                    .map(|(name, value)| (name.clone(), value.clone()));
                 self.bookings.push(members.chain(inner_statuses(object)).collect());
             }
             Value::Object(object) => {
-                let (inner, beside): (Vec<_>, Vec<_>) = object.iter().partition(|(_, value)| self.holds_bookings(value));
+                let (inner, beside): (Vec<_>, Vec<_>) =
+                    object.iter().partition(|(_, value)| self.holds_bookings(value));
                 for (key, value) in &inner {
                     let mut outer = around.cloned().unwrap_or_default();
                     // The status of the envelope of a whole list is that of the request.
-                    if around.is_some() || value.as_object().is_some_and(|one| names_a_reference(one.keys(), self.format)) {
-                        outer.extend(beside.iter().map(|(name, value)| (format!("outer {name}"), (*value).clone())));
+                    if around.is_some()
+                        || value
+                            .as_object()
+                            .is_some_and(|one| names_a_reference(one.keys(), self.format))
+                    {
+                        outer.extend(
+                            beside
+                                .iter()
+                                .map(|(name, value)| (format!("outer {name}"), (*value).clone())),
+                        );
                     }
                     // Bookings may be grouped by their status.
                     if inner.len() > 1 || speaks_against(key) {
@@ -88,7 +119,9 @@ impl<'a> Walk<'a> {
 /// Members of the objects in a booking that say it may not stand, such as the status of its order.
 fn inner_statuses(booking: &Object) -> impl Iterator<Item = (String, Value)> {
     let members = booking.values().filter_map(Value::as_object).flatten();
-    members.filter(|(_, value)| value.as_str().is_some_and(speaks_against)).map(|(name, value)| (format!("inner {name}"), value.clone()))
+    members
+        .filter(|(_, value)| value.as_str().is_some_and(speaks_against))
+        .map(|(name, value)| (format!("inner {name}"), value.clone()))
 }
 
 /// The first object that stands in an array.
@@ -103,20 +136,40 @@ fn first_element(value: &Value) -> Option<&Object> {
 /// The member, if it says that there are more bookings than these `rows`.
 fn sign_of_a_page(name: &str, value: &Value, rows: usize) -> Option<String> {
     let number = value.as_u64().or_else(|| value.as_str()?.parse().ok());
-    let is_set = !matches!(value, Value::Null | Value::Bool(false)) && value != "" && value != "false" && number != Some(0);
+    let is_set = !matches!(value, Value::Null | Value::Bool(false))
+        && value != ""
+        && value != "false"
+        && number != Some(0);
     let is_sign = match &*plain(name) {
-        "page" | "currentpage" | "pages" | "totalpages" | "pagecount" | "lastpage" if number.is_some() => number > Some(1),
+        "page" | "currentpage" | "pages" | "totalpages" | "pagecount" | "lastpage"
+            if number.is_some() =>
+        {
+            number > Some(1)
+        }
         "last" | "islast" | "lastpage" | "islastpage" | "done" | "complete" => value == false,
         "rel" => value == "next" || value == "prev",
-        "truncated" | "istruncated" | "offset" | "cursor" | "continuationtoken" | "odatanextlink" => is_set,
+        "truncated" | "istruncated" | "offset" | "cursor" | "continuationtoken"
+        | "odatanextlink" => is_set,
         name if name.contains("more") => is_set,
         name if ["amount", "price", "revenue"].iter().any(|money| name.contains(money)) => false,
-        name if name.contains("total") || matches!(name, "count" | "odatacount") => number > Some(rows as u64),
-        name => is_set && ["next", "hasnext", "prev", "hasprev"].iter().any(|begin| name.starts_with(begin)),
+        name if name.contains("total") || matches!(name, "count" | "odatacount") => {
+            number > Some(rows as u64)
+        }
+        name => {
+            is_set
+                && ["next", "hasnext", "prev", "hasprev"]
+                    .iter()
+                    .any(|begin| name.starts_with(begin))
+        }
     };
     match value {
-        _ if is_sign => Some(format!("{name}: {}", if value.is_boolean() || number.is_some() { value.to_string() } else { "...".into() })),
-        Value::Object(object) => object.iter().find_map(|(name, value)| sign_of_a_page(name, value, rows)),
+        _ if is_sign => Some(format!(
+            "{name}: {}",
+            if value.is_boolean() || number.is_some() { value.to_string() } else { "...".into() }
+        )),
+        Value::Object(object) => {
+            object.iter().find_map(|(name, value)| sign_of_a_page(name, value, rows))
+        }
         Value::Array(values) => values.iter().find_map(|value| sign_of_a_page("", value, rows)),
         _ => None,
     }

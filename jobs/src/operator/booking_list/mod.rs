@@ -1,6 +1,8 @@
-//! Reads the booking system's list of its bookings: an export as CSV, from a spreadsheet, or as JSON.
+//! Reads the booking system's list of its bookings: an export as CSV, from a spreadsheet, or as
+//! JSON.
 //!
-//! A wrong "not booked" books twice, and a wrong "booked" sends a guest to a closed door. So the reader follows rules and does not guess:
+//! A wrong "not booked" books twice, and a wrong "booked" sends a guest to a closed door. So the
+//! reader follows rules and does not guess:
 //!
 //! - A reference that stands anywhere in the file is never "not booked".
 //! - A list with a row that cannot be read is not complete.
@@ -33,7 +35,8 @@ const NO_TEXT: [&[u8]; 3] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0", b"\x1f\x8b"];
 /// How to read a list.
 #[derive(Debug, Clone, Default, clap::Args)]
 pub struct ListFormat {
-    /// Encoding of the list, if it is neither UTF-8 nor has a byte order mark: windows-1252, shift_jis, ...
+    /// Encoding of the list, if it is neither UTF-8 nor has a byte order mark: windows-1252,
+    /// shift_jis, ...
     #[arg(long, value_parser = encoding)]
     pub encoding: Option<&'static Encoding>,
     /// Name of the column with our references, if it is not `reference`
@@ -52,7 +55,8 @@ pub struct ListFormat {
 pub struct ExportFormat {
     #[command(flatten)]
     pub list: ListFormat,
-    /// Name or number of the column with the status, or none; others that only look like one are then ignored
+    /// Name or number of the column with the status, or none; others that only look like one are
+    /// then ignored
     #[arg(long, value_name = "NAME")]
     pub status_column: Option<String>,
 }
@@ -62,7 +66,9 @@ pub struct ExportFormat {
 /// # Errors
 /// The end of a sentence about the name.
 pub fn encoding(name: &str) -> Result<&'static Encoding, String> {
-    Encoding::for_label(name.as_bytes()).ok_or_else(|| "not an encoding of the WHATWG standard, such as windows-1252 or shift_jis".into())
+    Encoding::for_label(name.as_bytes()).ok_or_else(|| {
+        "not an encoding of the WHATWG standard, such as windows-1252 or shift_jis".into()
+    })
 }
 
 /// The rows of a list.
@@ -72,7 +78,8 @@ pub struct BookingList {
     pub ours: Vec<Listed>,
     /// References of bookings that the list calls cancelled. They are in `ours`, too.
     pub cancelled: BTreeSet<String>,
-    /// The status of bookings that may not stand, such as an expired hold, by their references. They are in `ours`, too.
+    /// The status of bookings that may not stand, such as an expired hold, by their references.
+    /// They are in `ours`, too.
     pub unconfirmed: BTreeMap<String, String>,
     /// Reference and booking id of bookings that came through other sales channels.
     pub others: Vec<(String, String)>,
@@ -94,7 +101,8 @@ impl BookingList {
 #[non_exhaustive]
 pub struct Export {
     pub list: BookingList,
-    /// The name of the column, as the list spells it. Without a header it is the number of the column.
+    /// The name of the column, as the list spells it. Without a header it is the number of the
+    /// column.
     pub reference_column: String,
     pub booking_id_column: String,
     /// The columns that say, or may say, whether a booking stands.
@@ -103,14 +111,16 @@ pub struct Export {
     pub skipped: Vec<(Place, Flaw)>,
     /// References that stand in a skipped row, or only outside the column of references.
     pub unread: BTreeSet<String>,
-    /// Bookings that are not cancelled, and whose reference has the look of a [form](Forms) that we do not know, as after a restore.
+    /// Bookings that are not cancelled, and whose reference has the look of a [form](Forms) that we
+    /// do not know, as after a restore.
     pub forgotten: Vec<Listed>,
     /// The quantities, by reference. A booking with several rows has none.
     pub quantities: BTreeMap<String, i32>,
 }
 
 impl Export {
-    /// When the oldest and the newest of our references were made. A person sees by it whether this is the export of the right day.
+    /// When the oldest and the newest of our references were made. A person sees by it whether this
+    /// is the export of the right day.
     #[must_use]
     pub fn period(&self) -> Option<(Timestamp, Timestamp)> {
         let times = || self.list.ours.iter().filter_map(|listed| created_at_ms(&listed.reference));
@@ -128,7 +138,8 @@ struct Table {
 /// Reads a list. `complete`: the operator says that it has every booking.
 ///
 /// # Errors
-/// The list shows nothing about any key. A single row that cannot be read is no error: see [`Export::skipped`].
+/// The list shows nothing about any key. A single row that cannot be read is no error: see
+/// [`Export::skipped`].
 pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Export, ExportError> {
     examine_with(bytes, format, complete, &Forms::default())
 }
@@ -137,10 +148,20 @@ pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Ex
 ///
 /// # Errors
 /// As [`examine`].
-pub fn examine_with(bytes: &[u8], format: &ExportFormat, complete: bool, forms: &Forms) -> Result<Export, ExportError> {
+pub fn examine_with(
+    bytes: &[u8],
+    format: &ExportFormat,
+    complete: bool,
+    forms: &Forms,
+) -> Result<Export, ExportError> {
     let text = decode(bytes, format.list.encoding.unwrap_or(UTF_8))?;
-    let mut anywhere: BTreeSet<String> = text.lines().flat_map(|line| forms.references(line)).collect();
-    let table = if text.trim_start().starts_with(['[', '{']) { json::read(&text, format, complete)? } else { rows::read(&text, format)? };
+    let mut anywhere: BTreeSet<String> =
+        text.lines().flat_map(|line| forms.references(line)).collect();
+    let table = if text.trim_start().starts_with(['[', '{']) {
+        json::read(&text, format, complete)?
+    } else {
+        rows::read(&text, format)?
+    };
     let columns = Columns::find(&table, format)?;
     let mut export = columns.describe();
     let (mut not_cancelled, mut listed) = (BTreeSet::new(), BTreeSet::new());
@@ -153,8 +174,11 @@ pub fn examine_with(bytes: &[u8], format: &ExportFormat, complete: bool, forms: 
                 export.unread.extend(in_row);
                 continue;
             }
-            Ok(Row::Other { reference, booking_id }) if reference.is_empty() && booking_id.is_empty() => {}
-            Ok(Row::Other { reference, booking_id }) => export.list.others.push((reference, booking_id)),
+            Ok(Row::Other { reference, booking_id })
+                if reference.is_empty() && booking_id.is_empty() => {}
+            Ok(Row::Other { reference, booking_id }) => {
+                export.list.others.push((reference, booking_id))
+            }
             Ok(Row::Ours { booking, standing, .. }) if forms.fits(&booking.reference) => {
                 export.forgotten.extend((standing != Standing::Cancelled).then_some(booking));
             }
@@ -162,7 +186,9 @@ pub fn examine_with(bytes: &[u8], format: &ExportFormat, complete: bool, forms: 
                 let reference = &booking.reference;
                 match standing {
                     Standing::Cancelled => _ = export.list.cancelled.insert(reference.clone()),
-                    Standing::Unclear(status) => _ = export.list.unconfirmed.insert(reference.clone(), status.to_owned()),
+                    Standing::Unclear(status) => {
+                        _ = export.list.unconfirmed.insert(reference.clone(), status.to_owned())
+                    }
                     Standing::Confirmed => {}
                 }
                 if standing != Standing::Cancelled {
@@ -180,10 +206,14 @@ pub fn examine_with(bytes: &[u8], format: &ExportFormat, complete: bool, forms: 
     export.unread.extend(anywhere.difference(&listed).cloned());
     let list = &mut export.list;
     // The list may have a row for each guest, and only some of them have cancelled.
-    for reference in not_cancelled.into_iter().filter(|reference| list.cancelled.remove(reference)) {
+    for reference in not_cancelled.into_iter().filter(|reference| list.cancelled.remove(reference))
+    {
         list.unconfirmed.entry(reference).or_insert_with(|| PARTLY_CANCELLED.into());
     }
-    match (list.ours.is_empty() && export.skipped.is_empty() && export.forgotten.is_empty(), list.others.len()) {
+    match (
+        list.ours.is_empty() && export.skipped.is_empty() && export.forgotten.is_empty(),
+        list.others.len(),
+    ) {
         (true, 0) => Err(ListError::Empty.into()),
         (true, others) => Err(ListError::NothingOfOurs(others).into()),
         (false, _) => Ok(export),
@@ -193,22 +223,30 @@ pub fn examine_with(bytes: &[u8], format: &ExportFormat, complete: bool, forms: 
 /// The status of a booking that has cancelled rows and others.
 pub(super) const PARTLY_CANCELLED: &str = "partly cancelled";
 
-/// As [`examine`], but only a whole list with readable rows will do. A reference outside its column counts as unconfirmed.
+/// As [`examine`], but only a whole list with readable rows will do. A reference outside its column
+/// counts as unconfirmed.
 ///
 /// # Errors
 /// The list shows nothing about any key.
 pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError> {
-    let export = examine(bytes, &ExportFormat { list: format.clone(), status_column: None }, true).map_err(|error| match error {
-        ExportError::List(error) => error,
-        ExportError::NoColumn { .. } => ListError::Columns,
-        ExportError::Page(sign) => ListError::Json(format!("it is one page of several ({sign})")),
-    })?;
+    let export = examine(bytes, &ExportFormat { list: format.clone(), status_column: None }, true)
+        .map_err(|error| match error {
+            ExportError::List(error) => error,
+            ExportError::NoColumn { .. } => ListError::Columns,
+            ExportError::Page(sign) => {
+                ListError::Json(format!("it is one page of several ({sign})"))
+            }
+        })?;
     let Export { mut list, skipped, unread, .. } = export;
     match skipped.into_iter().next().map(|(place, flaw)| (place.to_string(), flaw)) {
-        Some((row, Flaw::Rounded(booking_id))) => return Err(ListError::Rounded { row, booking_id }),
+        Some((row, Flaw::Rounded(booking_id))) => {
+            return Err(ListError::Rounded { row, booking_id });
+        }
         Some((row, Flaw::SeveralReferences)) => return Err(ListError::References { row }),
         Some((row, _)) => return Err(ListError::BookingId { row }),
-        None => list.unconfirmed.extend(unread.into_iter().map(|reference| (reference, "unread".into()))),
+        None => list
+            .unconfirmed
+            .extend(unread.into_iter().map(|reference| (reference, "unread".into()))),
     }
     Ok(list)
 }

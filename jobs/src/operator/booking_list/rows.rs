@@ -16,40 +16,59 @@ const TITLE_ROWS: usize = 20;
 type Line = (u64, Vec<String>);
 
 pub(super) fn read(text: &str, format: &ExportFormat) -> Result<Table, ListError> {
-    let (names, mut lines) =
-        with_header(text, format).or_else(|| without_header(text, format)).or_else(|| unknown_header(text)).ok_or(ListError::Columns)?;
+    let (names, mut lines) = with_header(text, format)
+        .or_else(|| without_header(text, format))
+        .or_else(|| unknown_header(text))
+        .ok_or(ListError::Columns)?;
     // A report repeats its header on each page.
     lines.retain(|(_, cells)| Some(cells) != names.as_ref());
     // An unclosed quotation mark hides the rows up to the next mark, or to the end.
     let hides_a_row = |(_, cells): &&Line| {
         let later_lines = cells.iter().flat_map(|cell| cell.split('\n').skip(1));
-        later_lines.filter(|line| line.contains([',', ';', '\t', '|'])).any(|line| !references(line).is_empty())
+        later_lines
+            .filter(|line| line.contains([',', ';', '\t', '|']))
+            .any(|line| !references(line).is_empty())
     };
     let is_odd = text.matches('"').count() % 2 == 1;
-    let last = || lines.last().filter(|(_, cells)| is_odd && cells.iter().any(|cell| cell.contains('\n')));
+    let last =
+        || lines.last().filter(|(_, cells)| is_odd && cells.iter().any(|cell| cell.contains('\n')));
     if let Some((line, _)) = lines.iter().find(hides_a_row).or_else(last) {
         return Err(ListError::Quote { line: *line });
     }
-    Ok(Table { names, rows: lines.into_iter().map(|(line, cells)| (Place::Line(line), cells)).collect() })
+    Ok(Table {
+        names,
+        rows: lines.into_iter().map(|(line, cells)| (Place::Line(line), cells)).collect(),
+    })
 }
 
 type Split = (Option<Vec<String>>, Vec<Line>);
 
 fn with_header(text: &str, format: &ExportFormat) -> Option<Split> {
     DELIMITERS.into_iter().find_map(|delimiter| {
-        let is_header = |(_, cells): &Line| names_a_reference(cells, format) && names_a_booking_id(cells, format);
+        let is_header = |(_, cells): &Line| {
+            names_a_reference(cells, format) && names_a_booking_id(cells, format)
+        };
         let (header, names) = split(text, delimiter).take(TITLE_ROWS).find(is_header)?;
-        Some((Some(names), split(text, delimiter).filter(|line| line.0 > header || has_reference(line)).collect()))
+        Some((
+            Some(names),
+            split(text, delimiter).filter(|line| line.0 > header || has_reference(line)).collect(),
+        ))
     })
 }
 
-/// Lines that begin with a reference. Those above the first one must be titles, or bookings of other sales channels, whose ids have digits.
+/// Lines that begin with a reference. Those above the first one must be titles, or bookings of
+/// other sales channels, whose ids have digits.
 fn without_header(text: &str, format: &ExportFormat) -> Option<Split> {
     DELIMITERS.into_iter().find_map(|delimiter| {
-        let lines: Vec<_> = split(text, delimiter).skip_while(|line| width(line) < 2 && !has_reference(line)).collect();
-        let first = lines.iter().position(|(_, cells)| cells.len() > 1 && reference(unquoted(&cells[0])).is_some())?;
+        let lines: Vec<_> = split(text, delimiter)
+            .skip_while(|line| width(line) < 2 && !has_reference(line))
+            .collect();
+        let first = lines
+            .iter()
+            .position(|(_, cells)| cells.len() > 1 && reference(unquoted(&cells[0])).is_some())?;
         let is_booking = |(_, cells): &Line| {
-            !names_a_reference(cells, format) && cells.get(1).is_some_and(|id| id.contains(|c: char| c.is_ascii_digit()))
+            !names_a_reference(cells, format)
+                && cells.get(1).is_some_and(|id| id.contains(|c: char| c.is_ascii_digit()))
         };
         lines[..first].iter().all(is_booking).then_some((None, lines))
     })
@@ -57,9 +76,11 @@ fn without_header(text: &str, format: &ExportFormat) -> Option<Split> {
 
 /// The widest line above the first reference, so that the error can show the names that there are.
 fn unknown_header(text: &str) -> Option<Split> {
-    let above = |delimiter| split(text, delimiter).take(TITLE_ROWS).take_while(|line| !has_reference(line));
+    let above =
+        |delimiter| split(text, delimiter).take(TITLE_ROWS).take_while(|line| !has_reference(line));
     let lines = DELIMITERS.into_iter().filter(|delimiter| *delimiter != b' ').flat_map(above);
-    let (_, names) = lines.filter(|line| width(line) > 1).min_by_key(|line| std::cmp::Reverse(width(line)))?;
+    let (_, names) =
+        lines.filter(|line| width(line) > 1).min_by_key(|line| std::cmp::Reverse(width(line)))?;
     Some((Some(names), Vec::new()))
 }
 
@@ -75,15 +96,28 @@ fn width((_, cells): &Line) -> usize {
 /// The lines that are not empty.
 fn split(text: &str, delimiter: u8) -> impl Iterator<Item = Line> {
     let lines: Box<dyn Iterator<Item = Line>> = if delimiter == b' ' {
-        Box::new((1..).zip(text.lines().map(|line| line.split_whitespace().map(Into::into).collect())))
+        Box::new(
+            (1..).zip(text.lines().map(|line| line.split_whitespace().map(Into::into).collect())),
+        )
     } else {
-        let reader =
-            ReaderBuilder::new().has_headers(false).flexible(true).delimiter(delimiter).trim(Trim::All).from_reader(text.as_bytes());
+        let reader = ReaderBuilder::new()
+            .has_headers(false)
+            .flexible(true)
+            .delimiter(delimiter)
+            .trim(Trim::All)
+            .from_reader(text.as_bytes());
         // A text in memory that is UTF-8 has no errors.
         Box::new(reader.into_records().filter_map(Result::ok).map(move |record| {
             // The position of a record is before the line ends that precede it.
-            let (line, byte) = record.position().map_or((0, 0), |at| (at.line(), usize::try_from(at.byte()).unwrap_or(usize::MAX)));
-            let ends = text.as_bytes().iter().skip(byte).take_while(|byte| matches!(byte, b'\r' | b'\n')).filter(|byte| **byte == b'\n');
+            let (line, byte) = record
+                .position()
+                .map_or((0, 0), |at| (at.line(), usize::try_from(at.byte()).unwrap_or(usize::MAX)));
+            let ends = text
+                .as_bytes()
+                .iter()
+                .skip(byte)
+                .take_while(|byte| matches!(byte, b'\r' | b'\n'))
+                .filter(|byte| **byte == b'\n');
             (line + ends.count() as u64, record.iter().map(Into::into).collect())
         }))
     };

@@ -32,10 +32,17 @@ fn usual_exports_are_read() {
         "{\"reference\":\"@\",\"booking_id\":\"BK 1\"}\n",
     ] {
         assert_eq!(read_text(text).unwrap().ours, ours, "{text}");
-        assert_eq!(read(text.replace('@', &ID.to_uppercase()).as_bytes(), &ListFormat::default()).unwrap().ours, ours, "{text}");
+        assert_eq!(
+            read(text.replace('@', &ID.to_uppercase()).as_bytes(), &ListFormat::default())
+                .unwrap()
+                .ours,
+            ours,
+            "{text}"
+        );
     }
     assert_eq!(read_text("@  BK-1").unwrap().ours[0].booking_id, "BK-1");
-    let mixed = read_text("reference,booking_id,status\nORDER-17,BK-2,\n@,BK 1,CANCELLED\n").unwrap();
+    let mixed =
+        read_text("reference,booking_id,status\nORDER-17,BK-2,\n@,BK 1,CANCELLED\n").unwrap();
     assert_eq!((mixed.ours, mixed.others), (ours, vec![("ORDER-17".into(), "BK-2".into())]));
     assert!(mixed.cancelled.contains(ID));
 }
@@ -43,10 +50,24 @@ fn usual_exports_are_read() {
 /// An overlooked reference would count as not booked, and the caller's retry would book again.
 #[test]
 fn a_reference_is_found_among_other_text() {
-    for field in ["Ref: @", "REF@", "<b>@</b>", "\u{1b}[1m@\u{1b}[0m", "\"@\u{a0}\"", "{@}", "\"@\n(Höpper)\""] {
+    for field in [
+        "Ref: @",
+        "REF@",
+        "<b>@</b>",
+        "\u{1b}[1m@\u{1b}[0m",
+        "\"@\u{a0}\"",
+        "{@}",
+        "\"@\n(Höpper)\"",
+    ] {
         for id in [ID.to_owned(), ID.replace('-', "\u{2011}"), ID.replace('-', "")] {
-            let list = read_text(&format!("reference,booking_id\n{},BK 1", field.replace('@', &id))).unwrap();
-            assert_eq!(list.ours, [Listed { reference: ID.into(), booking_id: "BK 1".into() }], "{field} {id}");
+            let list =
+                read_text(&format!("reference,booking_id\n{},BK 1", field.replace('@', &id)))
+                    .unwrap();
+            assert_eq!(
+                list.ours,
+                [Listed { reference: ID.into(), booking_id: "BK 1".into() }],
+                "{field} {id}"
+            );
         }
     }
 }
@@ -74,15 +95,33 @@ fn only_a_booking_that_stands_counts_as_confirmed() {
         ("cancelled_at", "2030-05-01", false, Some("2030-05-01")),
     ] {
         let expected = (is_cancelled, unconfirmed.map(str::to_owned));
-        assert_eq!(read_status(&format!("reference,booking_id,{name}\n@,BK 1,{value}")), expected, "{name} {value}");
+        assert_eq!(
+            read_status(&format!("reference,booking_id,{name}\n@,BK 1,{value}")),
+            expected,
+            "{name} {value}"
+        );
     }
-    for guests in ["@,BK 1,cancelled\n@,BK 1,confirmed", "@,BK 1,confirmed\n@,BK 1,cancelled\n@,BK 1,cancelled"] {
-        assert_eq!(read_status(&format!("reference,booking_id,status\n{guests}")), (false, Some("partly cancelled".into())));
+    for guests in [
+        "@,BK 1,cancelled\n@,BK 1,confirmed",
+        "@,BK 1,confirmed\n@,BK 1,cancelled\n@,BK 1,cancelled",
+    ] {
+        assert_eq!(
+            read_status(&format!("reference,booking_id,status\n{guests}")),
+            (false, Some("partly cancelled".into()))
+        );
     }
-    let mixed = read_text(&format!("reference,id,status\n@,BK 1,confirmed\n{},BK 2,cancelled", ID.replace("398f", "3990"))).unwrap();
+    let mixed = read_text(&format!(
+        "reference,id,status\n@,BK 1,confirmed\n{},BK 2,cancelled",
+        ID.replace("398f", "3990")
+    ))
+    .unwrap();
     assert_eq!((mixed.cancelled.len(), mixed.unconfirmed.len()), (1, 0));
-    assert_eq!(read_status(r#"{"items":[{"reference":"@","booking_id":"BK 1","cancelled":true}]}"#), (true, None));
-    let format = ListFormat { confirmed_status: Some("bestätigt".into()), ..ListFormat::default() };
+    assert_eq!(
+        read_status(r#"{"items":[{"reference":"@","booking_id":"BK 1","cancelled":true}]}"#),
+        (true, None)
+    );
+    let format =
+        ListFormat { confirmed_status: Some("bestätigt".into()), ..ListFormat::default() };
     let list = format!("reference,booking_id,status\n{ID},BK 1,Bestätigt");
     assert_eq!(read(list.as_bytes(), &format).unwrap().unconfirmed, BTreeMap::new());
 }
@@ -92,7 +131,12 @@ fn every_encoding_is_read_or_named() {
     let text = format!("reference;booking_id;guest\n{ID};BK-ä;Höpper\n");
     let utf_16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let windows: Vec<u8> = text.chars().map(|c| u8::try_from(u32::from(c)).unwrap()).collect();
-    let with = |bytes: &[u8], name: &str| read(bytes, &ListFormat { encoding: Encoding::for_label(name.as_bytes()), ..Default::default() });
+    let with = |bytes: &[u8], name: &str| {
+        read(
+            bytes,
+            &ListFormat { encoding: Encoding::for_label(name.as_bytes()), ..Default::default() },
+        )
+    };
     let booking_id = |list: BookingList| list.ours[0].booking_id.clone();
     assert_eq!(booking_id(with(&[&[0xff, 0xfe], &utf_16[..]].concat(), "").unwrap()), "BK-ä");
     assert_eq!(booking_id(with(&utf_16, "utf-16le").unwrap()), "BK-ä");
@@ -116,16 +160,31 @@ fn a_list_that_says_nothing_is_an_error() {
         ("@,", ListError::BookingId { row: "line 1".into() }),
         ("reference,booking_id\n@,\n", ListError::BookingId { row: "line 2".into() }),
         ("reference,booking_id\nORDER-17,BK-1\n", ListError::NothingOfOurs(1)),
-        ("reference,booking_id\n00000000-0000-4000-8000-000000000000,BK 1", ListError::NothingOfOurs(1)),
-        ("@,4.711E+15", ListError::Rounded { row: "line 1".into(), booking_id: "4.711E+15".into() }),
-        ("@;4,711E+15", ListError::Rounded { row: "line 1".into(), booking_id: "4,711E+15".into() }),
-        ("reference,booking_id\n@,4711.0", ListError::Rounded { row: "line 2".into(), booking_id: "4711.0".into() }),
+        (
+            "reference,booking_id\n00000000-0000-4000-8000-000000000000,BK 1",
+            ListError::NothingOfOurs(1),
+        ),
+        (
+            "@,4.711E+15",
+            ListError::Rounded { row: "line 1".into(), booking_id: "4.711E+15".into() },
+        ),
+        (
+            "@;4,711E+15",
+            ListError::Rounded { row: "line 1".into(), booking_id: "4,711E+15".into() },
+        ),
+        (
+            "reference,booking_id\n@,4711.0",
+            ListError::Rounded { row: "line 2".into(), booking_id: "4711.0".into() },
+        ),
         ("reference,booking_id\n@ and @,BK-1", ListError::References { row: "line 2".into() }),
         ("PK\u{3}\u{4}...", ListError::NoText("a workbook or a compressed file")),
         ("<table><tr><td>@<td>BK-1</table>", ListError::NoText("HTML or XML")),
         ("reference,booking_id,note\n@,BK-1,\"to the\n@,BK-2,sea\n", ListError::Quote { line: 2 }),
         // The next such mark ends the text, and the row between them would be overlooked.
-        ("reference,booking_id,note\n@,BK-1,\"to the\n@,BK-2,sea\n@,BK-3,\"quiet\n", ListError::Quote { line: 2 }),
+        (
+            "reference,booking_id,note\n@,BK-1,\"to the\n@,BK-2,sea\n@,BK-3,\"quiet\n",
+            ListError::Quote { line: 2 },
+        ),
     ] {
         assert_eq!(read_text(text), Err(error), "{text}");
     }
@@ -152,15 +211,29 @@ fn a_row_that_cannot_be_read_is_skipped_and_named() {
         ("booking_id\tnote\treference\nBK-2\tlate\narrival\t@", vec![fields(2, 2), fields(3, 2)]),
         ("reference,booking_id,status\n@,BK-2,confirmed\n@,BK-2", vec![fields(3, 2)]),
         ("reference,booking_id,Booking ID\n@,BK-2,BK-3", vec![(Place::Line(2), Flaw::NoBookingId)]),
-        (r#"[{"reference":"@","booking_id":{"value":"BK-2"}}]"#, vec![(Place::Object(1), Flaw::NoBookingId)]),
+        (
+            r#"[{"reference":"@","booking_id":{"value":"BK-2"}}]"#,
+            vec![(Place::Object(1), Flaw::NoBookingId)],
+        ),
     ] {
         let export = export(text);
-        assert_eq!((export.skipped, export.unread), (skipped, BTreeSet::from([ID.into()])), "{text}");
+        assert_eq!(
+            (export.skipped, export.unread),
+            (skipped, BTreeSet::from([ID.into()])),
+            "{text}"
+        );
     }
     for id in ["NULL", "\\N", "None", "#N/A", "#REF!", "-", "0"] {
-        assert_eq!(export(&format!("reference\tbooking_id\n@\t{id}")).skipped, [(Place::Line(2), Flaw::NoBookingId)], "{id}");
+        assert_eq!(
+            export(&format!("reference\tbooking_id\n@\t{id}")).skipped,
+            [(Place::Line(2), Flaw::NoBookingId)],
+            "{id}"
+        );
     }
-    assert_eq!(export(&format!("reference,booking_id\n{},BK-2", &ID[..30])).skipped, [(Place::Line(2), Flaw::BrokenReference)]);
+    assert_eq!(
+        export(&format!("reference,booking_id\n{},BK-2", &ID[..30])).skipped,
+        [(Place::Line(2), Flaw::BrokenReference)]
+    );
 }
 
 #[test]
@@ -169,26 +242,38 @@ fn a_reference_outside_its_column_is_noticed() {
         "reference,booking_id,note\n%,BK-1,\nORDER-17,BK-2,see @",
         "reference,booking_id,reference\n%,BK-1,\n,BK-2,@",
         r#"{"data":[{"reference":"%","id":"BK-1"}],"errors":["@"]}"#,
-        &format!(r#"[{{"reference":"%","id":"BK-1"}},{{"id":"BK-2","note":"{}"}}]"#, ID.replace('-', "\\u002d")),
+        &format!(
+            r#"[{{"reference":"%","id":"BK-1"}},{{"id":"BK-2","note":"{}"}}]"#,
+            ID.replace('-', "\\u002d")
+        ),
     ] {
         assert_eq!(export(text).unread, BTreeSet::from([ID.into()]), "{text}");
-        assert!(read_text(&text.replace('%', OTHER)).unwrap().unconfirmed.contains_key(ID), "{text}");
+        assert!(
+            read_text(&text.replace('%', OTHER)).unwrap().unconfirmed.contains_key(ID),
+            "{text}"
+        );
     }
 }
 
 #[test]
 fn a_column_is_known_by_its_name_or_named() {
-    let naming = |reference: Option<&str>, booking_id: Option<&str>, status: Option<&str>| ExportFormat {
-        list: ListFormat {
-            reference_column: reference.map(Into::into),
-            booking_id_column: booking_id.map(Into::into),
-            ..Default::default()
-        },
-        status_column: status.map(Into::into),
-    };
-    let (german, json) = ("Referenz,Gast,Buchung\n@,Hanako,BK-2", r#"{"results":[{"ref":"@","code":"BK-2"}]}"#);
+    let naming =
+        |reference: Option<&str>, booking_id: Option<&str>, status: Option<&str>| ExportFormat {
+            list: ListFormat {
+                reference_column: reference.map(Into::into),
+                booking_id_column: booking_id.map(Into::into),
+                ..Default::default()
+            },
+            status_column: status.map(Into::into),
+        };
+    let (german, json) =
+        ("Referenz,Gast,Buchung\n@,Hanako,BK-2", r#"{"results":[{"ref":"@","code":"BK-2"}]}"#);
     for (text, format, message) in [
-        (german, naming(None, None, None), "no column is called `reference`; the list has Referenz, Gast, Buchung; name"),
+        (
+            german,
+            naming(None, None, None),
+            "no column is called `reference`; the list has Referenz, Gast, Buchung; name",
+        ),
         (german, naming(Some("Referenz"), None, None), "no column is called `booking_id`"),
         (german, naming(Some("Referenz"), Some("Buchnug"), None), "no column is called `Buchnug`"),
         (german, naming(Some("Referenz"), Some("Buchung"), Some("Lage")), "with --status-column"),
@@ -200,11 +285,17 @@ fn a_column_is_known_by_its_name_or_named() {
     }
     for (text, reference, booking_id) in [(german, "Referenz", "Buchung"), (json, "ref", "code")] {
         let export = examine_text(text, &naming(Some(reference), Some(booking_id), None)).unwrap();
-        assert_eq!((&*export.list.ours[0].booking_id, &*export.booking_id_column), ("BK-2", booking_id));
+        assert_eq!(
+            (&*export.list.ours[0].booking_id, &*export.booking_id_column),
+            ("BK-2", booking_id)
+        );
     }
     let two = "reference,booking_id,Lage,State\n@,BK-2,confirmed,Texas";
     assert_eq!(export(two).list.standing(ID), Standing::Unclear("Texas"));
-    assert_eq!(examine_text(two, &naming(None, None, Some("lage"))).unwrap().list.standing(ID), Standing::Confirmed);
+    assert_eq!(
+        examine_text(two, &naming(None, None, Some("lage"))).unwrap().list.standing(ID),
+        Standing::Confirmed
+    );
 }
 
 #[test]
@@ -243,14 +334,24 @@ fn one_page_of_several_is_not_complete() {
         r#""nextCursor":7"#,
     ] {
         let text = format!(r#"{{"data":[{{"reference":"{ID}","booking_id":"BK-1"}}],{sign}}}"#);
-        assert!(matches!(examine_text(&text, &ExportFormat::default()), Err(ExportError::Page(_))), "{sign}");
-        assert_eq!(examine(text.as_bytes(), &ExportFormat::default(), false).unwrap().list.ours.len(), 1, "it still shows bookings");
+        assert!(
+            matches!(examine_text(&text, &ExportFormat::default()), Err(ExportError::Page(_))),
+            "{sign}"
+        );
+        assert_eq!(
+            examine(text.as_bytes(), &ExportFormat::default(), false).unwrap().list.ours.len(),
+            1,
+            "it still shows bookings"
+        );
     }
 }
 
 #[test]
 fn only_a_booking_with_one_row_has_a_quantity() {
-    assert_eq!(export("reference,id,Qty\n@,BK-1,2\n%,BK-2,1\n%,BK-2,1").quantities, BTreeMap::from([(ID.into(), 2)]));
+    assert_eq!(
+        export("reference,id,Qty\n@,BK-1,2\n%,BK-2,1\n%,BK-2,1").quantities,
+        BTreeMap::from([(ID.into(), 2)])
+    );
 }
 
 #[test]
@@ -271,11 +372,26 @@ fn a_status_counts_wherever_it_stands() {
 
 #[test]
 fn a_page_is_noticed_by_many_names() {
-    let with = |member: &str| examine_text(&format!(r#"{{"data":[{{"reference":"@","id":"BK-1"}}],{member}}}"#), &ExportFormat::default());
-    for member in [r#""links":[{"rel":"next"}]"#, r#""isLast":false"#, r#""more_results":true"#, r#""recordsTotal":500"#] {
+    let with = |member: &str| {
+        examine_text(
+            &format!(r#"{{"data":[{{"reference":"@","id":"BK-1"}}],{member}}}"#),
+            &ExportFormat::default(),
+        )
+    };
+    for member in [
+        r#""links":[{"rel":"next"}]"#,
+        r#""isLast":false"#,
+        r#""more_results":true"#,
+        r#""recordsTotal":500"#,
+    ] {
         assert!(matches!(with(member), Err(ExportError::Page(_))), "{member}");
     }
-    for member in [r#""links":[{"rel":"self"}]"#, r#""isLast":true"#, r#""total_bookings":1"#, r#""total_amount":500"#] {
+    for member in [
+        r#""links":[{"rel":"self"}]"#,
+        r#""isLast":true"#,
+        r#""total_bookings":1"#,
+        r#""total_amount":500"#,
+    ] {
         assert!(with(member).is_ok(), "{member}");
     }
 }
@@ -284,6 +400,10 @@ fn a_page_is_noticed_by_many_names() {
 fn the_status_of_a_list_without_a_header_is_named_by_its_number() {
     for (text, column) in [("@,BK-1,Hanako,confirmed", "4"), ("@,BK-1,Hanako", "none")] {
         let format = ExportFormat { status_column: Some(column.into()), ..ExportFormat::default() };
-        assert_eq!(examine_text(text, &format).unwrap().list.unconfirmed, BTreeMap::new(), "{text}");
+        assert_eq!(
+            examine_text(text, &format).unwrap().list.unconfirmed,
+            BTreeMap::new(),
+            "{text}"
+        );
     }
 }

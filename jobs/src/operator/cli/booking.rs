@@ -20,7 +20,8 @@ pub enum BookingCommand {
         /// Make real bookings of this item_code, change them and cancel them
         #[arg(long, value_name = "ITEM")]
         book: Option<String>,
-        /// More members of the request, such as '{"starts_at":"2031-07-01T10:00:00Z","contact":{"email":"me@example.com"}}'
+        /// More members of the request, such as
+        /// '{"starts_at":"2031-07-01T10:00:00Z","contact":{"email":"me@example.com"}}'
         #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
         with: Option<Map<String, Value>>,
     },
@@ -41,25 +42,55 @@ pub async fn run(
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
     config::check(booking, keys)?;
-    let url = booking.booking_url.clone().ok_or("BOOKING_URL is not set: name the address of your booking system")?;
+    let url = booking
+        .booking_url
+        .clone()
+        .ok_or("BOOKING_URL is not set: name the address of your booking system")?;
     let origin = url.origin().ascii_serialization();
-    let (system, settings) = (config::booking_system(booking, url, None)?, config::settle_settings(booking, keys));
+    let (system, settings) =
+        (config::booking_system(booking, url, None)?, config::settle_settings(booking, keys));
     // With 1, a system that never gets the quantity would seem to have booked it.
-    let quantity = |item| booking.rest.mapping().map_or(1, |mapping| mapping.max_quantity(item).min(2));
-    let request = book.as_deref().map(|item| request(item, quantity(item), with.clone().unwrap_or_default())).transpose()?;
-    let items: Vec<_> = booking.rest.mapping().iter().flat_map(|mapping| mapping.item_codes()).filter_map(sample).collect();
+    let quantity =
+        |item| booking.rest.mapping().map_or(1, |mapping| mapping.max_quantity(item).min(2));
+    let request = book
+        .as_deref()
+        .map(|item| request(item, quantity(item), with.clone().unwrap_or_default()))
+        .transpose()?;
+    let items: Vec<_> = booking
+        .rest
+        .mapping()
+        .iter()
+        .flat_map(|mapping| mapping.item_codes())
+        .filter_map(sample)
+        .collect();
     match book {
-        Some(item) => show(&format!("This check makes REAL bookings of {item} at {origin}, changes them and cancels them.")),
-        None if !settings.capabilities.lookup => return Err("with BOOKING_LOOKUP=false there is nothing to read; add --book ITEM".into()),
+        Some(item) => show(&format!(
+            "This check makes REAL bookings of {item} at {origin}, changes them and cancels them."
+        )),
+        None if !settings.capabilities.lookup => {
+            return Err(
+                "with BOOKING_LOOKUP=false there is nothing to read; add --book ITEM".into()
+            );
+        }
         None => {}
     }
-    if let Err(wrong) = check::run(&*system, &settings, &items, request.as_ref(), booking.rest.mapping().is_some(), stop).await {
+    if let Err(wrong) = check::run(
+        &*system,
+        &settings,
+        &items,
+        request.as_ref(),
+        booking.rest.mapping().is_some(),
+        stop,
+    )
+    .await
+    {
         wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
         return Err("the check failed".into());
     }
     if book.is_none() {
         return Ok(
-            "OK: the system answers lookups.\nNot verified: that a lookup finds a booking, and all that writes. Add --book ITEM.".into()
+            "OK: the system answers lookups.\nNot verified: that a lookup finds a booking, and all \
+             that writes. Add --book ITEM.".into()
         );
     }
     let repetitions = match settings.capabilities.idempotent {
@@ -74,20 +105,37 @@ pub async fn run(
         "other items",
     ];
     if request.is_some_and(|(details, _)| details.starts_at.is_none()) {
-        open.push("times, and changes of them: if the system takes any, give starts_at and ends_at in --with");
+        open.push(
+            "times, and changes of them: if the system takes any, give starts_at and ends_at in \
+             --with",
+        );
     }
-    Ok(format!("OK: the system did what the settings claim, and no booking is left.\nNot verified:\n- {}", open.join("\n- ")))
+    Ok(format!(
+        "OK: the system did what the settings claim, and no booking is left.\nNot verified:\n- {}",
+        open.join("\n- ")
+    ))
 }
 
-fn request(item_code: &str, quantity: u16, with: Map<String, Value>) -> Result<(Details, Extras), String> {
-    let mut request = json!({"item_code": item_code, "quantity": quantity, "reserved_by": "Connection Check"});
+fn request(
+    item_code: &str,
+    quantity: u16,
+    with: Map<String, Value>,
+) -> Result<(Details, Extras), String> {
+    let mut request =
+        json!({"item_code": item_code, "quantity": quantity, "reserved_by": "Connection Check"});
     for (name, value) in &with {
         request[name] = value.clone();
     }
     let wrong = |error| format!("--with: {error}");
-    let (details, extras) = (Details::deserialize(&request).map_err(wrong)?, Extras::deserialize(&request).map_err(wrong)?);
+    let (details, extras) = (
+        Details::deserialize(&request).map_err(wrong)?,
+        Extras::deserialize(&request).map_err(wrong)?,
+    );
     let kept = [json!(details), json!(extras)];
-    match with.iter().find(|(name, value)| !value.is_null() && kept.iter().all(|part| part[name].is_null())) {
+    match with
+        .iter()
+        .find(|(name, value)| !value.is_null() && kept.iter().all(|part| part[name].is_null()))
+    {
         Some((name, _)) => Err(format!("--with: a reservation has no member `{name}`")),
         None => Ok((details, extras)),
     }

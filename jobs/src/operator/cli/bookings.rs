@@ -16,11 +16,13 @@ use crate::operator::bookings::{Difference, Listed, Standing};
 pub enum BookingsCommand {
     /// List bookings that have no reservation here, such as after a restore
     Compare {
-        /// The booking system's list of its bookings, as CSV or JSON; standard input if absent or `-`
+        /// The booking system's list of its bookings, as CSV or JSON; standard input if absent or
+        /// `-`
         file: Option<PathBuf>,
         #[command(flatten)]
         format: ExportFormat,
-        /// The list has every booking from its oldest to its newest, so also report reservations that it lacks
+        /// The list has every booking from its oldest to its newest, so also report reservations
+        /// that it lacks
         #[arg(long)]
         complete: bool,
     },
@@ -34,9 +36,13 @@ pub async fn run(
     operator: &Operator,
     BookingsCommand::Compare { file, format, complete }: &BookingsCommand,
 ) -> Result<String, Box<dyn Error>> {
-    let Export { list, skipped, unread, quantities, forgotten, .. } = read_list(operator, file.as_deref(), format, *complete).await?;
-    // "Nothing is missing" must not mean "nothing was read". A total below the list hides no booking.
-    let may_hide_a_booking = |flaw: &Flaw| list.ours.is_empty() || !unread.is_empty() || !matches!(flaw, Flaw::Fields { .. });
+    let Export { list, skipped, unread, quantities, forgotten, .. } =
+        read_list(operator, file.as_deref(), format, *complete).await?;
+    // "Nothing is missing" must not mean "nothing was read". A total below the list hides no
+    // booking.
+    let may_hide_a_booking = |flaw: &Flaw| {
+        list.ours.is_empty() || !unread.is_empty() || !matches!(flaw, Flaw::Fields { .. })
+    };
     if let Some((place, flaw)) = skipped.iter().find(|(_, flaw)| may_hide_a_booking(flaw)) {
         return Err(format!("{place} cannot be read: {flaw}").into());
     }
@@ -45,10 +51,21 @@ pub async fn run(
         let _ = writeln!(text, "skipped {place}: {flaw}");
     }
     let mut line = |what: &str, reference: &str, booking_id: &str, more: &str| {
-        let _ = writeln!(text, "{what}  {}  {}{}", printable(reference), printable(booking_id), printable(more));
+        let _ = writeln!(
+            text,
+            "{what}  {}  {}{}",
+            printable(reference),
+            printable(booking_id),
+            printable(more)
+        );
     };
     for (reference, booking_id) in &list.others {
-        line("other sales channel", if reference.is_empty() { "-" } else { reference }, booking_id, "");
+        line(
+            "other sales channel",
+            if reference.is_empty() { "-" } else { reference },
+            booking_id,
+            "",
+        );
     }
     for Listed { reference, booking_id } in &forgotten {
         differences += 1;
@@ -61,7 +78,12 @@ pub async fn run(
                 && let Some(here) = operator.other_quantity(&listed.reference, *there).await?
             {
                 differences += 1;
-                line("changed", &listed.reference, &listed.booking_id, &format!("  quantity {there}  here {here}"));
+                line(
+                    "changed",
+                    &listed.reference,
+                    &listed.booking_id,
+                    &format!("  quantity {there}  here {here}"),
+                );
             }
             continue;
         };
@@ -91,7 +113,15 @@ pub async fn run(
             line("unlisted", &reference, &booking_id, "");
         }
     }
-    let others = if list.others.is_empty() { String::new() } else { format!(", {} of other sales channels", list.others.len()) };
-    let _ = writeln!(text, "{} compared, {differences} need attention{others}", list.ours.len() + forgotten.len());
+    let others = if list.others.is_empty() {
+        String::new()
+    } else {
+        format!(", {} of other sales channels", list.others.len())
+    };
+    let _ = writeln!(
+        text,
+        "{} compared, {differences} need attention{others}",
+        list.ours.len() + forgotten.len()
+    );
     Ok(text)
 }

@@ -62,11 +62,13 @@ pub enum Command {
 pub enum Bookings {
     #[command(flatten)]
     Compare(BookingsCommand),
-    /// Ask about every reservation that has not ended, and cancel those that the booking system has cancelled
+    /// Ask about every reservation that has not ended, and cancel those that the booking system has
+    /// cancelled
     Refresh(Refresh),
 }
 
-/// Whether the help of a command, such as `["keys", "list"]`, shows a setting. Every command accepts all settings.
+/// Whether the help of a command, such as `["keys", "list"]`, shows a setting. Every command
+/// accepts all settings.
 #[must_use]
 pub fn uses_setting(command: &[&str], setting: &str) -> bool {
     // Each text is the beginning of the names of some settings.
@@ -98,7 +100,8 @@ pub struct Settings<'a> {
 }
 
 impl Command {
-    /// Runs the command and prints its result. Only `token create`, `webhook create` and `migration` create a database.
+    /// Runs the command and prints its result. Only `token create`, `webhook create` and
+    /// `migration` create a database.
     ///
     /// # Errors
     /// One line for the user.
@@ -106,19 +109,37 @@ impl Command {
         let stop = &mut StopSignal::receive()?;
         let database = settings.database;
         let (text, note) = match self {
-            Self::Keys(command) => settings.as_operator(stop, async |operator| keys::run(operator, command).await).await?,
+            Self::Keys(command) => {
+                settings
+                    .as_operator(stop, async |operator| keys::run(operator, command).await)
+                    .await?
+            }
             Self::Bookings(Bookings::Compare(command)) => {
-                settings.as_operator(stop, async |operator| bookings::run(operator, command).await).await?
+                settings
+                    .as_operator(stop, async |operator| bookings::run(operator, command).await)
+                    .await?
             }
             Self::Bookings(Bookings::Refresh(command)) => {
-                settings.as_operator(stop, async |operator| refresh::run(operator, command).await).await?
+                settings
+                    .as_operator(stop, async |operator| refresh::run(operator, command).await)
+                    .await?
             }
-            Self::Person(command) => settings.as_operator(stop, async |operator| Ok(person::run(operator, command).await?)).await?,
-            Self::Report(command) => settings.as_operator(stop, async |operator| Ok(report::run(operator, command).await?)).await?,
+            Self::Person(command) => {
+                settings
+                    .as_operator(stop, async |operator| Ok(person::run(operator, command).await?))
+                    .await?
+            }
+            Self::Report(command) => {
+                settings
+                    .as_operator(stop, async |operator| Ok(report::run(operator, command).await?))
+                    .await?
+            }
             Self::Token(command) => {
                 let db = match command {
                     TokenCommand::Create { .. } => open_or_create(database, stop).await?,
-                    TokenCommand::List | TokenCommand::Revoke { .. } => config::open_existing(database, stop).await?,
+                    TokenCommand::List | TokenCommand::Revoke { .. } => {
+                        config::open_existing(database, stop).await?
+                    }
                 };
                 stop.unless("the database", tokens::run(&db, command)).await?
             }
@@ -130,12 +151,26 @@ impl Command {
                 stop.unless("the database", webhooks::run(&db, command)).await?
             }
             // The database is not opened: a restore replaces the file, which may be damaged.
-            Self::Database(command) => {
-                (stop.unless("the copy of the database", database::run(&database.database_url, command)).await?, None)
+            Self::Database(command) => (
+                stop.unless(
+                    "the copy of the database",
+                    database::run(&database.database_url, command),
+                )
+                .await?,
+                None,
+            ),
+            Self::Migration(command) => (
+                command
+                    .run(&database.database_url, database.database_acquire_timeout, stop)
+                    .await?,
+                None,
+            ),
+            Self::Booking(command) => {
+                (booking::run(settings.booking, settings.keys, command, stop).await?, None)
             }
-            Self::Migration(command) => (command.run(&database.database_url, database.database_acquire_timeout, stop).await?, None),
-            Self::Booking(command) => (booking::run(settings.booking, settings.keys, command, stop).await?, None),
-            Self::Octo(OctoCommand::Check) => (stop.unless("the supplier", octo::check(settings.booking)).await?, None),
+            Self::Octo(OctoCommand::Check) => {
+                (stop.unless("the supplier", octo::check(settings.booking)).await?, None)
+            }
         };
         show(&text);
         if let Some(note) = note {
@@ -154,23 +189,41 @@ impl Settings<'_> {
     ) -> Result<(String, Option<String>), Box<dyn Error>> {
         config::check(self.booking, self.keys)?;
         let keys = Keys::new(config::open_existing(self.database, stop).await?);
-        let booking = self.booking.booking_url.clone().map(|url| config::booking_system(self.booking, url, None)).transpose()?;
+        let booking = self
+            .booking
+            .booking_url
+            .clone()
+            .map(|url| config::booking_system(self.booking, url, None))
+            .transpose()?;
         if let Some(booking) = &booking {
-            stop.unless("the booking system", check_continuity(&keys, &**booking, self.booking.rest.mapping().map(AsRef::as_ref))).await?;
+            stop.unless(
+                "the booking system",
+                check_continuity(&keys, &**booking, self.booking.rest.mapping().map(AsRef::as_ref)),
+            )
+            .await?;
         }
         let settings = config::settle_settings(self.booking, self.keys);
-        let booking = booking.map(|booking| config::gate(self.booking).before(booking, Priority::Settling, settings.answer_within));
+        let booking = booking.map(|booking| {
+            config::gate(self.booking).before(booking, Priority::Settling, settings.answer_within)
+        });
         let operator = Operator { keys, booking, settings };
         Ok((stop.unless("the database", command(&operator)).await?, None))
     }
 }
 
-/// A server that others can reach needs a token before its first start, and may need a webhook. In the wrong folder, a new file is a mistake, so it is named.
-async fn open_or_create(database: &DatabaseArgs, stop: &mut StopSignal) -> Result<entity::database::Database, Box<dyn Error>> {
+/// A server that others can reach needs a token before its first start, and may need a webhook. In
+/// the wrong folder, a new file is a mistake, so it is named.
+async fn open_or_create(
+    database: &DatabaseArgs,
+    stop: &mut StopSignal,
+) -> Result<entity::database::Database, Box<dyn Error>> {
     let missing = migration::connect::missing_file(&database.database_url);
     let db = config::open(database, stop).await?;
     if let Some(file) = missing {
-        print_error(format_args!("created the database {}; this counts only for a server that uses this file", file.display()));
+        print_error(format_args!(
+            "created the database {}; this counts only for a server that uses this file",
+            file.display()
+        ));
     }
     Ok(db)
 }

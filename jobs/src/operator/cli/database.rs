@@ -24,10 +24,13 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
         }
         DatabaseCommand::Restore { file } => {
             let replaced = restore(database_url, file).await?;
-            let kept = replaced.map_or_else(String::new, |replaced| format!("the replaced one is now {}\n", replaced.display()));
+            let kept = replaced.map_or_else(String::new, |replaced| {
+                format!("the replaced one is now {}\n", replaced.display())
+            });
             Ok(format!(
                 "the database is restored from {}\n{kept}\
-                 it knows nothing newer than the backup, and has erased names and deleted webhooks again: \
+                 it knows nothing newer than the backup, and has erased names and deleted webhooks \
+                 again: \
                  read \"After a restore\" in docs/backups.md before callers return",
                 file.display()
             ))

@@ -60,7 +60,8 @@ pub enum KeysCommand {
         /// Its id in the booking system
         #[arg(long, value_name = "ID", value_parser = booking_id)]
         booking_id: String,
-        /// The reference under which the booking system knows it, if it is another one (OCTO: its `uuid`)
+        /// The reference under which the booking system knows it, if it is another one (OCTO: its
+        /// `uuid`)
         #[arg(long, value_name = "REFERENCE", alias = "booked-as")]
         booking_reference: Option<String>,
         /// Account that gets the reservation
@@ -134,7 +135,9 @@ pub struct Booked {
 }
 
 impl From<&Booked> for Details {
-    fn from(Booked { item_code, quantity, reserved_by, starts_at, ends_at, note }: &Booked) -> Self {
+    fn from(
+        Booked { item_code, quantity, reserved_by, starts_at, ends_at, note }: &Booked,
+    ) -> Self {
         Self {
             client_reference: None,
             item_code: item_code.clone(),
@@ -150,12 +153,17 @@ impl From<&Booked> for Details {
 /// A text that a reservation can hold: the API has the same limits.
 fn text<const LONGEST: usize>(text: &str) -> Result<String, String> {
     let fits = (1..=LONGEST).contains(&text.chars().count()) && !text.contains(char::is_control);
-    if fits { Ok(text.to_owned()) } else { Err(format!("1 to {LONGEST} characters without control characters")) }
+    if fits {
+        Ok(text.to_owned())
+    } else {
+        Err(format!("1 to {LONGEST} characters without control characters"))
+    }
 }
 
 #[derive(Debug, Clone, clap::Args)]
 pub struct Name {
-    /// A reference, a reservation's id, a client_reference, a booking id, the Request-Id of a response, or the key that a caller sent
+    /// A reference, a reservation's id, a client_reference, a booking id, the Request-Id of a
+    /// response, or the key that a caller sent
     key: String,
     /// Account that sent the key; any account if absent
     #[arg(long)]
@@ -168,22 +176,31 @@ pub struct Name {
 impl From<&Name> for KeyName {
     fn from(Name { key, account, operation }: &Name) -> Self {
         match account {
-            Some(account) => Self::Key { account: account.clone(), operation: *operation, key: key.clone() },
+            Some(account) => {
+                Self::Key { account: account.clone(), operation: *operation, key: key.clone() }
+            }
             None => Self::Any(key.clone()),
         }
     }
 }
 
-const NO_REFERENCE: &str = "a reference is a UUID of version 7, or has the form that BOOKING_MAPPING gives it";
+const NO_REFERENCE: &str =
+    "a reference is a UUID of version 7, or has the form that BOOKING_MAPPING gives it";
 
 fn reference(text: &str) -> Result<String, String> {
     // A form has at least 64 bits.
     let may_be_a_form = text.len() > 12 && text.bytes().all(|byte| byte.is_ascii_alphanumeric());
-    bookings::reference(text).or_else(|| may_be_a_form.then(|| text.to_owned())).ok_or_else(|| NO_REFERENCE.into())
+    bookings::reference(text)
+        .or_else(|| may_be_a_form.then(|| text.to_owned()))
+        .ok_or_else(|| NO_REFERENCE.into())
 }
 
-/// The id of the reservation of a reference. A form that nobody knows cannot be turned back, so it gets a new id and is returned beside it.
-async fn reservation_id<'a>(operator: &Operator, reference: &'a str) -> Result<(String, Option<&'a str>), Box<dyn Error>> {
+/// The id of the reservation of a reference. A form that nobody knows cannot be turned back, so it
+/// gets a new id and is returned beside it.
+async fn reservation_id<'a>(
+    operator: &Operator,
+    reference: &'a str,
+) -> Result<(String, Option<&'a str>), Box<dyn Error>> {
     if reference.contains('-') {
         return Ok((reference.to_owned(), None));
     }
@@ -210,20 +227,31 @@ pub(super) fn operation(name: &str) -> Result<Operation, String> {
 pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, Box<dyn Error>> {
     match command {
         KeysCommand::List { state, account, older_than, limit, after } => {
-            let (account, older_than_ms, after) = (account.clone(), older_than.map(millis), after.clone());
-            let filter = KeyFilter { state: *state, account, older_than_ms, after, limit: limit.saturating_add(1) };
+            let (account, older_than_ms, after) =
+                (account.clone(), older_than.map(millis), after.clone());
+            let filter = KeyFilter {
+                state: *state,
+                account,
+                older_than_ms,
+                after,
+                limit: limit.saturating_add(1),
+            };
             let mut keys = operator.keys.list(&filter).await?;
             if keys.len() as u64 > *limit {
                 keys.truncate(usize::try_from(*limit).unwrap_or(usize::MAX));
                 let last = keys.last().map_or("", |key| &key.reference);
-                print_error(format_args!("there are more keys: add --limit NUMBER, or --after {last} for the next ones"));
+                print_error(format_args!(
+                    "there are more keys: add --limit NUMBER, or --after {last} for the next ones"
+                ));
             }
             Ok(list(&keys))
         }
         KeysCommand::Show(name) => {
             let found = operator.find(&name.into()).await?;
             let reservation = match &found {
-                KeyTrace::Key(key) => reservation::find_any(operator.keys.db(), &key.reservation_id).await?,
+                KeyTrace::Key(key) => {
+                    reservation::find_any(operator.keys.db(), &key.reservation_id).await?
+                }
                 KeyTrace::Reservation(reservation) => Some((**reservation).clone()),
                 KeyTrace::Journal(_) => None,
             };
@@ -231,18 +259,42 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             let mut text = match &found {
                 KeyTrace::Key(key) => show(key),
                 KeyTrace::Reservation(_) | KeyTrace::Journal(_) => {
-                    let state = history.nothing_done().filter(|_| reservation.is_none()).unwrap_or_else(|| "expired".into());
-                    format!("reference         {}\nstate             {}\n", found.reference(), printable(&state))
+                    let state = history
+                        .nothing_done()
+                        .filter(|_| reservation.is_none())
+                        .unwrap_or_else(|| "expired".into());
+                    format!(
+                        "reference         {}\nstate             {}\n",
+                        found.reference(),
+                        printable(&state)
+                    )
                 }
             };
-            let id = if let KeyTrace::Key(key) = &found { &key.reservation_id } else { found.reference() };
+            let id = if let KeyTrace::Key(key) = &found {
+                &key.reservation_id
+            } else {
+                found.reference()
+            };
             let id = reservation.as_ref().map_or(id, reservation::Reservation::reference);
-            if let Some(form) = operator.booking.as_ref().map(|booking| booking.form_of(id)).filter(|form| form != id) {
+            if let Some(form) = operator
+                .booking
+                .as_ref()
+                .map(|booking| booking.form_of(id))
+                .filter(|form| form != id)
+            {
                 let _ = writeln!(text, "known there as    {form}");
             }
             if let Some(reservation) = reservation {
-                let status = if reservation.status == reservation::Status::Confirmed { "confirmed" } else { "cancelled" };
-                let _ = writeln!(text, "status            {status}\nbooking id        {}", printable(&reservation.booking_id));
+                let status = if reservation.status == reservation::Status::Confirmed {
+                    "confirmed"
+                } else {
+                    "cancelled"
+                };
+                let _ = writeln!(
+                    text,
+                    "status            {status}\nbooking id        {}",
+                    printable(&reservation.booking_id)
+                );
             }
             Ok(text + &show_history(&history))
         }
@@ -251,31 +303,66 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 Ok(KeyTrace::Key(key)) => key.reservation_id,
                 Ok(found) => found.reference().to_owned(),
                 // Perhaps only the booking system knows it.
-                Err(OperatorError::NotFound) if uuid::Uuid::parse_str(&name.key).is_ok() => name.key.clone(),
+                Err(OperatorError::NotFound) if uuid::Uuid::parse_str(&name.key).is_ok() => {
+                    name.key.clone()
+                }
                 Err(error) => return Err(error.into()),
             };
             Ok(format!("{}\n", found_there(&operator.look_up(&id).await?)))
         }
         KeysCommand::LookAgain { which, action } => {
-            let Some(name) = which.one() else { return many::look_again(operator, which, action).await };
+            let Some(name) = which.one() else {
+                return many::look_again(operator, which, action).await;
+            };
             let key = operator.find_key(&name).await?;
             let said = (!action.dry_run).then(|| action.said("look again"));
             operator.look_again(&key, said.as_ref()).await?;
-            Ok(format!("{} {} with the next run of the release job\n", key.reference, action.would("is looked up")))
+            Ok(format!(
+                "{} {} with the next run of the release job\n",
+                key.reference,
+                action.would("is looked up")
+            ))
         }
         KeysCommand::Settle(settle) => many::settle(operator, settle).await,
-        KeysCommand::Adopt { reference, booking_id, booking_reference, account, client_reference, booked, action } => {
+        KeysCommand::Adopt {
+            reference,
+            booking_id,
+            booking_reference,
+            account,
+            client_reference,
+            booked,
+            action,
+        } => {
             let (reference, form) = reservation_id(operator, reference).await?;
             let listed = Listed { reference: reference.clone(), booking_id: booking_id.clone() };
             let said = (!action.dry_run).then(|| action.said("adopted"));
-            let (known_as, given) = (booking_reference.as_deref().or(form), booked.as_ref().map(Into::into));
-            let details = operator.adopt(listed, known_as, account.clone(), client_reference.clone(), given, said.as_ref()).await?;
+            let (known_as, given) =
+                (booking_reference.as_deref().or(form), booked.as_ref().map(Into::into));
+            let details = operator
+                .adopt(
+                    listed,
+                    known_as,
+                    account.clone(),
+                    client_reference.clone(),
+                    given,
+                    said.as_ref(),
+                )
+                .await?;
             let is = action.would("is a");
-            Ok(format!("{reference} {is} confirmed reservation of {account}: {} {}\n", details.quantity, printable(&details.item_code)))
+            Ok(format!(
+                "{reference} {is} confirmed reservation of {account}: {} {}\n",
+                details.quantity,
+                printable(&details.item_code)
+            ))
         }
-        KeysCommand::Release { name, force, action } => Ok(resolve(operator, name, &Finding::NotBooked, action, *force).await?),
+        KeysCommand::Release { name, force, action } => {
+            Ok(resolve(operator, name, &Finding::NotBooked, action, *force).await?)
+        }
         KeysCommand::Resolve { name, finding, force, action } => {
-            let finding = finding.booking_id.as_ref().map_or(Finding::NotBooked, |id| Finding::Booked(id.clone()));
+            let finding = finding
+                .booking_id
+                .as_ref()
+                .map_or(Finding::NotBooked, |id| Finding::Booked(id.clone()));
             Ok(resolve(operator, name, &finding, action, *force).await?)
         }
     }
@@ -285,23 +372,38 @@ fn found_there(result: &LookupResult) -> String {
     match result {
         LookupResult::Found(booking) => format!("booked as {}", printable(&booking.booking_id)),
         LookupResult::Held => "on hold, not confirmed".into(),
-        LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled => "not booked".into(),
+        LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled => {
+            "not booked".into()
+        }
         LookupResult::Refused(_) => "rejected or cancelled by the booking system".into(),
         LookupResult::Unknown(why) => format!("the booking system gave no clear answer: {why}"),
     }
 }
 
-async fn resolve(operator: &Operator, name: &Name, finding: &Finding, action: &Action, force: bool) -> Result<String, OperatorError> {
+async fn resolve(
+    operator: &Operator,
+    name: &Name,
+    finding: &Finding,
+    action: &Action,
+    force: bool,
+) -> Result<String, OperatorError> {
     let key = operator.find_key(&name.into()).await?;
     if action.dry_run {
-        return Ok(format!("{} would become {}\n", key.reference, operator.preview(&key, finding, force).await?));
+        return Ok(format!(
+            "{} would become {}\n",
+            key.reference,
+            operator.preview(&key, finding, force).await?
+        ));
     }
-    let state = operator.resolve(&key, finding, &action.said(&finding.said(key.operation)), force).await?;
+    let state =
+        operator.resolve(&key, finding, &action.said(&finding.said(key.operation)), force).await?;
     Ok(format!("{} is {state}\n", key.reference))
 }
 
 fn list(keys: &[Record]) -> String {
-    let mut text = String::from("REFERENCE                             STATE            ATTEMPT  AGE_S  OPERATION          ACCOUNT\n");
+    let mut text = String::from(
+        "REFERENCE                             STATE            ATTEMPT  AGE_S  OPERATION          ACCOUNT\n",
+    );
     for key in keys {
         let _ = writeln!(
             text,
@@ -335,22 +437,35 @@ fn show(key: &Record) -> String {
     );
     text.push_str(&match &key.state {
         State::InProgress { lease_until_ms, ended_by_worker } => {
-            format!("lease until       {}\nended by worker   {ended_by_worker}\n", at(*lease_until_ms))
+            format!(
+                "lease until       {}\nended by worker   {ended_by_worker}\n", at(*lease_until_ms)
+            )
         }
         State::Completed { response, completed_at_ms, expires_at_ms } => {
             let (completed, expires) = (at(*completed_at_ms), at(*expires_at_ms));
-            format!("response          {}\ncompleted         {completed}\nexpires           {expires}\n", response.status)
+            format!(
+                "response          {}\ncompleted         {completed}\nexpires           {expires}\n",
+                response.status
+            )
         }
         State::Released { next_check_at_ms, expires_at_ms } => {
-            format!("final check       {}\nexpires           {}\n", or_none(*next_check_at_ms), or_none(*expires_at_ms))
+            format!(
+                "final check       {}\nexpires           {}\n",
+                or_none(*next_check_at_ms),
+                or_none(*expires_at_ms)
+            )
         }
-        State::OutcomeUnknown { next_check_at_ms } => format!("next recheck      {}\n", or_none(*next_check_at_ms)),
+        State::OutcomeUnknown { next_check_at_ms } => format!(
+            "next recheck      {}\n", or_none(*next_check_at_ms)
+        ),
     });
     text
 }
 
 fn show_history(History { journal, actions }: &History) -> String {
-    let mut text = String::from("\nATTEMPT  AT                        WHAT     RESULT                         STATUS  TOOK_MS  WORKER\n");
+    let mut text = String::from(
+        "\nATTEMPT  AT                        WHAT     RESULT                         STATUS  TOOK_MS  WORKER\n",
+    );
     for entry in journal {
         let _ = writeln!(
             text,
@@ -365,8 +480,13 @@ fn show_history(History { journal, actions }: &History) -> String {
         );
     }
     for action in actions {
-        let (operator, said, reason) = (printable(&action.operator), printable(&action.said), printable(&action.reason));
-        let _ = writeln!(text, "\n{} operator {operator} said \"{said}\": {reason}", Timestamp::from_millis(action.at_ms));
+        let (operator, said, reason) =
+            (printable(&action.operator), printable(&action.said), printable(&action.reason));
+        let _ = writeln!(
+            text,
+            "\n{} operator {operator} said \"{said}\": {reason}",
+            Timestamp::from_millis(action.at_ms)
+        );
     }
     text
 }

@@ -42,7 +42,9 @@ impl OneOrAll {
     pub(super) fn one(&self) -> Option<KeyName> {
         let key = self.key.clone()?;
         Some(match &self.account {
-            Some(account) => KeyName::Key { account: account.clone(), operation: self.operation, key },
+            Some(account) => {
+                KeyName::Key { account: account.clone(), operation: self.operation, key }
+            }
             None => KeyName::Any(key),
         })
     }
@@ -77,13 +79,23 @@ pub struct Settle {
 
 fn unknown(account: Option<&String>, older_than: Option<Duration>) -> KeyFilter {
     let state = Some(KeyState::OutcomeUnknown);
-    KeyFilter { state, account: account.cloned(), older_than_ms: older_than.map(millis), ..KeyFilter::default() }
+    KeyFilter {
+        state,
+        account: account.cloned(),
+        older_than_ms: older_than.map(millis),
+        ..KeyFilter::default()
+    }
 }
 
-pub(super) async fn look_again(operator: &Operator, which: &OneOrAll, action: &Action) -> Result<String, Box<dyn Error>> {
+pub(super) async fn look_again(
+    operator: &Operator,
+    which: &OneOrAll,
+    action: &Action,
+) -> Result<String, Box<dyn Error>> {
     let name = operator_name();
     let by = (!action.dry_run).then_some((&*action.reason, &*name));
-    let (mut text, mut count, mut filter) = (String::new(), 0, unknown(which.account.as_ref(), which.older_than));
+    let (mut text, mut count, mut filter) =
+        (String::new(), 0, unknown(which.account.as_ref(), which.older_than));
     loop {
         let page = operator.next_page(&mut filter).await?;
         if page.is_empty() {
@@ -94,7 +106,9 @@ pub(super) async fn look_again(operator: &Operator, which: &OneOrAll, action: &A
             match done {
                 Ok(_) => count += 1,
                 // It is the same for every key.
-                Err(error @ (OperatorError::NothingToAsk | OperatorError::Store(_))) => return Err(error.into()),
+                Err(error @ (OperatorError::NothingToAsk | OperatorError::Store(_))) => {
+                    return Err(error.into());
+                }
                 Err(error) => _ = writeln!(text, "{}  left: {}", key.reference, error.cause()),
             }
         }
@@ -105,11 +119,14 @@ pub(super) async fn look_again(operator: &Operator, which: &OneOrAll, action: &A
 }
 
 pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<String, Box<dyn Error>> {
-    let export = read_list(operator, Some(settle.bookings.as_path()), &settle.format, settle.complete).await?;
+    let export =
+        read_list(operator, Some(settle.bookings.as_path()), &settle.format, settle.complete)
+            .await?;
     let evidence = operator.evidence_of(&export, settle.listed_at).await?;
     let name = operator_name();
     let by = settle.reason.as_deref().filter(|_| settle.apply).map(|reason| (reason, &*name));
-    let (mut text, mut filter) = (how_it_was_read(&export), unknown(settle.account.as_ref(), settle.older_than));
+    let (mut text, mut filter) =
+        (how_it_was_read(&export), unknown(settle.account.as_ref(), settle.older_than));
     let (mut settled, mut left) = (0, 0);
     loop {
         let page = operator.next_page(&mut filter).await?;
@@ -132,18 +149,37 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
     }
     let _ = match settle.apply {
         true => writeln!(text, "{settled} settled, {left} left as they are"),
-        false => writeln!(text, "{settled} can be settled, {left} unclear; nothing has changed (--apply --reason TEXT settles them)"),
+        false => writeln!(
+            text,
+            "{settled} can be settled, {left} unclear; nothing has changed (--apply --reason TEXT \
+             settles them)"
+        ),
     };
     Ok(text)
 }
 
 fn how_it_was_read(export: &Export) -> String {
     let Export { list, reference_column, booking_id_column, status_columns, skipped, .. } = export;
-    let status = if status_columns.is_empty() { "none".into() } else { format!("`{}`", status_columns.join("`, `")) };
-    let period = export.period().map(|(oldest, newest)| format!(", made from {oldest} to {newest}")).unwrap_or_default();
+    let status = if status_columns.is_empty() {
+        "none".into()
+    } else {
+        format!("`{}`", status_columns.join("`, `"))
+    };
+    let period = export
+        .period()
+        .map(|(oldest, newest)| format!(", made from {oldest} to {newest}"))
+        .unwrap_or_default();
     let mut lines = vec![
-        format!("columns: reference `{reference_column}`, booking id `{booking_id_column}`, status {status}"),
-        format!("rows: {} ours{period}; {} of other sales channels; {} skipped", list.ours.len(), list.others.len(), skipped.len()),
+        format!(
+            "columns: reference `{reference_column}`, booking id `{booking_id_column}`, status \
+             {status}"
+        ),
+        format!(
+            "rows: {} ours{period}; {} of other sales channels; {} skipped",
+            list.ours.len(),
+            list.others.len(),
+            skipped.len()
+        ),
     ];
     lines.extend(skipped.iter().map(|(place, flaw)| format!("skipped {place}: {flaw}")));
     lines.iter().map(|line| printable(line).into_owned() + "\n").collect()

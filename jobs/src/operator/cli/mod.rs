@@ -1,4 +1,5 @@
-//! The operator's commands. They work while the service runs. [`Command`] lists them, and each group has a file.
+//! The operator's commands. They work while the service runs. [`Command`] lists them, and each
+//! group has a file.
 
 pub mod booking;
 pub mod bookings;
@@ -54,7 +55,12 @@ fn booking_id(text: &str) -> Result<String, String> {
 }
 
 /// Reads a list of bookings; `-` or no file is standard input.
-async fn read_list(operator: &Operator, file: Option<&Path>, format: &ExportFormat, complete: bool) -> Result<Export, String> {
+async fn read_list(
+    operator: &Operator,
+    file: Option<&Path>,
+    format: &ExportFormat,
+    complete: bool,
+) -> Result<Export, String> {
     let (name, bytes) = match file.filter(|file| file.as_os_str() != "-") {
         Some(file) => (file.display().to_string(), std::fs::read(file)),
         None => {
@@ -64,11 +70,14 @@ async fn read_list(operator: &Operator, file: Option<&Path>, format: &ExportForm
     };
     let bytes = bytes.map_err(|error| format!("{name}: {error}"))?;
     let forms = operator.forms().await.map_err(|error| error.to_string())?;
-    booking_list::examine_with(&bytes, format, complete, &forms).map_err(|error| format!("{name}: {error}"))
+    booking_list::examine_with(&bytes, format, complete, &forms)
+        .map_err(|error| format!("{name}: {error}"))
 }
 
 /// The name for the audit, as `sudo` or the login set it.
 fn operator_name() -> String {
-    let named = ["SUDO_USER", "USER", "LOGNAME"].iter().find_map(|name| std::env::var(name).ok().filter(|v| !v.is_empty()));
+    let named = ["SUDO_USER", "USER", "LOGNAME"]
+        .iter()
+        .find_map(|name| std::env::var(name).ok().filter(|v| !v.is_empty()));
     named.unwrap_or_else(|| format!("uid {}", rustix::process::getuid().as_raw()))
 }

@@ -19,7 +19,9 @@ pub enum OctoCommand {
 /// # Errors
 /// Each mistake on a line of its own, or why the supplier cannot be asked.
 pub async fn check(booking: &BookingArgs) -> Result<String, Box<dyn Error>> {
-    let Some(url) = booking.booking_url.clone() else { return Err("BOOKING_URL is not set: name the supplier's OCTO address".into()) };
+    let Some(url) = booking.booking_url.clone() else {
+        return Err("BOOKING_URL is not set: name the supplier's OCTO address".into());
+    };
     let supplier = config::octo(booking, url, None)?;
     match supplier.check().await {
         Err(CheckError::Mistakes(mut mistakes)) => {

@@ -13,7 +13,8 @@ use crate::operator::{Operator, OperatorError};
 const PAGE: u64 = 100;
 /// How often a lookup is sent that gets 429. The gate pauses in between.
 const TRIES: u32 = 3;
-/// After so many lookups in a row without a clear answer, the booking system is down. Each further one could take `BOOKING_TIMEOUT`.
+/// After so many lookups in a row without a clear answer, the booking system is down. Each further
+/// one could take `BOOKING_TIMEOUT`.
 const GIVE_UP_AFTER: u64 = 10;
 
 #[derive(Debug, clap::Args)]
@@ -34,19 +35,31 @@ struct Counts {
     unanswered_in_a_row: u64,
 }
 
-/// Asks about one reservation at a time: the gate of this process does not see the calls of the servers.
+/// Asks about one reservation at a time: the gate of this process does not see the calls of the
+/// servers.
 ///
 /// Prints each finding at once, because a signal may end a long run. Returns the summary.
 ///
 /// # Errors
 /// One line for the user, if some reservation could not be asked about. What was printed is stored.
-pub(super) async fn run(operator: &Operator, &Refresh { dry_run }: &Refresh) -> Result<String, Box<dyn Error>> {
-    let refresher = Refresher::new(operator.keys.clone(), operator.booking.clone().ok_or(OperatorError::NoBookingSystem)?);
+pub(super) async fn run(
+    operator: &Operator,
+    &Refresh { dry_run }: &Refresh,
+) -> Result<String, Box<dyn Error>> {
+    let refresher = Refresher::new(
+        operator.keys.clone(),
+        operator.booking.clone().ok_or(OperatorError::NoBookingSystem)?,
+    );
     if !operator.settings.capabilities.lookup {
-        return Err("the booking system answers no lookups (BOOKING_LOOKUP), so it cannot be asked".into());
+        return Err(
+            "the booking system answers no lookups (BOOKING_LOOKUP), so it cannot be asked".into(),
+        );
     }
-    let (asked, cancelled) = (operator_name(), if dry_run { "would be cancelled" } else { "cancelled" });
-    let ask = async |one: &Reservation| if dry_run { refresher.compare(one).await } else { refresher.refresh(one, &asked).await };
+    let (asked, cancelled) =
+        (operator_name(), if dry_run { "would be cancelled" } else { "cancelled" });
+    let ask = async |one: &Reservation| {
+        if dry_run { refresher.compare(one).await } else { refresher.refresh(one, &asked).await }
+    };
     let (mut counts, mut after) = (Counts::default(), String::new());
     while !counts.gives_up() {
         let page = reservation::current(operator.keys.db(), &after, PAGE).await?;
@@ -75,22 +88,34 @@ pub(super) async fn run(operator: &Operator, &Refresh { dry_run }: &Refresh) -> 
     }
     show(&counts.summary(cancelled));
     let rest = if counts.gives_up() { ", and the rest was not asked about" } else { "" };
-    Err(format!("the booking system gave no clear answer for {} reservations{rest}", counts.unanswered).into())
+    Err(format!(
+        "the booking system gave no clear answer for {} reservations{rest}",
+        counts.unanswered
+    )
+    .into())
 }
 
 impl Counts {
     /// Returns the words for a finding that a person should see.
     fn add(&mut self, found: Refreshed, cancelled: &str) -> Option<String> {
-        // An unreadable answer may concern these reservations alone, and must not keep every run from reaching the others.
-        let is_outage = matches!(found, Refreshed::Unanswered(Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(_)));
+        // An unreadable answer may concern these reservations alone, and must not keep every run
+        // from reaching the others.
+        let is_outage = matches!(
+            found,
+            Refreshed::Unanswered(Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(_))
+        );
         self.unanswered_in_a_row = if is_outage { self.unanswered_in_a_row + 1 } else { 0 };
         let (count, words) = match found {
             Refreshed::Same => (&mut self.same, None),
             Refreshed::Cancelled => (&mut self.cancelled, Some(cancelled.into())),
-            Refreshed::Differs(members) => (&mut self.differ, Some(format!("differs: {}", members.join(", ")))),
+            Refreshed::Differs(members) => {
+                (&mut self.differ, Some(format!("differs: {}", members.join(", "))))
+            }
             Refreshed::NotFound => (&mut self.not_found, Some("not found".into())),
             Refreshed::Busy => (&mut self.busy, Some("skipped: its caller is changing it".into())),
-            Refreshed::Unanswered(why) => (&mut self.unanswered, Some(format!("no clear answer: {why}"))),
+            Refreshed::Unanswered(why) => {
+                (&mut self.unanswered, Some(format!("no clear answer: {why}")))
+            }
         };
         *count += 1;
         words
@@ -102,7 +127,10 @@ impl Counts {
 
     fn summary(&self, word: &str) -> String {
         let Self { same, cancelled, differ, not_found, busy, unanswered, .. } = self;
-        format!("{same} same, {cancelled} {word}, {differ} differ, {not_found} not found, {busy} skipped, {unanswered} unanswered")
+        format!(
+            "{same} same, {cancelled} {word}, {differ} differ, {not_found} not found, {busy} \
+             skipped, {unanswered} unanswered"
+        )
     }
 }
 
@@ -112,7 +140,9 @@ mod tests {
 
     #[test]
     fn only_an_outage_ends_a_run() {
-        for (why, gives_up) in [(Unknown::TimedOut, true), (Unknown::Status(503), true), (Unknown::Unreadable, false)] {
+        for (why, gives_up) in
+            [(Unknown::TimedOut, true), (Unknown::Status(503), true), (Unknown::Unreadable, false)]
+        {
             let mut counts = Counts::default();
             for _ in 0..GIVE_UP_AFTER {
                 counts.add(Refreshed::Unanswered(why.clone()), "");

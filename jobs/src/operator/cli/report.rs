@@ -21,8 +21,15 @@ pub struct Report {
     since: Duration,
 }
 
-const GROUPS: [&str; 7] =
-    [counts::BOOKINGS, counts::CHANGES, counts::CANCELLATIONS, counts::REFUSALS, counts::CONFLICTS, counts::UNKNOWN, counts::SETTLED];
+const GROUPS: [&str; 7] = [
+    counts::BOOKINGS,
+    counts::CHANGES,
+    counts::CANCELLATIONS,
+    counts::REFUSALS,
+    counts::CONFLICTS,
+    counts::UNKNOWN,
+    counts::SETTLED,
+];
 
 /// Prints what happened: a line per day, and the sums with their details.
 ///
@@ -31,13 +38,17 @@ const GROUPS: [&str; 7] =
 pub async fn run(operator: &Operator, Report { since }: &Report) -> Result<String, StoreError> {
     let mut days = BTreeMap::<i64, [i64; GROUPS.len()]>::new();
     let mut details = BTreeMap::<(usize, String), i64>::new();
-    for daily_count::Model { day, name, count } in daily_count::since(operator.keys.db(), millis(*since)).await? {
+    for daily_count::Model { day, name, count } in
+        daily_count::since(operator.keys.db(), millis(*since)).await?
+    {
         let (group, detail) = name.split_once('/').unwrap_or((&name, ""));
         let Some(at) = GROUPS.iter().position(|known| *known == group) else { continue };
         days.entry(day).or_default()[at] += count;
         *details.entry((at, detail.to_owned())).or_default() += count;
     }
-    let mut text = String::from("DAY         BOOKINGS  CHANGES  CANCELLATIONS  REFUSALS  CONFLICTS  UNKNOWN\n");
+    let mut text = String::from(
+        "DAY         BOOKINGS  CHANGES  CANCELLATIONS  REFUSALS  CONFLICTS  UNKNOWN\n",
+    );
     for (day, [bookings, changes, cancellations, refusals, conflicts, unknown, _]) in &days {
         let date = Timestamp::from_millis(day * daily_count::DAY_MS).to_string();
         let _ = writeln!(
@@ -49,7 +60,9 @@ pub async fn run(operator: &Operator, Report { since }: &Report) -> Result<Strin
     text.push('\n');
     for (at, group) in GROUPS.iter().enumerate() {
         let _ = writeln!(text, "{group}: {}", days.values().map(|day| day[at]).sum::<i64>());
-        for ((_, detail), count) in details.iter().filter(|((of, detail), _)| *of == at && !detail.is_empty()) {
+        for ((_, detail), count) in
+            details.iter().filter(|((of, detail), _)| *of == at && !detail.is_empty())
+        {
             let _ = writeln!(text, "  {}: {count}", printable(detail));
         }
     }

@@ -43,15 +43,23 @@ fn role(text: &str) -> Result<Role, String> {
 
 fn fingerprint(text: &str) -> Result<String, String> {
     let hex = text.len() >= 8 && text.len() <= 64 && text.bytes().all(|b| b.is_ascii_hexdigit());
-    if hex { Ok(text.to_ascii_lowercase()) } else { Err("must be 8 to 64 hexadecimal digits".into()) }
+    if hex {
+        Ok(text.to_ascii_lowercase())
+    } else {
+        Err("must be 8 to 64 hexadecimal digits".into())
+    }
 }
 
-/// Returns the text for standard output, and a note for standard error. A new token is the only text of its output, and
-/// is never shown again.
+/// Returns the text for standard output, and a note for standard error. A new token is the only
+/// text of its output, and is never shown again.
 ///
 /// # Errors
-/// One line for the user. If the database failed, `reservation-ctl token list` shows whether the command took effect.
-pub async fn run(db: &Database, command: &TokenCommand) -> Result<(String, Option<String>), Box<dyn std::error::Error>> {
+/// One line for the user. If the database failed, `reservation-ctl token list` shows whether the
+/// command took effect.
+pub async fn run(
+    db: &Database,
+    command: &TokenCommand,
+) -> Result<(String, Option<String>), Box<dyn std::error::Error>> {
     match command {
         TokenCommand::Create { account, role } => {
             let first = !api_token::any(db).await?;
@@ -59,8 +67,10 @@ pub async fn run(db: &Database, command: &TokenCommand) -> Result<(String, Optio
             let token = new_token();
             api_token::add(db, &token, account, *role).await?;
             let note = first.then(|| {
-                let closed = "This is the first token. After its next start, the server is no longer open: every request needs a token.";
-                let local = "Existing reservations and keys belong to the account `local`, and a retry under another account books again. \
+                let closed = "This is the first token. After its next start, the server is no \
+                     longer open: every request needs a token.";
+                let local = "Existing reservations and keys belong to the account `local`, and a \
+                     retry under another account books again. \
                              To keep using them, create a token with --account local.";
                 if strands_local { format!("{closed} {local}") } else { closed.to_owned() }
             });
@@ -68,16 +78,22 @@ pub async fn run(db: &Database, command: &TokenCommand) -> Result<(String, Optio
         }
         TokenCommand::List => {
             let mut text = String::from(
-                "FINGERPRINT  ROLE      CREATED                   REVOKED                   LAST USED                 PROCESSES  ACCOUNT\n",
+                "FINGERPRINT  ROLE      CREATED                   REVOKED                   LAST \
+                 USED                 PROCESSES  ACCOUNT\n",
             );
             let uses = api_token_use::all(db).await?;
             for token in api_token::all(db).await? {
                 let at = |ms| Timestamp::from_millis(ms).to_string();
                 let uses: Vec<_> =
-                    uses.iter().filter(|one| one.token_sha256 == token.token_sha256).map(|one| one.last_used_at_ms).collect();
+                    uses.iter().filter(
+                        |one| one.token_sha256 == token.token_sha256
+                    ).map(|one| one.last_used_at_ms).collect();
                 let last = uses.iter().copied().max();
-                // Each process notes its use once a minute, so an older note is of one that has stopped.
-                let processes = uses.iter().filter(|at_ms| last.is_some_and(|last| **at_ms > last - 120_000)).count();
+                // Each process notes its use once a minute, so an older note is of one that has
+                // stopped.
+                let processes = uses.iter().filter(
+                    |at_ms| last.is_some_and(|last| **at_ms > last - 120_000)
+                ).count();
                 text.push_str(&format!(
                     "{}     {:<8}  {:<24}  {:<24}  {:<24}  {:>9}  {}\n",
                     token.fingerprint(),
@@ -93,18 +109,37 @@ pub async fn run(db: &Database, command: &TokenCommand) -> Result<(String, Optio
         }
         TokenCommand::Revoke { fingerprint: None, except, .. } => {
             let revoked = api_token::revoke_all(db, except).await?;
-            let revoked = revoked.ok_or("nothing was revoked: --except names a token that does not exist or is revoked")?;
-            Ok((String::new(), Some(format!("revoked {revoked} tokens; running servers refuse them within 5 s"))))
+            let revoked = revoked.ok_or(
+                "nothing was revoked: --except names a token that does not exist or is revoked"
+            )?;
+            Ok(
+                (
+                    String::new(),
+                    Some(
+                        format!("revoked {revoked} tokens; running servers refuse them within 5 s")
+                    )
+                )
+            )
         }
-        TokenCommand::Revoke { fingerprint: Some(fingerprint), .. } => match api_token::revoke(db, fingerprint).await? {
-            0 => Err("nothing was revoked: no token has this fingerprint, several have it, or the token is already revoked".into()),
-            _ => Ok((String::new(), Some("revoked; running servers refuse the token within 5 s".into()))),
+        TokenCommand::Revoke {
+            fingerprint: Some(fingerprint),
+            ..
+        } => match api_token::revoke(db, fingerprint).await? {
+            0 => Err(
+                "nothing was revoked: no token has this fingerprint, several have it, or the token \
+                 is already revoked".into()
+            ),
+            _ => Ok(
+                (String::new(), Some("revoked; running servers refuse the token within 5 s".into()))
+            ),
         },
     }
 }
 
 async fn has_data(db: &Database, account: &str) -> Result<bool, StoreError> {
-    let reservations = reservation::list(db, account, reservation::Filter { limit: 1, ..Default::default() }).await?;
+    let reservations =
+        reservation::list(db, account, reservation::Filter { limit: 1, ..Default::default() })
+            .await?;
     let keys = KeyFilter { account: Some(account.to_owned()), limit: 1, ..KeyFilter::default() };
     Ok(!reservations.is_empty() || !Keys::new(db.clone()).list(&keys).await?.is_empty())
 }

@@ -78,15 +78,27 @@ pub enum WebhookCommand {
 /// Returns the text for standard output, and a note for standard error.
 ///
 /// # Errors
-/// One line for the user. If the database failed, `reservation-ctl webhook list` shows whether the command took effect.
-pub async fn run(db: &Database, command: &WebhookCommand) -> Result<(String, Option<String>), Box<dyn std::error::Error>> {
-    let changed =
-        |changed: bool| if changed { Ok(()) } else { Err("there is no webhook with this number; see `reservation-ctl webhook list`") };
+/// One line for the user. If the database failed, `reservation-ctl webhook list` shows whether the
+/// command took effect.
+pub async fn run(
+    db: &Database,
+    command: &WebhookCommand,
+) -> Result<(String, Option<String>), Box<dyn std::error::Error>> {
+    let changed = |changed: bool| {
+        if changed {
+            Ok(())
+        } else {
+            Err("there is no webhook with this number; see `reservation-ctl webhook list`")
+        }
+    };
     Ok(match command {
         WebhookCommand::Create { account, url, allow_private } => {
             let (secret, hint) = (sender::new_secret(), why_no_events(db, account).await?);
             let id = webhook::create(db, account, url, &secret, *allow_private).await?;
-            let made = format!("webhook {id} gets the events of {account} from now on; try it with `reservation-ctl webhook test {id}`");
+            let made = format!(
+                "webhook {id} gets the events of {account} from now on; try it with \
+                 `reservation-ctl webhook test {id}`"
+            );
             (format!("{secret}\n"), Some(made + hint))
         }
         WebhookCommand::List => (webhook::all(db).await?.iter().map(line).collect(), None),
@@ -103,12 +115,18 @@ pub async fn run(db: &Database, command: &WebhookCommand) -> Result<(String, Opt
             changed(webhook::enable(db, *id).await?)?;
             (
                 String::new(),
-                Some("enabled; the webhook job sends the events that have waited, and `send-again` those that were given up".into()),
+                Some(
+                    "enabled; the webhook job sends the events that have waited, and `send-again` \
+                     those that were given up"
+                        .into(),
+                ),
             )
         }
         WebhookCommand::Test { id } => {
             let found = webhook::all(db).await?.into_iter().find(|webhook| webhook.id == *id);
-            let webhook = found.ok_or("there is no webhook with this number; see `reservation-ctl webhook list`")?;
+            let webhook = found.ok_or(
+                "there is no webhook with this number; see `reservation-ctl webhook list`",
+            )?;
             let event = webhook::test_event(db, &webhook).await?;
             let answer = Receiver::new(webhook)?.send(&event).await;
             if answer.verdict != Verdict::Delivered {
@@ -118,20 +136,36 @@ pub async fn run(db: &Database, command: &WebhookCommand) -> Result<(String, Opt
         }
         WebhookCommand::Deliveries { webhook, undelivered, limit } => {
             let first = limit.saturating_add(1) as u64;
-            let filter = EventFilter { webhook_id: *webhook, undelivered: *undelivered, before: None, limit: first };
+            let filter = EventFilter {
+                webhook_id: *webhook,
+                undelivered: *undelivered,
+                before: None,
+                limit: first,
+            };
             let events = webhook::events(db, &filter).await?;
-            let more = (events.len() > *limit).then(|| "there are more events: add --limit NUMBER".to_owned());
+            let more = (events.len() > *limit)
+                .then(|| "there are more events: add --limit NUMBER".to_owned());
             (events.iter().take(*limit).map(event_line).collect(), more)
         }
         WebhookCommand::SendAgain { event, webhook, since } => {
             let which = match (event, webhook, since) {
                 (Some(id), ..) => Again::One { id: *id },
-                (None, Some(webhook_id), Some(since)) => Again::Since { webhook_id: *webhook_id, ms_ago: millis(*since) },
+                (None, Some(webhook_id), Some(since)) => {
+                    Again::Since { webhook_id: *webhook_id, ms_ago: millis(*since) }
+                }
                 _ => return Err("name an event, or a webhook and --since".into()),
             };
             match webhook::send_again(db, which).await? {
-                0 => return Err("nothing is sent: there is no such event, or its webhook is switched off".into()),
-                count => (String::new(), Some(format!("events that the webhook job sends again: {count}"))),
+                0 => {
+                    return Err(
+                        "nothing is sent: there is no such event, or its webhook is switched off"
+                            .into(),
+                    );
+                }
+                count => (
+                    String::new(),
+                    Some(format!("events that the webhook job sends again: {count}")),
+                ),
             }
         }
     })
@@ -140,7 +174,8 @@ pub async fn run(db: &Database, command: &WebhookCommand) -> Result<(String, Opt
 /// Says so if no reservation can belong to the account now. A misspelt account would go unnoticed.
 async fn why_no_events(db: &Database, account: &str) -> Result<&'static str, StoreError> {
     let tokens = api_token::all(db).await?;
-    let has_token = tokens.iter().any(|token| token.account == account && token.revoked_at_ms.is_none());
+    let has_token =
+        tokens.iter().any(|token| token.account == account && token.revoked_at_ms.is_none());
     Ok(if has_token || (tokens.is_empty() && account == LOCAL_ACCOUNT) {
         ""
     } else if tokens.is_empty() {
@@ -156,16 +191,27 @@ fn at(ms: i64) -> String {
 
 fn line(webhook: &Webhook) -> String {
     let Webhook { id, account, url, created_at_ms, disabled_at_ms, waiting, .. } = webhook;
-    let state = disabled_at_ms.map_or_else(|| "on".to_owned(), |off| format!("off since {}", at(off)));
+    let state =
+        disabled_at_ms.map_or_else(|| "on".to_owned(), |off| format!("off since {}", at(off)));
     format!("{id}  {account}  {url}  created {}  {state}  {waiting} waiting\n", at(*created_at_ms))
 }
 
 fn event_line(event: &Event) -> String {
-    let Event { id, webhook_id, event_type, reservation_id, attempts, last_answer, created_at_ms, .. } = event;
+    let Event {
+        id,
+        webhook_id,
+        event_type,
+        reservation_id,
+        attempts,
+        last_answer,
+        created_at_ms,
+        ..
+    } = event;
     let answer = printable(last_answer.as_deref().unwrap_or("-"));
     let state = event.state();
     format!(
-        "{id}  {}  webhook {webhook_id}  {event_type}  {reservation_id}  {state}  attempts: {attempts}  last answer: {answer}\n",
+        "{id}  {}  webhook {webhook_id}  {event_type}  {reservation_id}  {state}  attempts: \
+         {attempts}  last answer: {answer}\n",
         at(*created_at_ms)
     )
 }

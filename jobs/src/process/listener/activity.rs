@@ -1,4 +1,5 @@
-//! Tracks the requests and responses of one connection, so that its task notices when the connection is idle.
+//! Tracks the requests and responses of one connection, so that its task notices when the
+//! connection is idle.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -9,7 +10,8 @@ use std::time::{Duration, Instant};
 use hyper::Version;
 use hyper::body::{Body, Frame, SizeHint};
 
-/// Counts running handlers and unfinished responses, and remembers when the connection was last active.
+/// Counts running handlers and unfinished responses, and remembers when the connection was last
+/// active.
 ///
 /// Relaxed atomics are enough: a reader that misses the latest change reads again soon.
 #[derive(Debug)]
@@ -17,7 +19,8 @@ pub(super) struct Activity {
     began: Instant,
     /// Milliseconds after `began`.
     active_at_ms: AtomicU64,
-    /// When the first byte of an incomplete request head arrived, in milliseconds after `began`; 0 without one.
+    /// When the first byte of an incomplete request head arrived, in milliseconds after `began`; 0
+    /// without one.
     head_began_ms: AtomicU64,
     /// Bodies that may still arrive, also after their responses.
     receiving: AtomicUsize,
@@ -42,7 +45,8 @@ impl Activity {
         }
     }
 
-    /// The handler of the request counts as running until the result is dropped or becomes a response.
+    /// The handler of the request counts as running until the result is dropped or becomes a
+    /// response.
     pub(super) fn request_begins(self: &Arc<Self>, version: Version) -> Running {
         self.head_began_ms.store(0, Ordering::Relaxed);
         self.is_http2.store(version == Version::HTTP_2, Ordering::Relaxed);
@@ -59,10 +63,17 @@ impl Activity {
 
     /// Called with the bytes that the caller sent. Between two requests they begin a head.
     pub(super) fn received(&self, bytes: &[u8]) {
-        let busy = [&self.running, &self.responding, &self.receiving].iter().any(|count| count.load(Ordering::Relaxed) > 0);
+        let busy = [&self.running, &self.responding, &self.receiving]
+            .iter()
+            .any(|count| count.load(Ordering::Relaxed) > 0);
         let between = !busy && !self.is_http2.load(Ordering::Relaxed);
         if between && !bytes.is_empty() {
-            let _ = self.head_began_ms.compare_exchange(0, self.now_ms().max(1), Ordering::Relaxed, Ordering::Relaxed);
+            let _ = self.head_began_ms.compare_exchange(
+                0,
+                self.now_ms().max(1),
+                Ordering::Relaxed,
+                Ordering::Relaxed,
+            );
         }
     }
 
@@ -85,7 +96,9 @@ impl Activity {
         if self.running.load(Ordering::Relaxed) > 0 {
             return Duration::ZERO;
         }
-        self.began.elapsed().saturating_sub(Duration::from_millis(self.active_at_ms.load(Ordering::Relaxed)))
+        self.began
+            .elapsed()
+            .saturating_sub(Duration::from_millis(self.active_at_ms.load(Ordering::Relaxed)))
     }
 
     fn touch(&self) {
@@ -132,7 +145,10 @@ impl<B: Body + Unpin> Body for TrackedBody<B> {
     type Data = B::Data;
     type Error = B::Error;
 
-    fn poll_frame(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Option<Result<Frame<B::Data>, B::Error>>> {
+    fn poll_frame(
+        mut self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+    ) -> Poll<Option<Result<Frame<B::Data>, B::Error>>> {
         let polled = Pin::new(&mut self.body).poll_frame(context);
         if polled.is_ready() {
             self.activity.touch();

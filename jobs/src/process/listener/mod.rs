@@ -1,8 +1,10 @@
-//! The accept loop. It serves an endpoint over HTTP/1.1 and HTTP/2 without TLS, and closes idle connections.
+//! The accept loop. It serves an endpoint over HTTP/1.1 and HTTP/2 without TLS, and closes idle
+//! connections.
 //!
-//! poem's own server has no timeout for request heads. Connections that send nothing, or half a head, would stay open
-//! and delay every graceful stop. Here each connection has a task that closes it when it is idle, and a stop waits only
-//! for requests that are running. hyper's own timeout for heads would also close a connection that waits for its next request.
+//! poem's own server has no timeout for request heads. Connections that send nothing, or half a
+//! head, would stay open and delay every graceful stop. Here each connection has a task that closes
+//! it when it is idle, and a stop waits only for requests that are running. hyper's own timeout for
+//! heads would also close a connection that waits for its next request.
 
 mod activity;
 mod unread_body;
@@ -58,7 +60,8 @@ impl Default for Limits {
     fn default() -> Self {
         Self {
             head_timeout: Duration::from_secs(10),
-            // Load balancers keep idle connections for 60 s. If we closed first, a request could meet the closing.
+            // Load balancers keep idle connections for 60 s. If we closed first, a request could
+            // meet the closing.
             idle_timeout: Duration::from_secs(75),
             stall_timeout: Duration::from_secs(60),
             max_connections: 10_000,
@@ -66,7 +69,8 @@ impl Default for Limits {
     }
 }
 
-/// Closes the connection of a request without sending another byte. Every request has it in its extensions.
+/// Closes the connection of a request without sending another byte. Every request has it in its
+/// extensions.
 #[derive(Debug, Clone)]
 pub struct ConnectionCutter(CancellationToken);
 
@@ -78,8 +82,9 @@ impl ConnectionCutter {
     }
 }
 
-/// Serves `endpoint` until `shutdown`. After that it accepts no new connections, closes idle ones, and lets running
-/// requests finish for at most `grace`. Returns the number of connections that it had to cut after `grace`.
+/// Serves `endpoint` until `shutdown`. After that it accepts no new connections, closes idle ones,
+/// and lets running requests finish for at most `grace`. Returns the number of connections that it
+/// had to cut after `grace`.
 ///
 /// A panic in a handler ends only its own connection, or on HTTP/2 its own stream.
 pub fn serve(
@@ -109,8 +114,11 @@ async fn accept(
         let (slot, accepted) = tokio::select! {
             biased;
             () = shutdown.cancelled() => break,
-            // Waiting for a slot first means that a connection over the limit uses no file descriptor.
-            accepted = async { (Arc::clone(&slots).acquire_owned().await, listener.accept().await) } => accepted,
+            // Waiting for a slot first means that a connection over the limit uses no file
+            // descriptor.
+            accepted = async {
+                (Arc::clone(&slots).acquire_owned().await, listener.accept().await)
+            } => accepted,
         };
         let (stream, remote) = match accepted {
             Ok(accepted) => accepted,
@@ -145,9 +153,15 @@ async fn accept(
     cut
 }
 
-/// These errors mean that one connection broke before it was accepted. The next one can be accepted at once.
+/// These errors mean that one connection broke before it was accepted. The next one can be accepted
+/// at once.
 fn concerns_one_connection(error: &io::Error) -> bool {
-    matches!(error.kind(), io::ErrorKind::ConnectionAborted | io::ErrorKind::ConnectionReset | io::ErrorKind::ConnectionRefused)
+    matches!(
+        error.kind(),
+        io::ErrorKind::ConnectionAborted
+            | io::ErrorKind::ConnectionReset
+            | io::ErrorKind::ConnectionRefused
+    )
 }
 
 struct Connection {
@@ -171,11 +185,20 @@ impl Connection {
             let endpoint = Arc::clone(&self.endpoint);
             let coding_known = is_chunked_once_or_plain(&request);
             request.extensions_mut().insert(ConnectionCutter(self.cut.clone()));
-            let mut request = poem::Request::from((request, local.clone(), self.remote.clone(), Scheme::HTTP));
-            let body = if coding_known { UnreadBody::of(&mut request, activity.body_begins()) } else { None };
+            let mut request =
+                poem::Request::from((request, local.clone(), self.remote.clone(), Scheme::HTTP));
+            let body = if coding_known {
+                UnreadBody::of(&mut request, activity.body_begins())
+            } else {
+                None
+            };
             // On the heap, because hyper would copy this large future twice.
             Box::pin(async move {
-                let response = if coding_known { endpoint.get_response(request).await } else { unknown_transfer_coding() };
+                let response = if coding_known {
+                    endpoint.get_response(request).await
+                } else {
+                    unknown_transfer_coding()
+                };
                 if let Some(body) = body {
                     body.discard();
                 }
@@ -195,8 +218,9 @@ impl Connection {
                 if left.is_zero() {
                     return Poll::Ready(());
                 }
-                // The first byte of a head brings the end forward. If the timer never runs for longer than a head may take, it need not be set again
-                // for each request, which would wake another thread.
+                // The first byte of a head brings the end forward. If the timer never runs for
+                // longer than a head may take, it need not be set again for each request, which
+                // would wake another thread.
                 let end = Instant::now() + left.min(self.limits.head_timeout);
                 if end < timer.deadline() || timer.is_elapsed() {
                     timer.as_mut().reset(end);
@@ -204,7 +228,8 @@ impl Connection {
                 timer.as_mut().poll(context)
             });
             tokio::select! {
-                // The connection is polled first, so a request that arrived before the stop still gets its response.
+                // The connection is polled first, so a request that arrived before the stop still
+                // gets its response.
                 biased;
                 _ended = http.as_mut() => return,
                 () = self.cut.cancelled() => return,
@@ -240,12 +265,14 @@ impl Connection {
             (self.limits.head_timeout, activity.idle_for())
         };
         let left = limit.saturating_sub(since);
-        // A closing connection is checked more often, because the end of a response does not wake the timer.
+        // A closing connection is checked more often, because the end of a response does not wake
+        // the timer.
         if closing { left.min(LINGER) } else { left }
     }
 }
 
-/// hyper decodes only one `chunked`. It passes on other codings, such as `gzip`, as if they were the body.
+/// hyper decodes only one `chunked`. It passes on other codings, such as `gzip`, as if they were
+/// the body.
 fn is_chunked_once_or_plain<B>(request: &hyper::Request<B>) -> bool {
     let mut codings = request.headers().get_all(header::TRANSFER_ENCODING).iter();
     match (codings.next(), codings.next()) {
@@ -255,9 +282,13 @@ fn is_chunked_once_or_plain<B>(request: &hyper::Request<B>) -> bool {
     }
 }
 
-/// The end of such a message is unknown (RFC 9112, section 6.1), so this response also closes the connection.
+/// The end of such a message is unknown (RFC 9112, section 6.1), so this response also closes the
+/// connection.
 fn unknown_transfer_coding() -> poem::Response {
-    poem::Response::builder().status(StatusCode::NOT_IMPLEMENTED).header(header::CONNECTION, "close").finish()
+    poem::Response::builder()
+        .status(StatusCode::NOT_IMPLEMENTED)
+        .header(header::CONNECTION, "close")
+        .finish()
 }
 
 fn protocols() -> auto::Builder<TokioExecutor> {

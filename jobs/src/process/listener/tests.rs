@@ -36,7 +36,8 @@ async fn start(limits: Limits, grace: Duration) -> Server {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let address = listener.local_addr().unwrap();
     let shutdown = CancellationToken::new();
-    let routes = Route::new().at("/slow", get(slow)).at("/quick", get(quick)).at("/panics", get(panics));
+    let routes =
+        Route::new().at("/slow", get(slow)).at("/quick", get(quick)).at("/panics", get(panics));
     let task = tokio::spawn(serve(listener, routes, limits, shutdown.clone(), grace));
     Server { address, shutdown, task }
 }
@@ -48,14 +49,20 @@ impl Server {
 }
 
 async fn send(stream: &mut TcpStream, path: &str) {
-    stream.write_all(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes()).await.unwrap();
+    stream
+        .write_all(format!("GET {path} HTTP/1.1\r\nHost: localhost\r\n\r\n").as_bytes())
+        .await
+        .unwrap();
 }
 
 async fn read_until(stream: &mut TcpStream, end: &str) -> String {
     let mut seen = Vec::new();
     while !String::from_utf8_lossy(&seen).contains(end) {
         let mut part = [0; 1024];
-        let n = timeout(Duration::from_secs(5), stream.read(&mut part)).await.expect("a response in time").unwrap();
+        let n = timeout(Duration::from_secs(5), stream.read(&mut part))
+            .await
+            .expect("a response in time")
+            .unwrap();
         assert!(n > 0, "closed after {:?}", String::from_utf8_lossy(&seen));
         seen.extend_from_slice(&part[..n]);
     }
@@ -63,11 +70,17 @@ async fn read_until(stream: &mut TcpStream, end: &str) -> String {
 }
 
 async fn closed_within(stream: &mut TcpStream, limit: Duration) -> bool {
-    timeout(limit, async { while !matches!(stream.read(&mut [0; 64]).await, Ok(0) | Err(_)) {} }).await.is_ok()
+    timeout(limit, async { while !matches!(stream.read(&mut [0; 64]).await, Ok(0) | Err(_)) {} })
+        .await
+        .is_ok()
 }
 
 fn short() -> Limits {
-    Limits { head_timeout: Duration::from_millis(400), idle_timeout: Duration::from_millis(1600), ..Limits::default() }
+    Limits {
+        head_timeout: Duration::from_millis(400),
+        idle_timeout: Duration::from_millis(1600),
+        ..Limits::default()
+    }
 }
 
 #[tokio::test]
@@ -80,7 +93,11 @@ async fn a_connection_without_a_whole_head_is_closed_in_time() {
     preface.write_all(b"PRI * HT").await.unwrap();
     let (mut dripping, mut writer) = server.connect().await.into_split();
     let drip = tokio::spawn(async move {
-        for byte in b"GET /quick HTTP/1.1\r\nX-Long: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa".iter().cycle() {
+        for byte in
+            b"GET /quick HTTP/1.1\r\nX-Long: aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa"
+                .iter()
+                .cycle()
+        {
             if writer.write_all(&[*byte]).await.is_err() {
                 return;
             }
@@ -91,7 +108,10 @@ async fn a_connection_without_a_whole_head_is_closed_in_time() {
     assert!(closed_within(&mut silent, limit).await);
     assert!(closed_within(&mut partial, limit).await);
     assert!(closed_within(&mut preface, limit).await);
-    let dripped = timeout(limit, async { while !matches!(dripping.read(&mut [0; 64]).await, Ok(0) | Err(_)) {} }).await;
+    let dripped = timeout(limit, async {
+        while !matches!(dripping.read(&mut [0; 64]).await, Ok(0) | Err(_)) {}
+    })
+    .await;
     assert!(dripped.is_ok());
     timeout(limit, drip).await.unwrap().unwrap();
 }
@@ -99,7 +119,9 @@ async fn a_connection_without_a_whole_head_is_closed_in_time() {
 /// A load balancer may send a request at any time within its own, shorter idle timeout.
 #[tokio::test]
 async fn a_kept_connection_outlives_the_time_for_a_head() {
-    let server = start(Limits { idle_timeout: Duration::from_secs(60), ..short() }, Duration::from_secs(1)).await;
+    let server =
+        start(Limits { idle_timeout: Duration::from_secs(60), ..short() }, Duration::from_secs(1))
+            .await;
     let mut kept = server.connect().await;
     send(&mut kept, "/quick").await;
     read_until(&mut kept, "quick").await;
@@ -110,12 +132,17 @@ async fn a_kept_connection_outlives_the_time_for_a_head() {
     assert!(closed_within(&mut kept, Duration::from_secs(30)).await, "half a head");
 }
 
-/// A proxy often sends the body after the head, and a refusal does not wait for it. The late bytes begin no other request.
+/// A proxy often sends the body after the head, and a refusal does not wait for it. The late bytes
+/// begin no other request.
 #[tokio::test]
 async fn a_body_that_arrives_after_the_response_leaves_the_connection_open() {
-    let server = start(Limits { idle_timeout: Duration::from_secs(60), ..short() }, Duration::from_secs(1)).await;
+    let server =
+        start(Limits { idle_timeout: Duration::from_secs(60), ..short() }, Duration::from_secs(1))
+            .await;
     let mut kept = server.connect().await;
-    kept.write_all(b"GET /quick HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n").await.unwrap();
+    kept.write_all(b"GET /quick HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n")
+        .await
+        .unwrap();
     read_until(&mut kept, "quick").await;
     kept.write_all(b"abcde").await.unwrap();
     assert!(!closed_within(&mut kept, short().head_timeout * 3).await);
@@ -162,7 +189,8 @@ async fn http2_works_without_tls_and_is_closed_when_idle() {
     let mut stream = server.connect().await;
     stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
     // An empty SETTINGS frame, then HEADERS of stream 1 with END_STREAM and END_HEADERS:
-    // :method GET and :scheme http from the static table, :path /quick and :authority a as literals.
+    // :method GET and :scheme http from the static table, :path /quick and :authority a as
+    // literals.
     stream.write_all(&[0, 0, 0, 4, 0, 0, 0, 0, 0]).await.unwrap();
     let block = [&[0x82, 0x86, 0x04, 6][..], b"/quick", &[0x01, 1], b"a"].concat();
     let length = u8::try_from(block.len()).unwrap();
@@ -170,7 +198,10 @@ async fn http2_works_without_tls_and_is_closed_when_idle() {
     let mut seen = Vec::new();
     while !seen.windows(5).any(|part| part == b"quick") {
         let mut part = [0; 1024];
-        let n = timeout(Duration::from_secs(3), stream.read(&mut part)).await.expect("a response in time").unwrap();
+        let n = timeout(Duration::from_secs(3), stream.read(&mut part))
+            .await
+            .expect("a response in time")
+            .unwrap();
         assert!(n > 0, "closed after {seen:?}");
         seen.extend_from_slice(&part[..n]);
     }
@@ -179,7 +210,8 @@ async fn http2_works_without_tls_and_is_closed_when_idle() {
 
 #[tokio::test]
 async fn a_connection_over_the_limit_waits_for_a_slot() {
-    let server = start(Limits { max_connections: 1, ..Limits::default() }, Duration::from_secs(1)).await;
+    let server =
+        start(Limits { max_connections: 1, ..Limits::default() }, Duration::from_secs(1)).await;
     let mut first = server.connect().await;
     send(&mut first, "/quick").await;
     read_until(&mut first, "quick").await;
@@ -206,7 +238,8 @@ async fn a_panic_ends_its_own_connection_only() {
 /// Sends a request with these header lines and a chunked body.
 async fn send_coded(server: &Server, lines: &str) -> TcpStream {
     let mut stream = server.connect().await;
-    let request = format!("GET /quick HTTP/1.1\r\nHost: localhost\r\n{lines}\r\n1\r\n5\r\n0\r\n\r\n");
+    let request =
+        format!("GET /quick HTTP/1.1\r\nHost: localhost\r\n{lines}\r\n1\r\n5\r\n0\r\n\r\n");
     stream.write_all(request.as_bytes()).await.unwrap();
     stream
 }
@@ -223,7 +256,11 @@ async fn an_unsupported_transfer_coding_is_refused_and_ends_the_connection() {
     for lines in lines {
         let mut stream = send_coded(&server, lines).await;
         let response = read_until(&mut stream, "\r\n\r\n").await;
-        assert!(response.starts_with("HTTP/1.1 501 ") && response.to_lowercase().contains("connection: close"), "{lines}: {response}");
+        assert!(
+            response.starts_with("HTTP/1.1 501 ")
+                && response.to_lowercase().contains("connection: close"),
+            "{lines}: {response}"
+        );
         assert!(closed_within(&mut stream, Duration::from_secs(3)).await, "{lines}");
     }
     for coding in ["chunked", "Chunked", " chunked "] {

@@ -1,5 +1,6 @@
-//! Reads and discards the rest of a request body that the handler did not read, within limits. Closing a connection
-//! with unread bytes resets it, and a caller that is still sending would then not see the response.
+//! Reads and discards the rest of a request body that the handler did not read, within limits.
+//! Closing a connection with unread bytes resets it, and a caller that is still sending would then
+//! not see the response.
 
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -27,7 +28,8 @@ pub(super) struct UnreadBody {
 }
 
 impl UnreadBody {
-    /// Returns `None` if there is no body, or if the caller waits for `100 Continue` before it sends the body.
+    /// Returns `None` if there is no body, or if the caller waits for `100 Continue` before it
+    /// sends the body.
     pub(super) fn of(request: &mut Request, receiving: Receiving) -> Option<Self> {
         let headers = request.headers();
         let has_body = headers.contains_key(header::TRANSFER_ENCODING)

@@ -1,9 +1,10 @@
 //! The scheduler. Only this file uses tokio-cron-scheduler.
 //!
-//! By itself that library lets runs overlap, stops every job if one panics in its synchronous part, fires bursts after a pause, and does not
-//! wait for running jobs when it stops. So each job is wrapped in a [`ScheduledJob`]. Schedules are read in UTC, so no run is lost or repeated when
-//! clocks change. The library would also wait if the wall clock is set back, until that clock has caught up. So [`keep_going`] starts runs that are
-//! late by the steady clock.
+//! By itself that library lets runs overlap, stops every job if one panics in its synchronous part,
+//! fires bursts after a pause, and does not wait for running jobs when it stops. So each job is
+//! wrapped in a [`ScheduledJob`]. Schedules are read in UTC, so no run is lost or repeated when
+//! clocks change. The library would also wait if the wall clock is set back, until that clock has
+//! caught up. So [`keep_going`] starts runs that are late by the steady clock.
 
 use std::error::Error;
 use std::future::Future;
@@ -33,7 +34,8 @@ pub const RELEASE: &str = "release-stale-leases";
 pub const CLEANUP: &str = "delete-expired-keys";
 pub const WEBHOOKS: &str = "deliver-webhooks";
 
-/// Schedules have a resolution of one second. Two ticks closer than this come from the library catching up.
+/// Schedules have a resolution of one second. Two ticks closer than this come from the library
+/// catching up.
 const LEAST_INTERVAL_MS: i64 = 750;
 /// The library looks for due runs twice a second.
 const TICKS_WITHIN: Duration = Duration::from_secs(2);
@@ -44,14 +46,17 @@ const DATABASE_MAY_TAKE: Duration = Duration::from_secs(60);
 struct Report {
     /// For the log; `None` if nothing was due.
     sentence: Option<String>,
-    /// Whether the booking system left every outcome open. The job itself works, so its run counts as a success.
+    /// Whether the booking system left every outcome open. The job itself works, so its run counts
+    /// as a success.
     settled_nothing: bool,
 }
 
 type Ended = Result<Report, Box<dyn Error + Send + Sync>>;
-type Run = Arc<dyn Fn(CancellationToken) -> Pin<Box<dyn Future<Output = Ended> + Send>> + Send + Sync>;
+type Run =
+    Arc<dyn Fn(CancellationToken) -> Pin<Box<dyn Future<Output = Ended> + Send>> + Send + Sync>;
 
-/// A job that never overlaps itself, notes its successes, and survives a panic, an error and a run that hangs.
+/// A job that never overlaps itself, notes its successes, and survives a panic, an error and a run
+/// that hangs.
 #[derive(Clone)]
 pub struct ScheduledJob {
     name: &'static str,
@@ -70,46 +75,95 @@ pub struct ScheduledJob {
 impl ScheduledJob {
     /// `worker` names this process in the table `job_run`.
     #[must_use]
-    pub fn release(job: ReleaseStaleLeases, db: Database, worker: String, stop: CancellationToken) -> Self {
+    pub fn release(
+        job: ReleaseStaleLeases,
+        db: Database,
+        worker: String,
+        stop: CancellationToken,
+    ) -> Self {
         let (time_limit, hangs_after) = (job.time_limit, job.takes_at_most() + DATABASE_MAY_TAKE);
         let run: Run = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {
                 let report = job.run_once(&stop).await?;
                 // If only a person can decide, the booking system is not to blame.
-                let settled_nothing = report.settled_nothing() && job.settler.settings().capabilities.reveal_outcomes();
+                let settled_nothing = report.settled_nothing()
+                    && job.settler.settings().capabilities.reveal_outcomes();
                 Ok(Report { sentence: report.sentence(), settled_nothing })
             })
         });
-        Self { name: RELEASE, run, db, worker, running: Arc::default(), time_limit, hangs_after, stop }
+        Self {
+            name: RELEASE,
+            run,
+            db,
+            worker,
+            running: Arc::default(),
+            time_limit,
+            hangs_after,
+            stop,
+        }
     }
 
     /// As [`ScheduledJob::release`].
     #[must_use]
-    pub fn cleanup(job: DeleteExpiredKeys, db: Database, worker: String, stop: CancellationToken) -> Self {
-        let (time_limit, hangs_after) = (job.time_limit, job.time_limit.saturating_add(DATABASE_MAY_TAKE));
+    pub fn cleanup(
+        job: DeleteExpiredKeys,
+        db: Database,
+        worker: String,
+        stop: CancellationToken,
+    ) -> Self {
+        let (time_limit, hangs_after) =
+            (job.time_limit, job.time_limit.saturating_add(DATABASE_MAY_TAKE));
         let run: Run = Arc::new(move |stop| {
             let job = job.clone();
             Box::pin(async move {
                 let deleted = job.run_once(&stop).await?;
-                Ok(Report { sentence: (deleted > 0).then(|| format!("{deleted} deleted")), settled_nothing: false })
+                Ok(Report {
+                    sentence: (deleted > 0).then(|| format!("{deleted} deleted")),
+                    settled_nothing: false,
+                })
             })
         });
-        Self { name: CLEANUP, run, db, worker, running: Arc::default(), time_limit, hangs_after, stop }
+        Self {
+            name: CLEANUP,
+            run,
+            db,
+            worker,
+            running: Arc::default(),
+            time_limit,
+            hangs_after,
+            stop,
+        }
     }
 
     /// As [`ScheduledJob::release`].
     #[must_use]
     pub fn webhooks(job: DeliverWebhooks, worker: String, stop: CancellationToken) -> Self {
-        let (db, time_limit, hangs_after) = (job.db.clone(), job.time_limit, job.time_limit + CALL_TIMEOUT + DATABASE_MAY_TAKE);
+        let (db, time_limit, hangs_after) =
+            (job.db.clone(), job.time_limit, job.time_limit + CALL_TIMEOUT + DATABASE_MAY_TAKE);
         let run: Run = Arc::new(move |stop| {
             let job = job.clone();
-            Box::pin(async move { Ok(Report { sentence: job.run_once(&stop).await?.sentence(), settled_nothing: false }) })
+            Box::pin(async move {
+                Ok(Report {
+                    sentence: job.run_once(&stop).await?.sentence(),
+                    settled_nothing: false,
+                })
+            })
         });
-        Self { name: WEBHOOKS, run, db, worker, running: Arc::default(), time_limit, hangs_after, stop }
+        Self {
+            name: WEBHOOKS,
+            run,
+            db,
+            worker,
+            running: Arc::default(),
+            time_limit,
+            hangs_after,
+            stop,
+        }
     }
 
-    /// Starts a scheduled run. Skips it if the last one is still under way, or if the library is catching up after a pause of the process.
+    /// Starts a scheduled run. Skips it if the last one is still under way, or if the library is
+    /// catching up after a pause of the process.
     async fn tick(&self) {
         let Ok(mut last_began) = self.running.try_lock() else {
             tracing::debug!(job = self.name, "skipped a run: the last one is still under way");
@@ -121,10 +175,14 @@ impl ScheduledJob {
         }
         *last_began = Some(BootInstant::now());
         let job = self.clone();
-        // A statement must not be cancelled half-way, so a run that hangs is abandoned, not ended. It holds nothing but leases, which lapse.
+        // A statement must not be cancelled half-way, so a run that hangs is abandoned, not ended.
+        // It holds nothing but leases, which lapse.
         let run = tokio::spawn(async move { job.run().await });
         if tokio::time::timeout(self.hangs_after, run).await.is_err() {
-            tracing::error!(job = self.name, "a run exceeded its time limit and is abandoned; the next one starts as usual");
+            tracing::error!(
+                job = self.name,
+                "a run exceeded its time limit and is abandoned; the next one starts as usual"
+            );
         }
     }
 
@@ -132,7 +190,8 @@ impl ScheduledJob {
         self.name
     }
 
-    /// Runs the job now. Returns false if it failed, ran out of time, or settled nothing because the booking system gave no clear answer.
+    /// Runs the job now. Returns false if it failed, ran out of time, or settled nothing because
+    /// the booking system gave no clear answer.
     pub async fn run(&self) -> bool {
         self.run_and_tell().await.is_ok()
     }
@@ -142,7 +201,9 @@ impl ScheduledJob {
         tracing::debug!(job = self.name, "run started");
         let began = BootInstant::now();
         // Called inside the future, so that a panic in its synchronous part is caught as well.
-        let Ok(ended) = AssertUnwindSafe(async { (self.run)(self.stop.clone()).await }).catch_unwind().await else {
+        let Ok(ended) =
+            AssertUnwindSafe(async { (self.run)(self.stop.clone()).await }).catch_unwind().await
+        else {
             tracing::error!(job = self.name, "a run panicked; the next one starts as usual");
             return Err("failed".into());
         };
@@ -150,8 +211,11 @@ impl ScheduledJob {
         let Report { sentence, settled_nothing } = match self.note(ended).await {
             Ok(report) => report,
             Err(error) => {
-                let fault = if error.is::<StoreError>() { self.db.find_fault().await } else { None };
-                tracing::error!(job = self.name, %error, fault, "a run failed; the next one starts as usual");
+                let fault =
+                    if error.is::<StoreError>() { self.db.find_fault().await } else { None };
+                tracing::error!(
+                    job = self.name, %error, fault, "a run failed; the next one starts as usual"
+                );
                 return Err(format!("failed: {error}"));
             }
         };
@@ -161,7 +225,9 @@ impl ScheduledJob {
                 sentence.as_deref().unwrap_or("nothing was done"),
                 humantime::format_duration(self.time_limit)
             )),
-            Some(sentence) if settled_nothing => Err(format!("{sentence}; the booking system gave no clear answer for any key")),
+            Some(sentence) if settled_nothing => {
+                Err(format!("{sentence}; the booking system gave no clear answer for any key"))
+            }
             sentence => Ok(sentence.unwrap_or_else(|| "nothing was due".into())),
         }
     }
@@ -171,7 +237,11 @@ impl ScheduledJob {
         let done = ended?;
         match &done.sentence {
             Some(report) if done.settled_nothing => {
-                tracing::warn!(job = self.name, report, "run ended; the booking system gave no clear answer for any key");
+                tracing::warn!(
+                    job = self.name,
+                    report,
+                    "run ended; the booking system gave no clear answer for any key"
+                );
             }
             Some(report) => tracing::info!(job = self.name, report, "run ended"),
             None => tracing::debug!(job = self.name, "run ended; nothing was due"),
@@ -196,7 +266,8 @@ pub struct Scheduler {
 /// One line for the user.
 pub fn check_schedule(text: &str) -> Result<String, String> {
     // The scheduler's own parser accepts more, so both have to accept the text.
-    let (Some(pattern), Ok(_)) = (parse(text), Job::new_async(text, |_, _| Box::pin(async {}))) else {
+    let (Some(pattern), Ok(_)) = (parse(text), Job::new_async(text, |_, _| Box::pin(async {})))
+    else {
         return Err("not a cron expression with seconds, such as '*/5 * * * * *'".into());
     };
     match until_next(&pattern) {
@@ -236,7 +307,10 @@ async fn keep_going(schedule: String, job: ScheduledJob, ticked: Arc<AtomicBool>
             () = tokio::time::sleep(until_next + TICKS_WITHIN) => {}
         }
         if !ticked.load(Ordering::Relaxed) {
-            tracing::debug!(job = job.name, "the wall clock was set back; runs follow the steady clock until it has caught up");
+            tracing::debug!(
+                job = job.name,
+                "the wall clock was set back; runs follow the steady clock until it has caught up"
+            );
             let job = job.clone();
             tokio::spawn(async move { job.tick().await });
         }

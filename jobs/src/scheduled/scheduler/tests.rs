@@ -15,18 +15,35 @@ type Ending = Pin<Box<dyn Future<Output = Ended> + Send>>;
 
 async fn database(folder: &TempDir) -> Database {
     let url = format!("sqlite://{}?mode=rwc", folder.path().join("jobs.db").display());
-    let db = Database::connect(&DatabaseSettings { url, pool: 2, acquire_timeout: PATIENCE }).await.unwrap();
+    let db = Database::connect(&DatabaseSettings { url, pool: 2, acquire_timeout: PATIENCE })
+        .await
+        .unwrap();
     db.migrate().await.unwrap();
     db
 }
 
 /// A job whose n-th run does what `run` says, and how many runs there were.
-async fn job(folder: &TempDir, run: impl Fn(usize) -> Ending + Send + Sync + 'static) -> (ScheduledJob, Arc<AtomicUsize>) {
+async fn job(
+    folder: &TempDir,
+    run: impl Fn(usize) -> Ending + Send + Sync + 'static,
+) -> (ScheduledJob, Arc<AtomicUsize>) {
     let runs = Arc::new(AtomicUsize::new(0));
     let counted = Arc::clone(&runs);
     let run: Run = Arc::new(move |_| run(counted.fetch_add(1, Ordering::SeqCst)));
     let (name, db, stop) = (RELEASE, database(folder).await, CancellationToken::new());
-    (ScheduledJob { name, run, db, worker: "w".into(), running: Arc::default(), time_limit: PATIENCE, hangs_after: PATIENCE, stop }, runs)
+    (
+        ScheduledJob {
+            name,
+            run,
+            db,
+            worker: "w".into(),
+            running: Arc::default(),
+            time_limit: PATIENCE,
+            hangs_after: PATIENCE,
+            stop,
+        },
+        runs,
+    )
 }
 
 /// The next run by schedule, long after the last one.
@@ -64,7 +81,10 @@ async fn a_panic_or_an_error_costs_one_run() {
 #[tokio::test]
 async fn a_run_counts_even_if_the_booking_system_left_everything_open() {
     let folder = TempDir::new().unwrap();
-    let (job, _) = job(&folder, |_| Box::pin(async { Ok(Report { sentence: Some("1 unknown".into()), settled_nothing: true }) })).await;
+    let (job, _) = job(&folder, |_| {
+        Box::pin(async { Ok(Report { sentence: Some("1 unknown".into()), settled_nothing: true }) })
+    })
+    .await;
     assert!(!job.run().await, "`jobs --once` would say that all is well");
     assert!(has_succeeded(&job).await);
 }
@@ -126,7 +146,8 @@ async fn a_job_that_always_panics_stops_neither_itself_nor_the_other() {
     let (panics, panicked) = job(&folder, |_| panic!("always")).await;
     let (works, worked) = job(&folder, |_| Box::pin(async { Ok(NOTHING_DUE) })).await;
     let every_second = || "* * * * * *".to_owned();
-    let scheduler = Scheduler::start(vec![(every_second(), panics), (every_second(), works)]).await.unwrap();
+    let scheduler =
+        Scheduler::start(vec![(every_second(), panics), (every_second(), works)]).await.unwrap();
     tokio::time::timeout(PATIENCE, async {
         while panicked.load(Ordering::SeqCst) < 2 || worked.load(Ordering::SeqCst) < 3 {
             tokio::time::sleep(Duration::from_millis(50)).await;
