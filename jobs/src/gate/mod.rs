@@ -80,10 +80,17 @@ struct Inner {
 
 #[derive(Debug)]
 struct State {
-    schedule: Schedule<oneshot::Sender<Grant>>,
+    schedule: Schedule<Waiter>,
     /// When a timer gives turns next.
     wakes_at: Option<Duration>,
     is_closed: bool,
+}
+
+#[derive(Debug)]
+struct Waiter {
+    sender: oneshot::Sender<Grant>,
+    /// See [`Ticket::keep_through_stop`].
+    is_kept: bool,
 }
 
 impl Gate {
@@ -100,8 +107,17 @@ impl Gate {
     /// Joins the queue. The ticket may have its turn at once.
     #[must_use]
     pub fn line_up(&self, lane: Lane, priority: Priority) -> Ticket {
+        self.line_up_since(lane, priority, Instant::now())
+    }
+
+    /// Joins the queue ahead of those in its lane who came after `arrived`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn line_up_since(&self, lane: Lane, priority: Priority, arrived: Instant) -> Ticket {
         let (sender, receiver) = oneshot::channel();
-        let place = self.change(|state, _| state.schedule.queue.push(lane, priority, sender));
+        let waiter = Waiter { sender, is_kept: false };
+        let place =
+            self.change(|state, _| state.schedule.queue.insert(lane, priority, arrived, waiter));
         Ticket {
             gate: self.clone(),
             place,
@@ -188,13 +204,13 @@ impl Gate {
     fn give_turns(&self, state: &mut State, now: Duration) {
         while let Some((waiter, grant)) = state.schedule.next(now) {
             // A ticket leaves the queue before it drops its receiver.
-            let _ = waiter.send(grant);
+            let _ = waiter.sender.send(grant);
         }
         if state.is_closed {
-            state.schedule.queue.dismiss(Priority::New);
-            state.schedule.queue.dismiss(Priority::Background);
+            state.schedule.queue.dismiss(Priority::New, |waiter| waiter.is_kept);
+            state.schedule.queue.dismiss(Priority::Background, |waiter| waiter.is_kept);
             if state.schedule.pace.is_paused(now) {
-                state.schedule.queue.dismiss(Priority::Settling);
+                state.schedule.queue.dismiss(Priority::Settling, |waiter| waiter.is_kept);
             }
         }
         let opens_at = state.schedule.pace.opens_at();
@@ -238,6 +254,26 @@ impl Ticket {
             self.grant = (&mut self.receiver).await.ok().map(|grant| (grant, self.since.elapsed()));
         }
         self.grant.is_some()
+    }
+
+    /// Keeps the place although the process stops, also during a pause. A ticket that the stop has
+    /// dismissed already gets its place back. Its owner must drop it when the grace ends.
+    #[doc(hidden)]
+    pub fn keep_through_stop(&mut self) {
+        self.gate.clone().change(|state, _| {
+            if !self.has_turn() {
+                let Place { lane, priority, arrived, .. } = self.place;
+                let (sender, receiver) = oneshot::channel();
+                state.schedule.queue.remove(self.place);
+                self.place = state.schedule.queue.insert(
+                    lane,
+                    priority,
+                    arrived,
+                    Waiter { sender, is_kept: true },
+                );
+                self.receiver = receiver;
+            }
+        });
     }
 
     /// As [`Ticket::wait`].

@@ -6,6 +6,8 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 
+use tokio::time::Instant;
+
 use super::{Lane, Priority, Signal};
 
 /// After so many turns for settling, one goes to a new request.
@@ -49,7 +51,7 @@ struct Account {
 struct LaneState<W> {
     share: Share,
     /// By [`Priority`], in the order of arrival.
-    waiting: [BTreeMap<u64, W>; 3],
+    waiting: [BTreeMap<(Instant, u64), W>; 3],
     /// Its last call failed.
     is_failing: bool,
 }
@@ -57,8 +59,9 @@ struct LaneState<W> {
 /// Names one who waits.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Place {
-    lane: Lane,
-    priority: Priority,
+    pub(super) lane: Lane,
+    pub(super) priority: Priority,
+    pub(super) arrived: Instant,
     number: u64,
 }
 
@@ -96,7 +99,18 @@ impl<W> Queue<W> {
         self.running
     }
 
+    #[cfg(test)]
     pub(super) fn push(&mut self, lane: Lane, priority: Priority, waiter: W) -> Place {
+        self.insert(lane, priority, Instant::now(), waiter)
+    }
+
+    pub(super) fn insert(
+        &mut self,
+        lane: Lane,
+        priority: Priority,
+        arrived: Instant,
+        waiter: W,
+    ) -> Place {
         self.counter += 1;
         self.waiting += 1;
         let share = Share { running: 0, since: self.counter };
@@ -109,26 +123,27 @@ impl<W> Queue<W> {
                 .and_then(|at| self.failed.remove(at));
             LaneState { share, waiting: Default::default(), is_failing: failed.is_some() }
         });
-        state.waiting[priority as usize].insert(self.counter, waiter);
-        Place { lane, priority, number: self.counter }
+        state.waiting[priority as usize].insert((arrived, self.counter), waiter);
+        Place { lane, priority, arrived, number: self.counter }
     }
 
     /// `None` if it does not wait any more.
     pub(super) fn remove(&mut self, place: Place) -> Option<W> {
         let waiter = self.lanes.get_mut(&place.lane)?.waiting[place.priority as usize]
-            .remove(&place.number)?;
+            .remove(&(place.arrived, place.number))?;
         self.waiting -= 1;
         self.forget_if_idle(place.lane);
         Some(waiter)
     }
 
-    /// Removes all who wait with this priority.
-    pub(super) fn dismiss(&mut self, priority: Priority) {
+    /// Removes all who wait with this priority, unless they are kept.
+    pub(super) fn dismiss(&mut self, priority: Priority, is_kept: impl Fn(&W) -> bool) {
         for lane in self.lanes.keys().copied().collect::<Vec<_>>() {
-            self.waiting -= self
-                .lanes
-                .get_mut(&lane)
-                .map_or(0, |state| std::mem::take(&mut state.waiting[priority as usize]).len());
+            self.waiting -= self.lanes.get_mut(&lane).map_or(0, |state| {
+                state.waiting[priority as usize]
+                    .extract_if(.., |_, waiter| !is_kept(waiter))
+                    .count()
+            });
             self.forget_if_idle(lane);
         }
     }

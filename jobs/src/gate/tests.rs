@@ -443,6 +443,22 @@ async fn a_closed_gate_keeps_only_calls_that_settle() {
 }
 
 #[tokio::test]
+async fn a_kept_ticket_is_served_after_the_stop_in_its_order_of_arrival() {
+    let gate = Gate::new(&settings("1", "off"));
+    let earlier = Instant::now() - ms(1);
+    let [first, mut kept] = [(); 2].map(|()| gate.line_up(lane("a"), Priority::New));
+    kept.keep_through_stop();
+    gate.close();
+    let mut again = gate.line_up_since(lane("a"), Priority::New, earlier);
+    assert!(!again.wait().await);
+    again.keep_through_stop();
+    drop(first);
+    assert!(again.has_turn() && !kept.has_turn());
+    drop(again);
+    assert!(kept.wait().await);
+}
+
+#[tokio::test]
 async fn a_timer_gives_the_turn_that_only_the_rate_held_back() {
     let gate = Gate::new(&settings("off", "10/s"));
     for _ in 0..3 {
