@@ -8,22 +8,20 @@ use entity::database::Database;
 use entity::lifecycle::Keys;
 use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
+use futures_util::FutureExt as _;
 use jobs::booking::octo::Items;
-use jobs::booking::rest::{Mapping, check_continuity};
+use jobs::booking::rest::Mapping;
 use jobs::config::{self as shared, BookingArgs, Protocol};
-use jobs::engine::settle::Settler;
-use jobs::engine::settle::journal::Journal;
 use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
-use jobs::process::telemetry::worker_id;
-use jobs::scheduled::{self, Patience, scheduler::Scheduler};
+use jobs::scheduled::Patience;
+use jobs::wiring::{self, Work};
 use poem::EndpointExt as _;
 use program::terminal::say;
 use program::{StopSignal, tell_systemd_ready};
 use reqwest::Url;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
-use tokio_util::task::TaskTracker;
 
 use crate::auth::CREATE_TOKEN;
 use crate::body::BodyLimits;
@@ -67,37 +65,22 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
             url.parse()?
         }
     };
-    let tasks = TaskTracker::new();
-    let default_items = sandbox.is_some().then_some(sandbox::octo::ITEMS);
-    let booking = shared::booking_system(&settings.booking, booking_url.clone(), default_items)?;
-    stop_signal.unless("the booking system", shared::check_booking_system(&*booking)).await?;
+    let (keys, booking) = (Keys::new(db.clone()), &settings.booking);
+    let system = match sandbox {
+        Some(_) => {
+            shared::booking_system(booking, booking_url.clone(), Some(sandbox::octo::ITEMS))?
+        }
+        None => wiring::connect(&keys, booking, booking_url.clone(), &mut stop_signal).await?,
+    };
+    let mut work = Work::start(keys, system, booking, &settings.keys, &mut stop_signal).await?;
     if sandbox.is_none() {
-        let mapping = settings.booking.rest.mapping().map(AsRef::as_ref);
-        stop_signal
-            .unless(
-                "the booking system",
-                check_continuity(&Keys::new(db.clone()), &*booking, mapping),
-            )
-            .await?;
+        let mapping = booking.rest.mapping().map(AsRef::as_ref);
         stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;
     }
-    let worker = worker_id();
-    let journal = Journal::start(db.clone(), worker.clone());
-    let settle_settings = shared::settle_settings(&settings.booking, &settings.keys);
-    let gate = shared::gate(&settings.booking);
-    let settler = Settler::with_gate(
-        Keys::new(db.clone()),
-        booking,
-        gate.clone(),
-        settle_settings,
-        journal.clone(),
-        tasks.clone(),
-    );
-    let stop_jobs = CancellationToken::new();
-    let scheduler = match settings.http.scheduler {
-        SchedulerMode::Embedded => Some(start_jobs(&settings, &settler, worker, &stop_jobs).await?),
-        SchedulerMode::Off => None,
-    };
+    match settings.http.scheduler {
+        SchedulerMode::Embedded => work.schedule(&settings.schedule).await?,
+        SchedulerMode::Off => {}
+    }
 
     say(format_args!("API         http://{api_address}"));
     say(format_args!("Swagger UI  http://{api_address}/docs"));
@@ -118,7 +101,7 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
 
     let patience = Patience::new(&settings.schedule);
     let service = Arc::new(Service::new(
-        settler,
+        work.settler.clone(),
         open,
         &settings.http,
         settings.database.database_acquire_timeout,
@@ -168,17 +151,7 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
     ));
     let began = Instant::now();
     stop_serving.cancel();
-    stop_jobs.cancel();
-    gate.close();
-    let work = async {
-        let _ = listening.await;
-        if let Some(scheduler) = scheduler {
-            scheduler.stop().await;
-        }
-        tasks.close();
-        tasks.wait().await;
-    };
-    let drained = drain::drain(grace, &mut stop_signal, work, journal.close()).await;
+    let drained = work.drain(listening.map(drop), grace, &mut stop_signal).await;
     if !drained {
         say(format_args!("Unfinished work is left to its lease"));
     }
@@ -279,29 +252,6 @@ async fn sandbox_listener(settings: &Settings) -> Result<TcpListener, Failure> {
         Ok(listener) => Ok(listener),
         Err(_taken) => bind(SocketAddr::new(SANDBOX.ip(), 0), "SANDBOX_LISTEN").await,
     }
-}
-
-async fn start_jobs(
-    settings: &Settings,
-    settler: &Settler,
-    worker: String,
-    stop: &CancellationToken,
-) -> Result<Scheduler, Failure> {
-    let calls = usize::try_from(settings.booking.recovery_calls)?;
-    let release = scheduled::release_job(settler.clone(), calls, worker.clone(), stop.clone());
-    let cleanup = scheduled::cleanup_job(
-        settler.keys().clone(),
-        settings.keys.key_retention,
-        worker.clone(),
-        stop.clone(),
-    );
-    let webhooks = scheduled::webhook_job(
-        settler.keys().db().clone(),
-        settler.metrics().clone(),
-        worker,
-        stop.clone(),
-    );
-    Ok(scheduled::start(&settings.schedule, release, cleanup, webhooks).await?)
 }
 
 /// An item that the booking system probably has, as JSON within single quotes.

@@ -21,7 +21,7 @@ use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
 use crate::gate::{Concurrency, Gate, GateSettings, RateOrOff};
 use crate::process::boot_clock::millis;
-use crate::scheduled::scheduler::check_schedule;
+use crate::process::schedule::check_schedule;
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database")]

@@ -21,6 +21,8 @@ pub mod operator;
 pub mod process;
 pub mod scheduled;
 pub mod webhooks;
+#[doc(hidden)]
+pub mod wiring;
 
 // The paths of earlier releases.
 #[doc(hidden)]

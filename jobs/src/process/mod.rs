@@ -10,5 +10,6 @@ pub mod metrics;
 pub mod monitor;
 mod recent_calls;
 mod resources;
+pub(crate) mod schedule;
 pub mod telemetry;
 pub(crate) mod text_file;

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use crate::process::health::Health;
 use crate::process::listener::{self, Limits};
 use crate::process::metrics::Exposition;
-use crate::scheduled::Patience;
+use crate::process::schedule::Patience;
 
 /// The media type of `/metrics`.
 pub const OPENMETRICS: &str = "application/openmetrics-text; version=1.0.0; charset=utf-8";

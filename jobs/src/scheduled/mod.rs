@@ -1,6 +1,4 @@
 //! The cron jobs, and the scheduler that runs them.
-//!
-//! `api` and `jobs` both start them here, so they behave alike in either process.
 
 pub mod delete_expired_keys;
 pub mod deliver_webhooks;
@@ -16,8 +14,8 @@ use tokio_util::sync::CancellationToken;
 
 use crate::config::ScheduleArgs;
 use crate::engine::settle::Settler;
-use crate::process::boot_clock::millis;
 use crate::process::metrics::Metrics;
+pub use crate::process::schedule::Patience;
 use delete_expired_keys::DeleteExpiredKeys;
 use deliver_webhooks::DeliverWebhooks;
 use release_stale_leases::ReleaseStaleLeases;
@@ -33,11 +31,6 @@ const LONGEST_RUN: Duration = Duration::from_secs(300);
 const LONGEST_CLEANUP: Duration =
     delete_expired_keys::TIME_LIMIT.saturating_add(Duration::from_secs(10));
 
-/// The schedule of each job, and how long a run may take. They say how long ago a job may have
-/// succeeded last.
-#[derive(Debug, Clone)]
-pub struct Patience([(&'static str, String, Duration); 3]);
-
 impl Patience {
     #[must_use]
     pub fn new(schedule: &ScheduleArgs) -> Self {
@@ -47,15 +40,6 @@ impl Patience {
             (scheduler::WEBHOOKS, often.clone(), LONGEST_RUN),
             (scheduler::CLEANUP, cleanup.clone(), LONGEST_CLEANUP),
         ])
-    }
-
-    /// Whether two runs have been due since, and had the time to end.
-    #[must_use]
-    pub fn is_overdue(&self, job: &str, last_success_age_ms: i64) -> bool {
-        let known = self.0.iter().find(|(name, ..)| *name == job);
-        let longest =
-            known.and_then(|(_, schedule, run)| scheduler::since_last_but_one(schedule, *run));
-        longest.is_some_and(|longest| last_success_age_ms > millis(longest))
     }
 }
 
@@ -123,11 +107,12 @@ mod tests {
     use chrono::Timelike as _;
 
     use super::*;
+    use crate::process::schedule::utc_now;
 
     /// Otherwise a cleanup that runs only at night would seem to stand still all day.
     #[test]
     fn a_job_is_overdue_only_if_it_should_have_run() {
-        let hours_ago = |hours: i64| (scheduler::utc_now() - chrono::Duration::hours(hours)).hour();
+        let hours_ago = |hours: i64| (utc_now() - chrono::Duration::hours(hours)).hour();
         let patience = |cleanup_schedule: String| {
             Patience::new(&ScheduleArgs {
                 release_schedule: "*/5 * * * * *".into(),

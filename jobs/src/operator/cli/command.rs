@@ -18,10 +18,10 @@ use super::refresh::{self, Refresh};
 use super::report::{self, Report};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
-use crate::booking::rest::check_continuity;
 use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs};
 use crate::gate::Priority;
 use crate::operator::Operator;
+use crate::wiring;
 
 #[derive(Debug, Subcommand)]
 #[non_exhaustive]
@@ -189,19 +189,10 @@ impl Settings<'_> {
     ) -> Result<(String, Option<String>), Box<dyn Error>> {
         config::check(self.booking, self.keys)?;
         let keys = Keys::new(config::open_existing(self.database, stop).await?);
-        let booking = self
-            .booking
-            .booking_url
-            .clone()
-            .map(|url| config::booking_system(self.booking, url, None))
-            .transpose()?;
-        if let Some(booking) = &booking {
-            stop.unless(
-                "the booking system",
-                check_continuity(&keys, &**booking, self.booking.rest.mapping().map(AsRef::as_ref)),
-            )
-            .await?;
-        }
+        let booking = match self.booking.booking_url.clone() {
+            Some(url) => Some(wiring::connect(&keys, self.booking, url, stop).await?),
+            None => None,
+        };
         let settings = config::settle_settings(self.booking, self.keys);
         let booking = booking.map(|booking| {
             config::gate(self.booking).before(booking, Priority::Settling, settings.answer_within)

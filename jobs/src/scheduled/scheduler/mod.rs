@@ -1,4 +1,4 @@
-//! The scheduler. Only this file uses tokio-cron-scheduler.
+//! The scheduler. It is built on tokio-cron-scheduler.
 //!
 //! By itself that library lets runs overlap, stops every job if one panics in its synchronous part,
 //! fires bursts after a pause, and does not wait for running jobs when it stops. So each job is
@@ -14,8 +14,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use croner::Cron;
-use croner::parser::{CronParser, Seconds};
 use entity::database::{Database, StoreError};
 use entity::tables::job_run;
 use futures_util::FutureExt;
@@ -24,6 +22,8 @@ use tokio_cron_scheduler::{Job, JobScheduler, JobSchedulerError};
 use tokio_util::sync::CancellationToken;
 
 use crate::process::boot_clock::BootInstant;
+pub use crate::process::schedule::check_schedule;
+use crate::process::schedule::{parse, until_next};
 use crate::scheduled::delete_expired_keys::DeleteExpiredKeys;
 use crate::scheduled::deliver_webhooks::DeliverWebhooks;
 use crate::scheduled::release_stale_leases::ReleaseStaleLeases;
@@ -258,43 +258,6 @@ impl ScheduledJob {
 pub struct Scheduler {
     inner: JobScheduler,
     jobs: Vec<ScheduledJob>,
-}
-
-/// Checks that the text is a cron expression with seconds that fires at some time.
-///
-/// # Errors
-/// One line for the user.
-pub fn check_schedule(text: &str) -> Result<String, String> {
-    // The scheduler's own parser accepts more, so both have to accept the text.
-    let (Some(pattern), Ok(_)) = (parse(text), Job::new_async(text, |_, _| Box::pin(async {})))
-    else {
-        return Err("not a cron expression with seconds, such as '*/5 * * * * *'".into());
-    };
-    match until_next(&pattern) {
-        Some(_) => Ok(text.to_owned()),
-        None => Err("a cron expression that never fires".into()),
-    }
-}
-
-fn parse(schedule: &str) -> Option<Cron> {
-    CronParser::builder().seconds(Seconds::Required).dom_and_dow(true).build().parse(schedule).ok()
-}
-
-#[expect(clippy::disallowed_methods, reason = "schedules follow the wall clock")]
-pub(super) fn utc_now() -> chrono::DateTime<chrono::Utc> {
-    chrono::Utc::now()
-}
-
-fn until_next(pattern: &Cron) -> Option<Duration> {
-    let now = utc_now();
-    (pattern.find_next_occurrence(&now, false).ok()? - now).to_std().ok()
-}
-
-/// How long ago the last run but one was due, of those that have had `time_to_end`.
-pub(super) fn since_last_but_one(schedule: &str, time_to_end: Duration) -> Option<Duration> {
-    let (pattern, now) = (parse(schedule)?, utc_now());
-    let last = pattern.find_previous_occurrence(&(now - time_to_end), true).ok()?;
-    (now - pattern.find_previous_occurrence(&last, false).ok()?).to_std().ok()
 }
 
 /// Starts each run that the library has not started in time. `ticked` is set when it starts one.

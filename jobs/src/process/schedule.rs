@@ -1,0 +1,61 @@
+//! Cron expressions, read in UTC: when a job is due, and when it is overdue.
+
+use std::time::Duration;
+
+use croner::Cron;
+use croner::parser::{CronParser, Seconds};
+use tokio_cron_scheduler::Job;
+
+use super::boot_clock::millis;
+
+/// The schedule of each job, and how long a run may take. They say how long ago a job may have
+/// succeeded last.
+#[derive(Debug, Clone)]
+pub struct Patience(pub(crate) [(&'static str, String, Duration); 3]);
+
+impl Patience {
+    /// Whether two runs have been due since, and had the time to end.
+    #[must_use]
+    pub fn is_overdue(&self, job: &str, last_success_age_ms: i64) -> bool {
+        let known = self.0.iter().find(|(name, ..)| *name == job);
+        let longest = known.and_then(|(_, schedule, run)| since_last_but_one(schedule, *run));
+        longest.is_some_and(|longest| last_success_age_ms > millis(longest))
+    }
+}
+
+/// Checks that the text is a cron expression with seconds that fires at some time.
+///
+/// # Errors
+/// One line for the user.
+pub fn check_schedule(text: &str) -> Result<String, String> {
+    // The scheduler's own parser accepts more, so both have to accept the text.
+    let (Some(pattern), Ok(_)) = (parse(text), Job::new_async(text, |_, _| Box::pin(async {})))
+    else {
+        return Err("not a cron expression with seconds, such as '*/5 * * * * *'".into());
+    };
+    match until_next(&pattern) {
+        Some(_) => Ok(text.to_owned()),
+        None => Err("a cron expression that never fires".into()),
+    }
+}
+
+pub(crate) fn parse(schedule: &str) -> Option<Cron> {
+    CronParser::builder().seconds(Seconds::Required).dom_and_dow(true).build().parse(schedule).ok()
+}
+
+#[expect(clippy::disallowed_methods, reason = "schedules follow the wall clock")]
+pub(crate) fn utc_now() -> chrono::DateTime<chrono::Utc> {
+    chrono::Utc::now()
+}
+
+pub(crate) fn until_next(pattern: &Cron) -> Option<Duration> {
+    let now = utc_now();
+    (pattern.find_next_occurrence(&now, false).ok()? - now).to_std().ok()
+}
+
+/// How long ago the last run but one was due, of those that have had `time_to_end`.
+fn since_last_but_one(schedule: &str, time_to_end: Duration) -> Option<Duration> {
+    let (pattern, now) = (parse(schedule)?, utc_now());
+    let last = pattern.find_previous_occurrence(&(now - time_to_end), true).ok()?;
+    (now - pattern.find_previous_occurrence(&last, false).ok()?).to_std().ok()
+}

@@ -1,0 +1,126 @@
+//! Puts a process together from its settings, and stops its work in the right order. `api`, `jobs`
+//! and the commands of operators all begin here, so none can miss a check.
+
+use std::error::Error;
+use std::sync::Arc;
+use std::time::Duration;
+
+use entity::lifecycle::Keys;
+use program::StopSignal;
+use reqwest::Url;
+use tokio_cron_scheduler::JobSchedulerError;
+use tokio_util::sync::CancellationToken;
+use tokio_util::task::TaskTracker;
+
+use crate::booking::BookingSystem;
+use crate::booking::rest::check_continuity;
+use crate::config::{self, BookingArgs, KeyArgs, ScheduleArgs};
+use crate::engine::settle::Settler;
+use crate::engine::settle::journal::Journal;
+use crate::process::drain::drain;
+use crate::process::telemetry::worker_id;
+use crate::scheduled;
+use crate::scheduled::scheduler::{ScheduledJob, Scheduler};
+
+/// Prepares the adapter of the booking system at `url`, unless it would not find the bookings of
+/// this database.
+pub async fn connect(
+    keys: &Keys,
+    settings: &BookingArgs,
+    url: Url,
+    stop_signal: &mut StopSignal,
+) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
+    let system = config::booking_system(settings, url, None)?;
+    let mapping = settings.rest.mapping().map(AsRef::as_ref);
+    stop_signal.unless("the booking system", check_continuity(keys, &*system, mapping)).await?;
+    Ok(system)
+}
+
+/// The part of a process that works on keys, for its requests and for its scheduled jobs.
+pub struct Work {
+    pub settler: Settler,
+    /// Tells the jobs to take no more keys.
+    pub(crate) stop: CancellationToken,
+    pub(crate) journal: Journal,
+    /// Names this process in the journal and in the runs of jobs.
+    pub(crate) worker: String,
+    tasks: TaskTracker,
+    recovery_calls: usize,
+    key_retention: Duration,
+    scheduler: Option<Scheduler>,
+}
+
+impl Work {
+    /// Checks the settings against the booking system first. A command of an operator does without
+    /// that check, because it must work while the settings of another item are wrong.
+    pub async fn start(
+        keys: Keys,
+        system: Arc<dyn BookingSystem>,
+        booking: &BookingArgs,
+        key_settings: &KeyArgs,
+        stop_signal: &mut StopSignal,
+    ) -> Result<Self, Box<dyn Error>> {
+        stop_signal.unless("the booking system", config::check_booking_system(&*system)).await?;
+        let (worker, tasks) = (worker_id(), TaskTracker::new());
+        let journal = Journal::start(keys.db().clone(), worker.clone());
+        let (gate, settings) =
+            (config::gate(booking), config::settle_settings(booking, key_settings));
+        Ok(Self {
+            settler: Settler::with_gate(
+                keys,
+                system,
+                gate,
+                settings,
+                journal.clone(),
+                tasks.clone(),
+            ),
+            stop: CancellationToken::new(),
+            journal,
+            worker,
+            tasks,
+            recovery_calls: usize::try_from(booking.recovery_calls)?,
+            key_retention: key_settings.key_retention,
+            scheduler: None,
+        })
+    }
+
+    pub(crate) fn release_job(&self) -> ScheduledJob {
+        let (worker, stop) = (self.worker.clone(), self.stop.clone());
+        scheduled::release_job(self.settler.clone(), self.recovery_calls, worker, stop)
+    }
+
+    pub(crate) fn webhook_job(&self) -> ScheduledJob {
+        let (db, metrics) = (self.settler.keys().db().clone(), self.settler.metrics().clone());
+        scheduled::webhook_job(db, metrics, self.worker.clone(), self.stop.clone())
+    }
+
+    /// Runs the jobs by their schedules until [`Self::drain`].
+    pub async fn schedule(&mut self, schedule: &ScheduleArgs) -> Result<(), JobSchedulerError> {
+        let (keys, worker) = (self.settler.keys().clone(), self.worker.clone());
+        let cleanup = scheduled::cleanup_job(keys, self.key_retention, worker, self.stop.clone());
+        let (release, webhooks) = (self.release_job(), self.webhook_job());
+        self.scheduler = Some(scheduled::start(schedule, release, cleanup, webhooks).await?);
+        Ok(())
+    }
+
+    /// Begins nothing new, and gives the running work `grace` to finish. It waits for `requests`
+    /// first, because they may still start workers. Returns whether everything finished.
+    pub async fn drain(
+        self,
+        requests: impl Future<Output = ()>,
+        grace: Duration,
+        stop_signal: &mut StopSignal,
+    ) -> bool {
+        self.stop.cancel();
+        self.settler.gate().close();
+        let work = async {
+            requests.await;
+            if let Some(scheduler) = self.scheduler {
+                scheduler.stop().await;
+            }
+            self.tasks.close();
+            self.tasks.wait().await;
+        };
+        drain(grace, stop_signal, work, self.journal.close()).await
+    }
+}
