@@ -3,6 +3,7 @@
 
 use super::operator::key_without_an_answer;
 use super::support::prelude::*;
+use sha2::{Digest as _, Sha256};
 
 tests!(both [
     the_booking_system_is_asked_before_an_operator_is_trusted,
@@ -496,17 +497,14 @@ async fn all_tokens_but_one_are_revoked(case: &Case) {
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("API_TOKENS", "acme:acme-token-1,acme:acme-token-2").start().await;
-    let list = case.api(&upstream).unset("API_TOKENS").arguments(["token", "list"]).run().await;
-    let kept =
-        list.expect_success().stdout.lines().nth(1).unwrap().split(' ').next().unwrap().to_owned();
+    let kept = hex::encode(&Sha256::digest("acme-token-2")[..4]);
     case.api(&upstream)
         .arguments(["token", "revoke", "--all", "--except", &kept])
         .run()
         .await
         .expect_success();
     let works = async |token: &str| service.get("/reservations").token(token).await.status == 200;
-    eventually("one token is left", async || {
-        (works("acme-token-1").await != works("acme-token-2").await).then_some(())
-    })
-    .await;
+    eventually("the other token is refused", async || (!works("acme-token-1").await).then_some(()))
+        .await;
+    assert!(works("acme-token-2").await);
 }

@@ -106,7 +106,11 @@ async fn clock_changes_neither_skip_nor_repeat_a_run(case: &Case) {
         );
         // The cleanup job is due every minute. It cannot keep up at this speed, but it must run at
         // least once per hour.
-        let minutely = runs("delete-expired-keys");
+        let minutely = eventually("the cleanup has run for as long", async || {
+            Some(runs("delete-expired-keys")).filter(|runs| runs.last() >= hourly.last())
+        })
+        .await;
+        assert!(minutely[0] < hourly[0] + HOUR, "it began late: {minutely:?}");
         assert!(
             minutely.windows(2).all(|two| (0.0..HOUR).contains(&(two[1] - two[0]))),
             "no run for an hour: {minutely:?}"

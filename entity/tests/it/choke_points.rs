@@ -10,6 +10,24 @@ fn sources(folder: &Path) -> Vec<PathBuf> {
     entries.flat_map(|path| if path.is_dir() { sources(&path) } else { vec![path] }).collect()
 }
 
+/// The code of a file without its modules of tests, which may do more. rustfmt ends such a module
+/// with the first brace at the beginning of a line.
+fn without_tests(path: &Path) -> String {
+    if path.to_string_lossy().ends_with("tests.rs") {
+        return String::new();
+    }
+    let text = std::fs::read_to_string(path).unwrap();
+    let (mut lines, mut code) = (text.lines(), String::new());
+    while let Some(line) = lines.next() {
+        if line.starts_with("mod ") && line.ends_with("tests {") {
+            lines.find(|line| *line == "}");
+        } else {
+            code.extend([line, "\n"]);
+        }
+    }
+    code
+}
+
 #[test]
 fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
@@ -35,17 +53,10 @@ fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
         ),
     ] {
         for path in crates.iter().flat_map(|name| sources(&root.join(name).join("src"))) {
-            let text = std::fs::read_to_string(&path).unwrap();
-            // Tests may do more.
-            let through_ours =
-                text.split("#[cfg(test)]").next().unwrap_or_default().replace("tx.commit()", "");
-            let text = if path.starts_with(root.join(allowed))
-                || path.to_string_lossy().ends_with("tests.rs")
-            {
+            if path.starts_with(root.join(allowed)) {
                 continue;
-            } else {
-                through_ours
-            };
+            }
+            let text = without_tests(&path).replace("tx.commit()", "");
             for word in words {
                 assert!(!text.contains(word), "{} uses {word}: only {allowed} may", path.display());
             }

@@ -1,5 +1,7 @@
 //! An upgrade of PostgreSQL's schema does not hold up bookings.
 
+use std::time::{Duration, Instant};
+
 use migration::session::Sessions;
 use sea_orm::{
     ConnectionTrait as _, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait as _,
@@ -34,8 +36,10 @@ async fn an_upgrade_waits_for_a_vacuum_with_a_lock_that_stops_no_request() {
         let upgrading = tokio::spawn(async move { migration::up(&upgrade, Sessions::Own).await });
         let waits = "SELECT mode FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE NOT granted \
              AND datname = current_database()";
-        let mut modes = Vec::new();
+        let (mut modes, began) = (Vec::new(), Instant::now());
         while modes.is_empty() {
+            assert!(!upgrading.is_finished(), "the upgrade did not wait for {table}");
+            assert!(began.elapsed() < Duration::from_secs(120), "the upgrade hangs");
             modes = texts(&raw, waits).await;
         }
         assert_eq!(modes, ["ShareUpdateExclusiveLock"], "{table}");

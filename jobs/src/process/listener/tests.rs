@@ -2,17 +2,32 @@
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "a test may panic")]
 
 use std::net::SocketAddr;
-use std::time::Instant;
+use std::sync::Arc;
 
-use poem::{Route, get, handler};
+use poem::web::Data;
+use poem::{EndpointExt as _, Route, get, handler};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 
 use super::*;
 
+/// No test waits this long.
+const NEVER: Duration = Duration::from_secs(3600);
+/// Only a failing test waits this long.
+const AT_LAST: Duration = Duration::from_secs(60);
+
+/// Lets a test decide how long a request runs.
+#[derive(Default)]
+struct Hold {
+    began: Notify,
+    end: Notify,
+}
+
 #[handler]
-async fn slow() -> &'static str {
-    sleep(Duration::from_millis(600)).await;
+async fn held(hold: Data<&Arc<Hold>>) -> &'static str {
+    hold.began.notify_one();
+    hold.end.notified().await;
     "done"
 }
 
@@ -30,6 +45,7 @@ struct Server {
     address: SocketAddr,
     shutdown: CancellationToken,
     task: JoinHandle<usize>,
+    hold: Arc<Hold>,
 }
 
 async fn start(limits: Limits, grace: Duration) -> Server {
@@ -37,9 +53,11 @@ async fn start(limits: Limits, grace: Duration) -> Server {
     let address = listener.local_addr().unwrap();
     let shutdown = CancellationToken::new();
     let routes =
-        Route::new().at("/slow", get(slow)).at("/quick", get(quick)).at("/panics", get(panics));
+        Route::new().at("/held", get(held)).at("/quick", get(quick)).at("/panics", get(panics));
+    let hold = Arc::<Hold>::default();
+    let routes = routes.data(Arc::clone(&hold));
     let task = tokio::spawn(serve(listener, routes, limits, shutdown.clone(), grace));
-    Server { address, shutdown, task }
+    Server { address, shutdown, task, hold }
 }
 
 impl Server {
@@ -152,23 +170,24 @@ async fn a_body_that_arrives_after_the_response_leaves_the_connection_open() {
 
 #[tokio::test]
 async fn a_graceful_stop_waits_for_running_requests_only() {
-    let server = start(Limits::default(), Duration::from_secs(10)).await;
+    let limits = Limits { head_timeout: NEVER, idle_timeout: NEVER, ..Limits::default() };
+    let server = start(limits, NEVER).await;
     let mut idle = server.connect().await;
     send(&mut idle, "/quick").await;
     read_until(&mut idle, "quick").await;
     let mut partial = server.connect().await;
     partial.write_all(b"GET /quick HT").await.unwrap();
     let mut running = server.connect().await;
-    send(&mut running, "/slow").await;
-    sleep(Duration::from_millis(100)).await;
+    send(&mut running, "/held").await;
+    server.hold.began.notified().await;
 
-    let stopped_at = Instant::now();
     server.shutdown.cancel();
-    assert!(closed_within(&mut idle, Duration::from_millis(300)).await);
+    assert!(closed_within(&mut idle, AT_LAST).await);
+    assert!(!server.task.is_finished());
+    server.hold.end.notify_one();
     let response = read_until(&mut running, "done").await;
     assert!(response.starts_with("HTTP/1.1 200"), "{response}");
-    assert_eq!(server.task.await.unwrap(), 0);
-    assert!(stopped_at.elapsed() < Duration::from_secs(2), "{:?}", stopped_at.elapsed());
+    assert_eq!(timeout(AT_LAST, server.task).await.unwrap().unwrap(), 0);
     assert!(TcpStream::connect(server.address).await.is_err());
 }
 
@@ -176,11 +195,11 @@ async fn a_graceful_stop_waits_for_running_requests_only() {
 async fn a_request_that_outlasts_the_grace_is_cut_and_counted() {
     let server = start(Limits::default(), Duration::from_millis(100)).await;
     let mut running = server.connect().await;
-    send(&mut running, "/slow").await;
-    sleep(Duration::from_millis(100)).await;
+    send(&mut running, "/held").await;
+    server.hold.began.notified().await;
     server.shutdown.cancel();
-    assert_eq!(timeout(Duration::from_millis(400), server.task).await.unwrap().unwrap(), 1);
-    assert!(closed_within(&mut running, Duration::from_millis(300)).await);
+    assert_eq!(timeout(AT_LAST, server.task).await.unwrap().unwrap(), 1);
+    assert!(closed_within(&mut running, AT_LAST).await);
 }
 
 #[tokio::test]
