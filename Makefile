@@ -6,6 +6,9 @@ SHELL := bash
 # Most tests wait for leases and timeouts rather than for the processor, so more run at once than there are cores.
 export RUST_TEST_THREADS ?= 10
 
+# The commit of the last version, 0.4.0.
+RELEASED := f0040e5
+
 CARGO_DENY_VERSION := 0.19.0
 
 # The same storm every time; more of it by make chaos.
@@ -18,9 +21,10 @@ SHORT_BACKLOG := cargo bench --profile dev -p api --bench backlog -- --leases 20
 
 CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_DEB_VERSION := 3.8.0
+CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
 
-.PHONY: package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix lint lint-openapi openapi chaos bench backlog bench-short planted mutants deny tools sql test-docs
+.PHONY: package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -28,14 +32,16 @@ help: ## list the targets
 build: ## build every binary
 	cargo build --workspace
 
-test: build tools ## run the server's tests and a short storm, on SQLite and on PostgreSQL, and the browser tests (what is missing is installed on Debian)
-	.ci/with-postgres bash -c 'cargo test --workspace && $(SHORT_STORM)'
+test: tools build ## run the server's tests and a short storm, on SQLite and on PostgreSQL, and the browser tests (what is missing is installed on Debian)
+	.ci/with-postgres bash -c '.ci/test && $(SHORT_STORM)'
 	timeout 10m .ci/browser
 
 tools:
-	.ci/needs "ls /usr/sbin/pgbouncer || command -v pgbouncer" pgbouncer
-	.ci/needs "promtool --version" prometheus
-	.ci/needs "npm --version" nodejs npm
+	@.ci/needs 'ls /usr/lib/postgresql/*/bin/initdb || command -v initdb' postgresql \
+		-- 'ls /usr/sbin/pgbouncer || command -v pgbouncer' pgbouncer \
+		-- 'promtool --version' prometheus \
+		-- 'npm --version' nodejs npm \
+		-- 'command -v "$${CHROMIUM:-chromium-headless-shell}" || command -v chromium' chromium-headless-shell
 	[ -e target/json-server/node_modules/.bin/json-server ] || npm install --silent --no-audit --no-fund --ignore-scripts --prefix target/json-server json-server@$(JSON_SERVER_VERSION)
 
 test-pretix: build ## install pretix (600 MB), start it on loopback, and test mappings/pretix.toml against it
@@ -133,9 +139,22 @@ mutants: ## run cargo-mutants over what decides about keys, for an hour or two (
 	.ci/with-postgres .ci/mutants $(MUTANTS)
 
 # conda-forge has it ready. Otherwise it is compiled unoptimised, in a third of the time: it runs for a second.
-deny: export PATH := $(CURDIR)/target/deny/bin:$(PATH)
-deny:
+cargo-deny deny advisories: export PATH := $(CURDIR)/target/deny/bin:$(PATH)
+cargo-deny:
 	@cargo-deny --version 2>/dev/null | grep -qx 'cargo-deny $(CARGO_DENY_VERSION)' || \
 		{ command -v micromamba >/dev/null && micromamba create -q -y -p '$(CURDIR)/target/deny' -c conda-forge cargo-deny=$(CARGO_DENY_VERSION); } || \
 		env -u RUSTFLAGS -u RUSTC_WORKSPACE_WRAPPER CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force --root target/deny cargo-deny --version $(CARGO_DENY_VERSION)
+
+deny: cargo-deny
 	cargo-deny check bans licenses sources
+
+advisories: cargo-deny ## check the dependencies against the RustSec database (needs the internet)
+	cargo-deny check advisories
+	cargo-deny --manifest-path clients/rust/Cargo.toml check --config deny.toml advisories
+
+compat: export PATH := $(CURDIR)/target/compat/bin:$(PATH)
+compat: ## check that the crates and the Rust client break nothing that the last version made public
+	@cargo-semver-checks --version 2>/dev/null | grep -qx 'cargo-semver-checks $(CARGO_SEMVER_CHECKS_VERSION)' || \
+		CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force --root target/compat \
+			cargo-semver-checks --version $(CARGO_SEMVER_CHECKS_VERSION)
+	.ci/compat $(RELEASED) $(CRATES)

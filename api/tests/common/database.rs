@@ -153,10 +153,7 @@ pub async fn open(url: &str) -> Result<DatabaseConnection, DbErr> {
 /// `postgres://user:password@host:port`.
 fn server_of_the_run() -> String {
     let url = std::env::var("TEST_DATABASE_URL").ok().filter(|url| !url.is_empty());
-    let url = url.expect(
-        "PostgreSQL needs TEST_DATABASE_URL: run it as '.ci/with-postgres cargo test --workspace' \
-         (make does)",
-    );
+    let url = url.expect("TEST_DATABASE_URL is not set: run the test with .ci/test or make");
     let (scheme, rest) = url.split_once("://").expect("TEST_DATABASE_URL is an address");
     assert!(
         rest.contains('@'),

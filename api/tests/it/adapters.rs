@@ -19,9 +19,9 @@ tests!(
         every_adapter_books_once_whatever_breaks,
         every_adapter_books_once_after_a_crash,
         every_adapter_survives_a_storm,
-        json_server_books_once_whatever_breaks,
-        json_server_books_once_after_a_crash,
-        json_server_survives_a_storm
+        json_server_books_once_whatever_breaks: "needs json-server",
+        json_server_books_once_after_a_crash: "needs json-server",
+        json_server_survives_a_storm: "needs json-server",
     ]
 );
 

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::Command;
 
-tests!(both [
+tests!("needs promtool": both [
     requests_cannot_be_stored,
     keys_are_stuck,
     outcomes_stay_unknown,

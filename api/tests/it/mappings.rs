@@ -6,7 +6,7 @@ use super::support::prelude::*;
 use super::support::real_systems::{Edits, JsonServer};
 use super::support::service::Exit;
 
-tests!(both [
+tests!("needs json-server": both [
     a_reservation_is_booked_changed_and_cancelled,
     the_release_job_and_the_operator_search_by_item_and_period,
     operators_compare_adopt_and_settle_by_the_form_of_a_reference,

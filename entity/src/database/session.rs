@@ -315,6 +315,7 @@ mod tests {
     /// Statements share probes, so the last probe may be from a moment at which a statement had
     /// only just begun.
     #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
     async fn slow_statements_on_a_distant_server_are_awaited() {
         let server = &distant_server(watch::channel(Duration::from_millis(40)).1).await;
         let slow = async |number: u32| {
@@ -334,6 +335,7 @@ mod tests {
 
     /// Otherwise it would keep its place in the pool until the operating system gives up.
     #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
     async fn a_connection_that_is_silent_on_its_way_back_leaves_the_pool() {
         let (delay, delayed) = watch::channel(Duration::ZERO);
         let server = distant_server(delayed).await;
@@ -350,6 +352,7 @@ mod tests {
 
     /// The network may have forgotten it.
     #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
     async fn the_pool_checks_a_connection_that_was_quiet() {
         let (url, checks) = (
             std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"),
@@ -373,6 +376,7 @@ mod tests {
     /// The pool pings a quiet connection. Meanwhile a failover may become known, and the server of
     /// before still answers.
     #[tokio::test]
+    #[ignore = "needs PostgreSQL"]
     async fn a_connection_that_was_checked_before_a_loss_is_not_kept() {
         let (url, outdated) =
             (std::env::var("TEST_DATABASE_URL").expect("a PostgreSQL server"), Outdated::default());

@@ -48,6 +48,7 @@ async fn book(keys: &Keys, key: &str) -> String {
 
 /// A lock that waits for a long reader makes all later requests wait, too.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_migration_that_waits_for_a_reader_blocks_no_request() {
     for (applied, table) in
         [(8, "idempotency_key"), (10, "attempt_journal"), (11, "reservation"), (13, "reservation")]
@@ -78,6 +79,7 @@ async fn a_migration_that_waits_for_a_reader_blocks_no_request() {
 /// The earlier release has filled the database, and one of its processes goes on with prepared
 /// statements while the next one migrates.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     let url = Fresh::postgres_database().await;
     let raw = sea_orm::Database::connect(&url).await.unwrap();

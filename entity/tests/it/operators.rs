@@ -22,6 +22,7 @@ crate::on_both_databases![
 
 /// Logical replication copies the rows, but not how far PostgreSQL has counted their ids.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn journal_and_audit_go_on_in_a_copy_of_the_database() {
     let fresh = Fresh::postgres().await;
     let earlier = "INSERT INTO attempt_journal (reference, attempt, what, result, duration_ms, \
@@ -178,6 +179,7 @@ async fn a_person_is_erased_only_from_settled_keys(fresh: Fresh) {
 /// `pg_restore` sets no search path. Reservations of the release before run a trigger that reads
 /// another table.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn reservations_are_restored_without_a_search_path() {
     let fresh = Fresh::postgres().await;
     confirmed(&fresh).await;

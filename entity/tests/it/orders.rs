@@ -80,6 +80,7 @@ async fn claim_during(fresh: &Fresh, sql: &str, new: NewKey) -> ClaimResult {
 
 /// The statement of the claim does not see the new reservation, and no key is in its way any more.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
     let fresh = Fresh::postgres().await;
     lease(&fresh.keys, &order("o")).await;
@@ -94,6 +95,7 @@ async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
 
 /// Meanwhile the first body ran again and was released again. Its new send may still book.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
 async fn a_key_that_was_claimed_again_does_not_give_way() {
     let fresh = Fresh::postgres().await;
     let leased = lease(&fresh.keys, &order("o")).await;

@@ -44,6 +44,7 @@ async fn counted(url: &str, sql: &str) -> i64 {
 /// With few accounts, the planner expects to meet one's reservations soon among all others, but
 /// they may be old or absent.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_list_reads_only_what_it_returns() {
     const READ: &str =
         "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
@@ -91,6 +92,7 @@ async fn a_list_reads_only_what_it_returns() {
 
 /// A session keeps the plans that it made while the table was empty.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn an_order_reads_no_other_reservation_of_its_account() {
     const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname \
          = 'reservation') + \
@@ -109,6 +111,7 @@ async fn an_order_reads_no_other_reservation_of_its_account() {
 
 /// With ten million keys, one scan takes seconds.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn no_request_reads_a_whole_table() {
     let url = Fresh::postgres_database().await;
     drop(Fresh::connect(url.clone(), None).await);
@@ -183,6 +186,7 @@ async fn no_request_reads_a_whole_table() {
 
 /// PostgreSQL would compile the statements that no index serves, and each would take a second.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn no_statement_is_compiled_to_machine_code() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
         let record = "CREATE TABLE seen (jit text); \

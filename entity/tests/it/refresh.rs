@@ -87,6 +87,7 @@ async fn a_cancellation_and_a_refresh_exclude_each_other(fresh: Fresh) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_refresh_sees_the_claim_that_it_has_waited_for() {
     let fresh = Fresh::postgres().await;
     let seen = confirmed(&fresh).await;

@@ -17,11 +17,13 @@ use migration::session::Sessions;
 use sea_orm::{ConnectionTrait, DatabaseBackend, Statement, TransactionTrait};
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_change_finalized_meanwhile_is_seen_by_a_claim() {
     is_seen("version = 2", to_version(1)).await;
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_cancellation_finalized_meanwhile_is_seen_by_a_claim() {
     is_seen("status = 'cancelled'", Precondition::Cancel { version: None }).await;
 }
@@ -39,6 +41,7 @@ async fn is_seen(becomes: &str, precondition: Precondition) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_sweep_passes_over_what_another_one_is_taking() {
     let fresh = Fresh::postgres().await;
     let keys = &fresh.keys;
@@ -58,6 +61,7 @@ async fn a_sweep_passes_over_what_another_one_is_taking() {
 /// Renewals share statements. A row that somebody keeps locked may delay the others, but not for as
 /// long as the lock lasts.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_locked_row_does_not_hold_up_other_keys() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
         let (locked, free) = (
@@ -84,6 +88,7 @@ async fn a_locked_row_does_not_hold_up_other_keys() {
 /// Somebody may have vanished with the lock, so nobody waits for it for ever, and PostgreSQL ends a
 /// transaction that does nothing.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn nobody_waits_for_a_lock_without_a_limit() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
         let lapsed = NewKey { lease_ms: 0, ..new_key("k") };
@@ -121,6 +126,7 @@ async fn nobody_waits_for_a_lock_without_a_limit() {
 /// Its connection may seem dead. But if its commit waits for a standby, it goes on after we hang
 /// up, and each try would occupy one more session.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_statement_on_which_the_server_still_works_is_awaited() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
         let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM \
@@ -135,6 +141,7 @@ async fn a_statement_on_which_the_server_still_works_is_awaited() {
 /// A machine or a server with too much to do opens no connection in time, or the server has none
 /// left.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_connection_is_not_given_up_because_one_question_about_it_fails() {
     let fresh = Fresh::postgres().await;
     let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM \
@@ -149,6 +156,7 @@ async fn a_connection_is_not_given_up_because_one_question_about_it_fails() {
 /// Connections that were just used stay out of the pool for a moment. Whoever waits for the pool
 /// must get one all the same.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn more_statements_than_connections_all_get_their_turn() {
     let fresh = Fresh::postgres().await;
     let mut finding = tokio::task::JoinSet::new();
@@ -163,6 +171,7 @@ async fn more_statements_than_connections_all_get_their_turn() {
 /// Each gets the next free number, which others may take first. After an outage, many holds have
 /// expired, and their workers come at once.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_worker_can_note_a_new_reference_while_others_do() {
     let fresh = Fresh::postgres().await;
     let worker = lease(&fresh.keys, &new_key("k")).await;
@@ -197,6 +206,7 @@ async fn a_worker_can_note_a_new_reference_while_others_do() {
 /// Otherwise a request that has one table and needs the other would end in a deadlock during an
 /// upgrade.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_migration_waits_for_the_keys_before_it_locks_the_reservations() {
     const BEFORE: u32 = 11;
     let url = Fresh::postgres_database().await;
@@ -232,6 +242,7 @@ async fn a_migration_waits_for_the_keys_before_it_locks_the_reservations() {
 /// The check has 10 s, after which the connection counts as lost. A dump or an upgrade may lock a
 /// table for longer.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_start_waits_for_a_lock_that_lasts() {
     let fresh = Fresh::postgres().await;
     let (other, starting) = (fresh.raw.begin().await.unwrap(), fresh.raw.clone());
@@ -245,6 +256,7 @@ async fn a_start_waits_for_a_lock_that_lasts() {
 /// If the setting outlived its transaction, a crash could lose keys and responses that were
 /// acknowledged.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn only_the_deletion_of_expired_keys_does_not_wait_for_the_disk() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
         let record_the_setting = "CREATE TABLE seen (operation text, waits boolean); \
@@ -273,6 +285,7 @@ async fn only_the_deletion_of_expired_keys_does_not_wait_for_the_disk() {
 /// The claim of the next change locks them in this order, too. Otherwise each could wait for the
 /// other.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_change_locks_its_reservation_before_its_key() {
     let fresh = Fresh::postgres().await;
     let before = confirmed(&fresh).await;
@@ -292,6 +305,7 @@ async fn a_change_locks_its_reservation_before_its_key() {
 
 /// A worker that stores a change holds the reservation while it waits for the key.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn an_erasure_locks_reservations_before_keys() {
     let fresh = Fresh::postgres().await;
     reserved(&fresh).await;
@@ -305,6 +319,7 @@ async fn an_erasure_locks_reservations_before_keys() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn an_erasure_sees_a_reservation_that_was_stored_while_it_waited() {
     let fresh = Fresh::postgres().await;
     reserved(&fresh).await;

@@ -48,8 +48,8 @@ impl Fresh {
     /// The address of an empty database.
     pub async fn postgres_database() -> String {
         let server = std::env::var("TEST_DATABASE_URL").expect(
-            "TEST_DATABASE_URL names no PostgreSQL server: run the tests with `make test` or \
-                 `.ci/with-postgres cargo test`",
+            "TEST_DATABASE_URL is not set: mark the test #[ignore = \"needs PostgreSQL\"], and run \
+             it with .ci/test",
         );
         let name = format!("t{}", Uuid::new_v4().simple());
         let admin = sea_orm::Database::connect(&server).await.unwrap();
@@ -95,7 +95,9 @@ macro_rules! on_both_databases {
         }
         mod postgres {
             $(
-                #[tokio::test(flavor = "multi_thread", worker_threads = 2)] async fn $name() {
+                #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+                #[ignore = "needs PostgreSQL"]
+                async fn $name() {
                     super::$name($crate::support::Fresh::postgres().await).await;
                 }
             )*

@@ -60,6 +60,7 @@ async fn use_all_triggers(fresh: &Fresh) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn triggers_work_in_a_renamed_schema() {
     let url = Fresh::postgres_database().await;
     let before = Fresh::connect(url.clone(), None).await;
@@ -73,6 +74,7 @@ async fn triggers_work_in_a_renamed_schema() {
 
 /// The schema has the name of the role, so the default search path finds it.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn triggers_work_after_their_owner_has_changed() {
     let url = Fresh::postgres_database().await;
     let (admin, app) = (
@@ -103,6 +105,7 @@ async fn triggers_work_after_their_owner_has_changed() {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn no_function_keeps_the_search_path_of_its_migration() {
     let fresh = Fresh::postgres().await;
     let frozen = "SELECT FROM pg_proc, unnest(proconfig) AS setting WHERE pronamespace = \
@@ -119,6 +122,7 @@ async fn no_function_keeps_the_search_path_of_its_migration() {
 /// As `pg_restore --data-only --disable-triggers` does it, into the schema of the release before
 /// and into this one.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_start_makes_the_trigger_that_a_restore_has_left_out() {
     for migrations in [16, u32::MAX] {
         let url = Fresh::postgres_database().await;
@@ -135,6 +139,7 @@ async fn a_start_makes_the_trigger_that_a_restore_has_left_out() {
 
 /// A restore was interrupted while the triggers were switched off.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_start_that_cannot_repair_the_trigger_says_what_to_do() {
     let fresh = Fresh::postgres().await;
     let off = format!(

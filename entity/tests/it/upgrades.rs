@@ -20,6 +20,7 @@ async fn texts(raw: &DatabaseConnection, sql: &str) -> Vec<String> {
 
 /// Another session holds the lock that a vacuum holds.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn an_upgrade_waits_for_a_vacuum_with_a_lock_that_stops_no_request() {
     for table in ["idempotency_key", "reservation"] {
         let url = Fresh::postgres_database().await;
@@ -54,6 +55,7 @@ async fn an_upgrade_waits_for_a_vacuum_with_a_lock_that_stops_no_request() {
 /// All migrations share one transaction, so no request could write to such a table until its index
 /// is built or its rows are rewritten.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn no_new_migration_builds_an_index_on_a_large_table() {
     let raw = sea_orm::Database::connect(Fresh::postgres_database().await).await.unwrap();
     let files = "SELECT relname || ' ' || relfilenode FROM pg_class JOIN pg_index ON indexrelid = \

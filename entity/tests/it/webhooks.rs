@@ -191,6 +191,7 @@ async fn an_account_without_a_webhook_has_no_events(fresh: Fresh) {
 }
 
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn two_accounts_that_get_their_webhooks_at_once_both_have_events() {
     let fresh = Fresh::postgres().await;
     fresh
@@ -217,6 +218,7 @@ async fn two_accounts_that_get_their_webhooks_at_once_both_have_events() {
 
 /// Its trigger is dropped with the last webhook, so that nobody pays for it.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
     let fresh = Fresh::postgres().await;
     fresh
@@ -254,6 +256,7 @@ async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
 /// The first webhook is from before the upgrade, and the second is made in the middle of it: its
 /// transaction may still run the function of before.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn webhooks_go_on_after_an_upgrade() {
     const BEFORE: u32 = 14;
     let url = Fresh::postgres_database().await;
@@ -296,6 +299,7 @@ async fn webhooks_go_on_after_an_upgrade() {
 
 /// Logical replication copies rows, but no counters.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn a_copy_of_the_database_goes_on_with_webhooks_and_events() {
     let fresh = Fresh::postgres().await;
     let replicated = "SET LOCAL session_replication_role = replica; \
@@ -481,6 +485,7 @@ async fn an_answer_that_comes_late_changes_nothing_that_was_decided_since(fresh:
 /// Calls end in any order, and an operator may send all events again meanwhile. Each changes
 /// several rows.
 #[tokio::test]
+#[ignore = "needs PostgreSQL"]
 async fn events_are_locked_in_the_order_of_their_ids() {
     let fresh = Fresh::postgres().await;
     let id = hook(&fresh, "local").await;

@@ -32,6 +32,7 @@ pub struct Case {
 
 /// Runs one test function on one engine.
 pub fn run(engine: Engine, name: &str, test: impl AsyncFnOnce(&Case)) {
+    super::programs::build_once();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
         .enable_all()

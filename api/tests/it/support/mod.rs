@@ -12,6 +12,7 @@ pub mod h2;
 pub mod ledger;
 pub mod link;
 pub mod pgbouncer;
+mod programs;
 pub mod real_systems;
 pub mod receiver;
 pub mod service;
@@ -36,27 +37,35 @@ pub use crate::common::database::Engine;
 /// `postgres::b`.
 /// A rule in which the database plays no part, such as one of HTTP, goes under `sqlite` alone.
 /// The compiler reports a function that is in no list as dead code.
+///
+/// Plain `cargo test` ignores what needs PostgreSQL or another program. Name that program for one
+/// test as `a: "needs promtool"`, or for all before the lists, as `"needs promtool":`.
 macro_rules! tests {
+    ($needs:literal: $($lists:tt)*) => { tests!(@lists [$needs] $($lists)*); };
     (
-        $(both [$($both:ident),* $(,)?])? $(sqlite [$($sqlite:ident),* $(,)?])? $(
-            postgres [$($postgres:ident),* $(,)?]
-        )?
+        @lists $all:tt
+        $(both [$($both:ident $(: $both_needs:literal)?),* $(,)?])?
+        $(sqlite [$($sqlite:ident $(: $sqlite_needs:literal)?),* $(,)?])?
+        $(postgres [$($postgres:ident),* $(,)?])?
     ) => {
         mod sqlite {
-            $($( case_on!(Sqlite $both); )*)?
-            $($( case_on!(Sqlite $sqlite); )*)?
+            $($( case_on!(Sqlite $both $all $($both_needs)?); )*)?
+            $($( case_on!(Sqlite $sqlite $all $($sqlite_needs)?); )*)?
         }
         mod postgres {
-            $($( case_on!(Postgres $both); )*)?
-            $($( case_on!(Postgres $postgres); )*)?
+            $($( case_on!(Postgres $both ["needs PostgreSQL"]); )*)?
+            $($( case_on!(Postgres $postgres ["needs PostgreSQL"]); )*)?
         }
     };
+    ($first:ident $($lists:tt)*) => { tests!(@lists [] $first $($lists)*); };
 }
 
 /// One test: the function `name` of the file, on one engine.
 macro_rules! case_on {
-    ($engine:ident $name:ident) => {
+    ($engine:ident $name:ident [$($all_need:literal)?] $($needs:literal)?) => {
         #[test]
+        $(#[ignore = $all_need])?
+        $(#[ignore = $needs])?
         fn $name() {
             $crate::support::case::run(
                 $crate::support::Engine::$engine,
