@@ -152,9 +152,11 @@ advisories: cargo-deny ## check the dependencies against the RustSec database (n
 	cargo-deny check advisories
 	cargo-deny --manifest-path clients/rust/Cargo.toml check --config deny.toml advisories
 
+# conda-forge does not have the tool. Optimised, it would compile for several times as long.
 compat: export PATH := $(CURDIR)/target/compat/bin:$(PATH)
 compat: ## check that the crates and the Rust client break nothing that the last version made public
 	@cargo-semver-checks --version 2>/dev/null | grep -qx 'cargo-semver-checks $(CARGO_SEMVER_CHECKS_VERSION)' || \
 		CARGO_PROFILE_DEV_DEBUG=0 cargo install --locked --debug --force --root target/compat \
+			--config 'profile.dev.package."*".opt-level=0' \
 			cargo-semver-checks --version $(CARGO_SEMVER_CHECKS_VERSION)
 	.ci/compat $(RELEASED) $(CRATES)
