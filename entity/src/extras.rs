@@ -41,11 +41,12 @@ impl Extras {
         *self == Self::NONE
     }
 
-    /// The texts in which a person's name may stand. `person erase` shows those that it leaves.
+    /// The texts that may name a person. `person erase` shows those that it leaves.
     pub fn texts(&self) -> impl Iterator<Item = &str> {
         // Names every field, so that the compiler asks about a new one.
         let Self { contact: _, metadata } = self;
-        metadata.values().map(String::as_str).chain(self.email())
+        let pairs = metadata.iter().flat_map(|(name, value)| [name, value]);
+        pairs.map(String::as_str).chain(self.email()).chain(self.phone())
     }
 
     #[must_use]

@@ -17,6 +17,7 @@ tests!(both [
     a_list_that_says_nothing_is_an_error,
     an_operator_says_what_the_booking_system_does_not_show,
     who_has_a_similar_name_is_shown_and_left,
+    a_telephone_number_and_a_name_of_metadata_are_found,
     a_person_is_erased_everywhere,
     all_tokens_but_one_are_revoked,
 ]);
@@ -454,6 +455,24 @@ async fn who_has_a_similar_name_is_shown_and_left(case: &Case) {
     );
     let (_, spaced) = (reserve("佐藤花子", "x").await, reserve("佐藤 花子", "x").await);
     assert!(erase("佐藤花子").await.expect_success().stdout.contains(&spaced));
+}
+
+async fn a_telephone_number_and_a_name_of_metadata_are_found(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let erase = async |how: &str, whom: &str| {
+        let arguments = ["person", "erase", how, whom, "--reason", "asked to"];
+        case.jobs(&upstream).arguments(arguments).run().await
+    };
+    for (extras, wanted, stored) in [
+        (json!({"contact": {"phone": "+81 90-1234-5678"}}), "090 1234 5678", "90-1234"),
+        (json!({"metadata": {"Grace Hopper": "vegan"}}), "Grace Hopper", "Hopper"),
+    ] {
+        let id = service.post(&case.key(), &changed(&case.body(), extras)).await.id();
+        let found = erase("--reserved-by", wanted).await;
+        assert!(found.expect_refusal().stderr.contains(&id), "{found:?}");
+        erase("--reservation", &id).await.expect_success();
+        assert_eq!(case.database.rows_with(stored).await, 0);
+    }
 }
 
 async fn a_person_is_erased_everywhere(case: &Case) {

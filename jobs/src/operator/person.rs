@@ -11,8 +11,8 @@ use unicode_normalization::UnicodeNormalization as _;
 use super::{Operator, OperatorError};
 use crate::engine::representation;
 
-/// Text by which a reservation may still name a person: its `reserved_by`, its `note`, its e-mail
-/// address or a value of its `metadata`.
+/// Text by which a reservation may still name a person: its `reserved_by`, its `note`, its
+/// `contact`, or a name or value of its `metadata`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Similar {
     pub reservation_id: String,
@@ -60,7 +60,7 @@ impl Operator {
             }
             let texts = [&details.reserved_by].into_iter().chain(&details.note);
             for text in texts.map(String::as_str).chain(extras.texts()) {
-                if mentions(&words(text), &name_words) {
+                if mentions(&words(text), &name_words) || has_number(text, name) {
                     found.insert((id.to_owned(), text.to_owned()));
                 }
             }
@@ -132,9 +132,38 @@ fn mentions(text: &[String], name: &[String]) -> bool {
         && (name.iter().all(|word| joined.contains(word)) || backwards == name.concat())
 }
 
+/// Whether `wanted` is a telephone number that the text has, however either is punctuated. One of
+/// them may have a country code in the place of the other's leading zero.
+fn has_number(text: &str, wanted: &str) -> bool {
+    const SHORTEST: usize = 6;
+    let digits = |text: &str| -> String {
+        text.nfkc().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0').collect()
+    };
+    if wanted.chars().any(char::is_alphabetic) {
+        return false;
+    }
+    // "+49 (0)30" and "+49 30" are the same.
+    let [text, wanted] = [text, wanted].map(|text| digits(&text.replace("(0)", "")));
+    text.len().min(wanted.len()) >= SHORTEST && (text.contains(&wanted) || wanted.ends_with(&text))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_telephone_number_is_found_in_any_spelling() {
+        let spellings =
+            ["+81 90-1234-5678", "090 (1234) 5678", "+81 (0)90 12345678", "０９０１２３４５６７８"];
+        for (text, wanted) in spellings.iter().flat_map(|text| spellings.map(|it| (text, it))) {
+            assert!(has_number(text, wanted), "{text} {wanted}");
+        }
+        for (text, wanted) in
+            [("090 1234 5679", "090 1234 5678"), ("78", "090 1234 5678"), ("123456", "room 123456")]
+        {
+            assert!(!has_number(text, wanted), "{text} {wanted}");
+        }
+    }
 
     #[test]
     fn a_name_is_similar_with_and_without_its_gaps() {
