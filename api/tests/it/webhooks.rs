@@ -9,7 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 tests!(both [
     every_event_arrives_in_order_although_everything_fails,
-    a_202_is_followed_by_an_event_if_nothing_was_sent
+    a_202_is_followed_by_an_event_if_nothing_was_sent,
+    the_events_of_an_order_arrive_in_order,
 ] sqlite [
     an_answer_decides_what_follows,
     a_webhook_that_answered_410_loses_no_event,
@@ -392,4 +393,30 @@ async fn a_role_that_owns_nothing_makes_webhooks(case: &Case) {
     service.post(&case.key(), &case.body()).await.expect_created();
     eventually("the event has arrived", async || (receiver.accepted().len() == 1).then_some(()))
         .await;
+}
+
+/// The first try meets a busy booking system, and its event a failing receiver.
+async fn the_events_of_an_order_arrive_in_order(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let receiver =
+        Receiver::start(|n| Then::Say(if n == 0 { "500 Oops" } else { "204 Fine" })).await;
+    create(case, &receiver).await;
+    let order = changed(&case.body(), json!({"client_reference": "order-17"}));
+    let ensure = || service.request("POST", "/reservations/ensure").json(&order);
+    let deliver = async || {
+        case.jobs(&upstream).arguments(["--once", "--job", "webhooks"]).run().await;
+    };
+    upstream.on_post(&order, [vec![Busy(429, "1")], vec![Answer]]);
+    ensure().await.expect_problem(503, "booking-system-busy");
+    deliver().await;
+    let much_later = "UPDATE webhook_event SET next_attempt_at_ms = next_attempt_at_ms + 3600000";
+    case.database.execute(much_later).await;
+    ensure().until_final().await.expect_created();
+    deliver().await;
+    skip_pauses(case).await;
+    deliver().await;
+    let types: Vec<_> =
+        receiver.accepted().iter().map(|(_, event)| event["type"].clone()).collect();
+    assert_eq!(types, ["reservation.not_booked", "reservation.confirmed"]);
 }

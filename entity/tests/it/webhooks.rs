@@ -16,6 +16,7 @@ crate::on_both_databases![
     an_unclaimed_creation_is_not_booked_and_a_change_says_nothing,
     an_account_without_a_webhook_has_no_events,
     events_of_one_reservation_are_sent_one_after_the_other,
+    events_of_one_order_are_sent_one_after_the_other,
     a_webhook_that_is_off_or_paused_gets_nothing,
     nothing_holds_back_an_event_that_is_sent_again,
     an_answer_that_comes_late_changes_nothing_that_was_decided_since,
@@ -386,6 +387,36 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
     assert_eq!(take().await.len(), 2, "in order again");
     assert_eq!(webhook::delete_old(&fresh.db, LONG_MS, 10).await.unwrap(), 0);
     assert_eq!(webhook::delete_old(&fresh.db, -LONG_MS, 2).await.unwrap(), 2);
+}
+
+/// Each try of an order has its own reservation id.
+async fn events_of_one_order_are_sent_one_after_the_other(fresh: Fresh) {
+    let id = hook(&fresh, "local").await;
+    for (key, order) in [("a", "order-17"), ("b", "order-17"), ("c", "order-18")] {
+        let details = Details { client_reference: Some(order.into()), ..details() };
+        let new = NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key(key) };
+        fresh
+            .keys
+            .release(&lease(&fresh.keys, &new).await.lease, None, None, LONG_MS)
+            .await
+            .unwrap();
+    }
+    let all: Vec<_> = events(&fresh).await.iter().map(|event| event.id).collect();
+    let send = async |next| {
+        let taken = webhook::take(&fresh.db, id, 10, LONG_MS).await.unwrap();
+        let answers: Vec<_> = taken.iter().map(|it| (it.clone(), String::new(), next)).collect();
+        if !answers.is_empty() {
+            webhook::answered(&fresh.db, &answers).await.unwrap();
+        }
+        let mut ids: Vec<_> = taken.iter().map(|event| event.id).collect();
+        ids.sort_unstable();
+        ids
+    };
+    assert_eq!(send(Next::Again { in_ms: LONG_MS }).await, [all[0], all[2]]);
+    assert_eq!(send(Next::Delivered).await, [0; 0]);
+    assert_eq!(webhook::send_again(&fresh.db, Again::One { id: all[1] }).await.unwrap(), 2);
+    assert_eq!(send(Next::Delivered).await, [all[0]]);
+    assert_eq!(send(Next::Delivered).await, [all[1]]);
 }
 
 async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: Fresh) {

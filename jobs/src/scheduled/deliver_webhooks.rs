@@ -2,7 +2,7 @@
 //!
 //! Any number of processes may run it at once, because the statement that takes an event also
 //! postpones it. If a run dies, its events come up again, so each arrives at least once. Of one
-//! reservation, an event is sent only after the earlier ones.
+//! reservation or order, an event is sent only after the earlier ones.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::{Arc, Mutex, PoisonError};

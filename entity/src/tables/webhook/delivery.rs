@@ -46,8 +46,8 @@ pub async fn due(db: &Database) -> Result<Vec<Webhook>, StoreError> {
 }
 
 /// Takes at most `limit` events of a webhook that are due. An event waits until all earlier ones of
-/// its reservation are delivered or given up. If nobody notes an answer within `hold_ms`, the
-/// events come up again. Their `account` is empty.
+/// its reservation and of its order are delivered or given up. If nobody notes an answer within
+/// `hold_ms`, the events come up again. Their `account` is empty.
 ///
 /// # Errors
 /// [`StoreError`]: they may have been taken.
@@ -58,21 +58,22 @@ pub async fn take(
     hold_ms: i64,
 ) -> Result<Vec<Event>, StoreError> {
     let earlier = |column: Column| ("earlier", column);
-    let earlier_waits = Query::select()
-        .column(earlier(Column::Id))
-        .from_as(Entity, "earlier")
-        .and_where(Expr::col(earlier(Column::WebhookId)).eq(webhook_id))
-        .and_where(
-            db.bytewise(earlier(Column::ReservationId))
-                .eq(db.bytewise((Entity, Column::ReservationId))),
-        )
-        .and_where(Expr::col(earlier(Column::Id)).lt(Column::Id.into_expr()))
-        .and_where(Expr::col(earlier(Column::NextAttemptAtMs)).is_not_null())
-        .take();
+    // Each column has an index of its own, which one subquery with OR would not use.
+    let earlier_waits = |same: Column| {
+        Query::select()
+            .column(earlier(Column::Id))
+            .from_as(Entity, "earlier")
+            .and_where(Expr::col(earlier(Column::WebhookId)).eq(webhook_id))
+            .and_where(db.bytewise(earlier(same)).eq(db.bytewise((Entity, same))))
+            .and_where(Expr::col(earlier(Column::Id)).lt(Column::Id.into_expr()))
+            .and_where(Expr::col(earlier(Column::NextAttemptAtMs)).is_not_null())
+            .take()
+    };
     let next = Entity::find()
         .filter(Column::WebhookId.eq(webhook_id))
         .filter(is_due(db))
-        .filter(Expr::not_exists(earlier_waits))
+        .filter(Expr::not_exists(earlier_waits(Column::ReservationId)))
+        .filter(Expr::not_exists(earlier_waits(Column::ClientReference)))
         .order_by_asc(Column::NextAttemptAtMs)
         .limit(at_most(limit as u64))
         .lock_with_behavior(LockType::Update, LockBehavior::SkipLocked);
@@ -155,9 +156,9 @@ pub async fn send_again(db: &Database, which: Again) -> Result<u64, StoreError> 
             else {
                 return Ok(0);
             };
-            let earlier = waits()
-                .and(Column::Id.lt(id))
-                .and(db.bytewise(Column::ReservationId).eq(event.reservation_id));
+            let related = (db.bytewise(Column::ReservationId).eq(event.reservation_id))
+                .or(db.bytewise(Column::ClientReference).eq(event.client_reference));
+            let earlier = waits().and(Column::Id.lt(id)).and(related);
             (event.webhook_id, Column::Id.eq(id).or(earlier))
         }
     };
