@@ -16,6 +16,7 @@ mod common;
 mod support;
 
 mod adapters;
+mod adopt;
 mod answers;
 mod backup;
 mod booking_responses;

@@ -1,11 +1,20 @@
 //! Adopt: an operator makes the reservation of a booking that a restored database has forgotten.
 
 use super::Keys;
-use super::finalize::create;
+use super::finalize::{Target, create};
 use crate::database::StoreError;
+use crate::key::{Record, StoredResponse};
 use crate::tables::booking_reference;
 use crate::tables::operator_action::{OperatorAction, Subject};
 use crate::tables::reservation::Reservation;
+
+/// The released key of an adopted booking, and the response that completes it.
+#[doc(hidden)]
+pub struct ReleasedKey<'a> {
+    pub seen: &'a Record,
+    pub response: &'a StoredResponse,
+    pub retention_ms: i64,
+}
 
 impl Keys {
     /// Stores the reservation and the audit row in one commit. Returns false if the reservation
@@ -20,9 +29,26 @@ impl Keys {
         booked_as: Option<&str>,
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
+        self.adopt_with_key(new, booked_as, None, action).await
+    }
+
+    /// As [`Keys::adopt`], and completes the key in the same commit: left released, it would let
+    /// its caller book again. Returns false also if the key has moved since it was seen.
+    #[doc(hidden)]
+    pub async fn adopt_with_key(
+        &self,
+        new: &Reservation,
+        booked_as: Option<&str>,
+        key: Option<ReleasedKey<'_>>,
+        action: &OperatorAction,
+    ) -> Result<bool, StoreError> {
         let tx = self.db.begin().await?;
         // The insert decides between two operators who do this at once.
-        if !create(&tx, new).await? {
+        let mut is_stored = create(&tx, new).await?;
+        if is_stored && let Some(ReleasedKey { seen, response, retention_ms }) = key {
+            is_stored = Target::FinalCheck(seen).store(&tx, response, retention_ms).await?;
+        }
+        if !is_stored {
             tx.rollback().await?;
             return Ok(false);
         }

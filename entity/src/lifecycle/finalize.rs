@@ -53,6 +53,27 @@ pub(super) enum Target<'a> {
 }
 
 impl Target<'_> {
+    /// Stores the response in the key. Returns false if the key has moved.
+    pub(super) async fn store(
+        &self,
+        tx: &Transaction<'_>,
+        response: &StoredResponse,
+        retention_ms: i64,
+    ) -> Result<bool, StoreError> {
+        let (complete, [first, second]) = self.statement();
+        let values = vec![
+            first,
+            second,
+            i64::from(response.status).into(),
+            response.content_type.clone().into(),
+            response.location.clone().into(),
+            response.etag.clone().into(),
+            response.body.clone().into(),
+            retention_ms.into(),
+        ];
+        Ok(tx.execute(complete, values).await? > 0)
+    }
+
     /// The statement that completes the key, and its first two values: the lease, or the key as it
     /// was seen.
     fn statement(&self) -> (&'static Sql, [Value; 2]) {
@@ -159,21 +180,10 @@ impl Keys {
         effect: &Effect,
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
-        let (complete, [first, second]) = target.statement();
-        let values = vec![
-            first,
-            second,
-            i64::from(response.status).into(),
-            response.content_type.clone().into(),
-            response.location.clone().into(),
-            response.etag.clone().into(),
-            response.body.clone().into(),
-            retention_ms.into(),
-        ];
         let tx = self.db.begin().await?;
         // The reservation first, then the key: the claim of the next change locks them in this
         // order.
-        let done = apply(&tx, effect).await? && tx.execute(complete, values).await? > 0;
+        let done = apply(&tx, effect).await? && target.store(&tx, response, retention_ms).await?;
         if !done {
             tx.rollback().await?;
             return Ok(Transition::NotApplied);

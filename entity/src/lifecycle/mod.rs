@@ -25,6 +25,8 @@ mod write_check;
 
 use std::sync::Arc;
 
+#[doc(hidden)]
+pub use adopt::ReleasedKey;
 pub use claim::{ClaimMode, ClaimResult};
 pub use erase::{ERASED_NAME, Erased, Person};
 pub use finalize::Effect;

@@ -13,6 +13,7 @@ use entity::tables::reservation::{self, Details, Reservation};
 use sea_orm::ConnectionTrait;
 
 crate::on_both_databases![
+    nothing_is_adopted_if_the_key_was_claimed_meanwhile,
     an_operator_moves_only_the_attempt_that_was_seen,
     an_operator_moves_no_key_that_a_worker_holds,
     an_operator_moves_only_unknown_keys,
@@ -187,4 +188,17 @@ async fn reservations_are_restored_without_a_search_path() {
          client_reference = ''; DELETE FROM reservation; \
          SET LOCAL search_path = ''; INSERT INTO public.reservation SELECT * FROM pg_temp.saved";
     fresh.raw.execute_unprepared(restore).await.unwrap();
+}
+
+async fn nothing_is_adopted_if_the_key_was_claimed_meanwhile(fresh: Fresh) {
+    use crate::support::{LONG_MS, booked, lease, new_key, record, response};
+    let first = lease(&fresh.keys, &new_key("k")).await;
+    fresh.keys.release(&first.lease, None, None, LONG_MS).await.unwrap();
+    let seen = record(&fresh, &first.record).await;
+    lease(&fresh.keys, &new_key("k")).await;
+    let entity::lifecycle::Effect::Create(new) = booked(&first) else { unreachable!() };
+    let response = response("x");
+    let key = entity::lifecycle::ReleasedKey { seen: &seen, response: &response, retention_ms: 1 };
+    assert!(!fresh.keys.adopt_with_key(&new, None, Some(key), &action()).await.unwrap());
+    assert_eq!(entity::tables::reservation::find_any(&fresh.db, &new.id).await.unwrap(), None);
 }

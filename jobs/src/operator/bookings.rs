@@ -2,12 +2,17 @@
 
 use std::collections::HashSet;
 
-use entity::key::State;
+use entity::extras::Extras;
+use entity::key::{KeyState, Record, State};
+use entity::lifecycle::ReleasedKey;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation, Status};
 
 use super::{Operator, OperatorError};
-use crate::booking::{Context, LookupResult};
+use crate::booking::{Booking, Context, LookupResult};
+use crate::engine::representation;
+use crate::engine::settle::booked;
+use crate::process::boot_clock::millis;
 
 /// A booking as the booking system lists it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,8 +63,10 @@ impl Operator {
     ) -> Result<Option<Difference>, OperatorError> {
         Ok(match reservation::find_any(self.keys.db(), &listed.reference).await? {
             None if standing == Standing::Cancelled => None,
-            None if self.is_unsettled(&listed.reference).await? => None,
-            None => Some(Difference::Missing(listed)),
+            None => {
+                let key = self.keys.find_by_reference(&listed.reference).await?;
+                (!key.as_ref().is_some_and(is_unsettled)).then_some(Difference::Missing(listed))
+            }
             Some(ours) if ours.booking_id != listed.booking_id => {
                 Some(Difference::OtherBooking(listed, ours.booking_id))
             }
@@ -96,16 +103,6 @@ impl Operator {
                 Some(ours)
             }
             _ => None,
-        })
-    }
-
-    /// Whether the release job still has to settle the key of this reservation. It will make the
-    /// reservation if there is a booking.
-    async fn is_unsettled(&self, reference: &str) -> Result<bool, OperatorError> {
-        Ok(match self.keys.find_by_reference(reference).await?.map(|key| key.state) {
-            Some(State::InProgress { .. } | State::OutcomeUnknown { .. }) => true,
-            Some(State::Released { next_check_at_ms, .. }) => next_check_at_ms.is_some(),
-            Some(State::Completed { .. }) | None => false,
         })
     }
 
@@ -152,6 +149,8 @@ impl Operator {
     /// is the reference under which it knows the booking, if that is not the reservation's id. It
     /// does not know the caller's own `client_reference`.
     ///
+    /// If the booking has a released key, its request fills in the rest, and the key is completed.
+    ///
     /// # Errors
     /// [`OperatorError`]
     pub async fn adopt(
@@ -169,10 +168,12 @@ impl Operator {
             Some(reference) => reference.to_owned(),
             None => self.booked_as(&reference).await?,
         };
-        match booking
+        let key = self.released_key(&reference, &account, client_reference.as_deref()).await?;
+        let requested = key.as_ref().map(|(_, (details, _))| details);
+        let shown = match booking
             .look_up_with(&Context {
                 booking_id: Some(&booking_id),
-                ..Context::of(&known_as, given.as_ref(), None)
+                ..Context::of(&known_as, given.as_ref().or(requested), None)
             })
             .await
         {
@@ -188,6 +189,7 @@ impl Operator {
                         others.join(" and ")
                     )));
                 }
+                found.shown
             }
             LookupResult::Found(found) => {
                 return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id)));
@@ -198,31 +200,77 @@ impl Operator {
                 )));
             }
             _ => return Err(OperatorError::NoSuchBooking("it has none that is confirmed".into())),
-        }
-        if self.is_unsettled(&reference).await? {
-            return Err(OperatorError::KeyExists);
-        }
+        };
         if reservation::find_any(self.keys.db(), &reference).await?.is_some() {
             return Err(OperatorError::Exists);
         }
         if reservation::find_by_booking(self.keys.db(), &booking_id).await?.is_some() {
             return Err(OperatorError::Taken);
         }
+        // The booking may have been changed since its request.
+        let unchanged = requested.filter(|requested| shown.differences(requested).is_empty());
         let described = match (booking.describe(&known_as).await, given) {
             (Some(shown), Some(given)) if shown != given => {
                 return Err(OperatorError::DescribedOtherwise);
             }
-            (shown, given) => shown.or(given).ok_or(OperatorError::NotDescribed)?,
+            (shown, given) => unchanged.cloned().or(shown).or(given),
         };
-        let details = Details { client_reference, ..described };
+        let client_reference = requested.map_or(client_reference, |it| it.client_reference.clone());
+        let details = Details { client_reference, ..described.ok_or(OperatorError::NotDescribed)? };
+        let Some(action) = action else { return Ok(details) };
         let created_at_ms = created_at_ms(&reference).ok_or(OperatorError::NotFound)?;
-        let new = Reservation::new(reference, account, details.clone(), booking_id, created_at_ms);
-        if let Some(action) = action
-            && !self.keys.adopt(&new, booked_as, action).await?
-        {
-            return Err(OperatorError::Exists);
+        let mut new =
+            Reservation::new(reference, account, details.clone(), booking_id, created_at_ms);
+        let Some((seen, request)) = key else {
+            let is_stored = self.keys.adopt(&new, booked_as, action).await?;
+            return if is_stored { Ok(details) } else { Err(OperatorError::Exists) };
+        };
+        (new.extras, new.created_at_ms) = (request.1.clone(), seen.created_at_ms);
+        let booking = Booking { booking_id: new.booking_id.clone(), shown };
+        let (response, _) = booked(&self.settings.public_base, &seen, request, booking);
+        let retention_ms = millis(self.settings.retention);
+        let key = ReleasedKey { seen: &seen, response: &response, retention_ms };
+        let is_stored = self.keys.adopt_with_key(&new, booked_as, Some(key), action).await?;
+        if is_stored { Ok(details) } else { Err(OperatorError::Changed) }
+    }
+
+    /// The released key of this reservation, and its request. The operator must not contradict it:
+    /// the caller's retry would get a reservation that it cannot read, or book its order again.
+    async fn released_key(
+        &self,
+        reference: &str,
+        account: &str,
+        order: Option<&str>,
+    ) -> Result<Option<(Record, (Details, Extras))>, OperatorError> {
+        let key = self.keys.find_by_reference(reference).await?;
+        if key.as_ref().is_some_and(is_unsettled) {
+            return Err(OperatorError::KeyExists);
         }
-        Ok(details)
+        let Some(key) =
+            key.filter(|key| key.key_state() == KeyState::Released && !key.is_expired())
+        else {
+            return Ok(None);
+        };
+        let request = representation::stored_creation(&key)?;
+        let theirs = request.0.client_reference.as_deref();
+        let other = if key.account != account {
+            format!("it was made for the account {}", key.account)
+        } else if order.is_some() && order != theirs {
+            "its request has another order number or none; leave out --client-reference".to_owned()
+        } else {
+            return Ok(Some((key, request)));
+        };
+        Err(OperatorError::NoSuchBooking(other))
+    }
+}
+
+/// Whether the release job still has to settle this key. It will make the reservation if there is a
+/// booking.
+fn is_unsettled(key: &Record) -> bool {
+    match key.state {
+        State::InProgress { .. } | State::OutcomeUnknown { .. } => true,
+        State::Released { next_check_at_ms, .. } => next_check_at_ms.is_some(),
+        State::Completed { .. } => false,
     }
 }
 

@@ -26,7 +26,7 @@ impl Attempt<'_> {
         };
         let mut step = self.situation().begin(self.origin, self.trigger);
         loop {
-            let next = match step {
+            let next = match self.unless_outranked(step).await {
                 Step::LookUp => self.look_up_booking(&details).await,
                 Step::Send => self.book(&details).await,
                 Step::Confirm => self.confirm(&details).await,

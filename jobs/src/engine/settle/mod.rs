@@ -17,6 +17,7 @@ pub mod counts;
 mod create;
 mod heartbeat;
 pub mod journal;
+mod outranked;
 pub mod policy;
 mod store;
 
