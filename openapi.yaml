@@ -1293,7 +1293,7 @@ paths:
         - "Idempotency"
   /reservations:
     get:
-      description: "Lists confirmed and cancelled reservations, newest first. The pages neither repeat nor skip a reservation that\nexisted when you read the first page."
+      description: "Lists confirmed and cancelled reservations, newest first. With `starts_from` or\n`starts_before`, it lists those that have a start, earliest first. The pages neither repeat\nnor skip a reservation that existed when you read the first page, unless a change moves it\nwithin a list by start."
       operationId: "listReservations"
       parameters:
         -
@@ -1336,6 +1336,31 @@ paths:
           name: "If-None-Match"
           required: false
           schema:
+            type: "string"
+        -
+          description: "Only reservations that start at this time or later, such as `2031-05-01T00:00:00+09:00`."
+          in: "query"
+          name: "starts_from"
+          required: false
+          schema:
+            format: "date-time"
+            type: "string"
+        -
+          description: "Only reservations that start before this time."
+          in: "query"
+          name: "starts_before"
+          required: false
+          schema:
+            format: "date-time"
+            type: "string"
+        -
+          description: "Only reservations of exactly this item."
+          in: "query"
+          name: "item_code"
+          required: false
+          schema:
+            maxLength: 64
+            minLength: 1
             type: "string"
       responses:
         "200":

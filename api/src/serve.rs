@@ -132,6 +132,7 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
         stop_serving.clone(),
         drain::for_work(grace),
     ));
+    tokio::spawn(db.clone().build_indexes());
     tell_systemd_ready();
     stop_signal.requested().await;
     draining.cancel();

@@ -36,6 +36,7 @@ impl MigrationCommand {
         let db = start.step("the database", connect::open(options, timeout)).await?;
         if matches!(self, Self::Up) {
             start.step("the migration of its schema", crate::up(&db, sessions)).await?;
+            start.step("the build of an index", crate::late_indexes::build(&db, sessions)).await?;
         }
         let migrations = start.step("its schema", crate::status(&db, sessions)).await?;
         Ok(migrations

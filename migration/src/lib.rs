@@ -20,6 +20,8 @@ pub mod backup;
 pub mod command;
 pub mod connect;
 mod event_trigger;
+#[doc(hidden)]
+pub mod late_indexes;
 mod migrations;
 mod postgres_url;
 mod server;
@@ -30,8 +32,13 @@ pub mod start;
 // Release 0.2.0 had these modules here.
 pub use program::{arguments, terminal};
 
-/// An arbitrary number. Every process of this service must use the same one.
+/// An arbitrary number. Every process of this service must use the same one. `late_indexes` uses the
+/// next.
 const ADVISORY_LOCK: i64 = 0x7265_7365_7276_6501;
+
+/// Error codes of PostgreSQL.
+const LOCK_TIMED_OUT: &str = "55P03";
+const DEADLOCK: &str = "40P01";
 
 /// Locks the tables that grow against a vacuum. Requests do not queue behind this lock, so it may
 /// wait longer than `deadlock_timeout`, after which PostgreSQL cancels an autovacuum. The stronger
@@ -115,7 +122,7 @@ async fn is_ready(db: &DatabaseConnection, sessions: Sessions) -> Result<bool, M
         // Somebody may hold a lock for longer than `CHECK_WITHIN`. Then `up` tries again.
         tx.execute_unprepared("SET LOCAL lock_timeout = '2s'").await?;
     }
-    let complete = is_complete(&tx).await?;
+    let complete = is_complete(&tx).await.map_err(|error| may_not_use(db, error))?;
     if complete {
         can_write(&tx, "UPDATE idempotency_key SET attempt = attempt WHERE false")
             .await
@@ -135,11 +142,11 @@ pub async fn up_to(db: &DatabaseConnection, steps: u32) -> Result<(), DbErr> {
     apply(db, Sessions::Own, Some(steps)).await
 }
 
-/// Whether a statement waited for a lock longer than `lock_timeout` or `busy_timeout` allows.
+/// Whether a statement waited for a lock longer than `lock_timeout` or `busy_timeout` allows, or
+/// for a concurrent build of an index that waited for it in turn.
 fn is_locked(error: &DbErr) -> bool {
-    connect::is_busy(error)
-        || connect::cause(error).and_then(|error| error.as_database_error()?.code()).as_deref()
-            == Some("55P03")
+    let code = connect::cause(error).and_then(|error| error.as_database_error()?.code());
+    connect::is_busy(error) || matches!(code.as_deref(), Some(LOCK_TIMED_OUT | DEADLOCK))
 }
 
 async fn apply(
@@ -158,7 +165,10 @@ async fn apply(
             [ADVISORY_LOCK.into()],
         ))
         .await?;
-        tx.execute_unprepared(KEEP_VACUUM_AWAY).await?;
+        // The process that had the lock before may have migrated, and now build an index.
+        if !is_complete(&tx).await? {
+            tx.execute_unprepared(KEEP_VACUUM_AWAY).await?;
+        }
     }
     Migrator::up(&tx, steps).await?;
     if steps.is_none() {
@@ -179,8 +189,8 @@ async fn can_write(db: &impl ConnectionTrait, statement: &str) -> Result<(), DbE
 ///
 /// The schema may have migrations of the next release too. They remove nothing that this release
 /// needs, so that it can start again in the middle of an upgrade, or after it to go back.
-async fn is_complete(db: &impl ConnectionTrait) -> Result<bool, MigrateError> {
-    let applied = applied(db).await.map_err(|error| may_not_use(db, error))?;
+async fn is_complete(db: &impl ConnectionTrait) -> Result<bool, DbErr> {
+    let applied = applied(db).await?;
     Ok(Migrator::migrations().iter().all(|migration| applied.contains(migration.name())))
 }
 

@@ -3,9 +3,11 @@
 mod change;
 mod create;
 pub mod fields;
-mod read;
+pub(crate) mod read;
 mod refresh;
 
+use entity::tables::reservation::{Cursor, Selection};
+use entity::timestamp::Timestamp;
 use poem::{Request, Result};
 use poem_openapi::param::Path;
 use poem_openapi::{Enum, OpenApi, Tags};
@@ -18,7 +20,7 @@ use crate::openapi::parameters::{EntityTags, Header, KeyParameter, Query};
 use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
 use fields::{Change, Creation, Order};
-use read::{ClientReference, Cursor, Limit};
+use read::{ClientReference, ItemCode, Limit};
 use refresh::RefreshBody;
 
 pub struct ReservationsApi;
@@ -163,9 +165,12 @@ impl ReservationsApi {
 
     /// List reservations
     ///
-    /// Lists confirmed and cancelled reservations, newest first. The pages neither repeat nor skip a reservation that
-    /// existed when you read the first page.
+    /// Lists confirmed and cancelled reservations, newest first. With `starts_from` or
+    /// `starts_before`, it lists those that have a start, earliest first. The pages neither repeat
+    /// nor skip a reservation that existed when you read the first page, unless a change moves it
+    /// within a list by start.
     #[oai(path = "/reservations", method = "get", operation_id = "listReservations")]
+    #[expect(clippy::too_many_arguments, reason = "one for each parameter")]
     async fn list(
         &self,
         request: &Request,
@@ -186,9 +191,25 @@ impl ReservationsApi {
         /// Entity tags of pages that you already have. The response is 304 if one of them is still current.
         #[oai(name = "If-None-Match")]
         if_none_match: Header<EntityTags>,
+        // New parameters come last, because some generated clients take them by position.
+        /// Only reservations that start at this time or later, such as `2031-05-01T00:00:00+09:00`.
+        starts_from: Query<Timestamp>,
+        /// Only reservations that start before this time.
+        starts_before: Query<Timestamp>,
+        /// Only reservations of exactly this item.
+        #[oai(validator(min_length = 1, max_length = 64))]
+        item_code: Query<ItemCode>,
     ) -> Result<Tagged<ReservationListBody>> {
-        let body =
-            read::list(request, &caller, status.0, client_reference.0, limit.0, cursor.0).await?;
+        let selection = Selection {
+            account: Some(caller.principal.account),
+            status: status.0.map(Into::into),
+            client_reference: client_reference.0.map(|order| order.0),
+            item_code: item_code.0.map(|code| code.0),
+            starts_from: starts_from.0,
+            starts_before: starts_before.0,
+            after: cursor.0,
+        };
+        let body = read::list(request, selection, limit.0).await?;
         Ok(Tagged { body, if_none_match: if_none_match.0 })
     }
 }

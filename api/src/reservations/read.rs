@@ -1,16 +1,18 @@
 //! `GET /reservations/{id}` and `GET /reservations`.
 
-use entity::tables::reservation::{self, Status};
+use chrono::{DateTime, Utc};
+use entity::tables::reservation::{self, Cursor, Reservation, Selection, Status};
+use entity::timestamp::Timestamp;
 use jobs::engine::representation::{ReservationBody, ReservationListBody};
 use poem::Request;
 use poem_openapi::types::ParseFromParameter as _;
 
 use super::StatusFilter;
 use crate::auth::Caller;
-use crate::found::{Found, is_id, unreadable};
+use crate::found::{Found, unreadable};
 use crate::openapi::parameters::QueryValue;
 use crate::problem::Problem;
-use crate::query::QueryParameters;
+use crate::query::{QueryParameters, invalid};
 use crate::state::Service;
 
 pub(super) async fn get(
@@ -30,32 +32,44 @@ pub(super) async fn get(
 
 pub(super) async fn list(
     request: &Request,
-    caller: &Caller,
-    status: Option<StatusFilter>,
-    client_reference: Option<ClientReference>,
+    selection: Selection,
     limit: Option<Limit>,
-    cursor: Option<Cursor>,
 ) -> Result<ReservationListBody, Problem> {
-    QueryParameters::read(request, &["status", "client_reference", "limit", "cursor"])?;
+    QueryParameters::read(request, &LIST_PARAMETERS)?;
     let service = Service::of(request)?;
     let limit = limit.map_or(DEFAULT_LIMIT, |limit| limit.0);
-    let filter = reservation::Filter {
-        status: status.map(|status| match status {
-            StatusFilter::Confirmed => Status::Confirmed,
-            StatusFilter::Cancelled => Status::Cancelled,
-        }),
-        client_reference: client_reference.map(|reference| reference.0),
-        before: cursor.map(|cursor| cursor.0),
-        // One extra reservation shows whether there is a next page.
-        limit: u64::from(limit) + 1,
-    };
-    let (db, account) = (service.db().clone(), caller.account().to_owned());
-    let found =
-        service.storage(async move { reservation::list(&db, &account, filter).await }).await?;
-    let page = &found[..found.len().min(limit.into())];
-    let next_cursor =
-        if found.len() > page.len() { page.last().map(|r| r.id.as_str()) } else { None };
-    Ok(ReservationListBody::new(page, next_cursor))
+    let (page, next_cursor) = page(&service, selection, limit.into()).await?;
+    Ok(ReservationListBody::new(&page, next_cursor.as_deref()))
+}
+
+pub(crate) const LIST_PARAMETERS: [&str; 7] =
+    ["status", "client_reference", "item_code", "starts_from", "starts_before", "limit", "cursor"];
+
+/// Returns a page, and the cursor of the next one.
+pub(crate) async fn page(
+    service: &Service,
+    selection: Selection,
+    limit: u64,
+) -> Result<(Vec<Reservation>, Option<String>), Problem> {
+    if !selection.fits_its_cursor() {
+        return Err(invalid("cursor", "belongs to a list with other filters"));
+    }
+    if selection.starts_from.zip(selection.starts_before).is_some_and(|(from, to)| to < from) {
+        return Err(invalid("starts_before", "must not be before `starts_from`"));
+    }
+    let db = service.db().clone();
+    let (page, next) =
+        service.storage(async move { reservation::select(&db, selection, limit).await }).await?;
+    Ok((page, next.as_ref().map(Cursor::to_string)))
+}
+
+impl From<StatusFilter> for Status {
+    fn from(status: StatusFilter) -> Self {
+        match status {
+            StatusFilter::Confirmed => Self::Confirmed,
+            StatusFilter::Cancelled => Self::Cancelled,
+        }
+    }
 }
 
 impl QueryValue for StatusFilter {
@@ -66,13 +80,38 @@ impl QueryValue for StatusFilter {
     }
 }
 
-pub(super) struct ClientReference(String);
+pub(crate) struct ClientReference(pub(crate) String);
 
 impl QueryValue for ClientReference {
     type Schema = String;
 
     fn read(text: &str) -> Result<Self, String> {
         reservation::client_reference(text).map(Self)
+    }
+}
+
+pub(crate) struct ItemCode(pub(crate) String);
+
+impl QueryValue for ItemCode {
+    type Schema = String;
+
+    fn read(text: &str) -> Result<Self, String> {
+        if (1..=64).contains(&text.chars().count()) && !text.contains('\0') {
+            Ok(Self(text.to_owned()))
+        } else {
+            Err("must be a string of 1 to 64 characters, without U+0000".into())
+        }
+    }
+}
+
+impl QueryValue for Timestamp {
+    type Schema = DateTime<Utc>;
+
+    fn read(text: &str) -> Result<Self, String> {
+        // The `+` of an offset arrives as a space unless the caller wrote it as `%2B`.
+        Self::parse(&text.replace(' ', "+")).map_err(|_| {
+            "must be an RFC 3339 date-time with offset, such as 2031-05-01T00:00:00+09:00".into()
+        })
     }
 }
 
@@ -97,17 +136,10 @@ impl QueryValue for Limit {
     }
 }
 
-/// The id of the last reservation on the previous page.
-pub(super) struct Cursor(String);
-
 impl QueryValue for Cursor {
     type Schema = String;
 
     fn read(text: &str) -> Result<Self, String> {
-        if is_id(text) {
-            Ok(Self(text.to_owned()))
-        } else {
-            Err("must be the `next_cursor` of a page".into())
-        }
+        Ok(text.parse()?)
     }
 }

@@ -8,6 +8,7 @@ use sea_orm::ConnectionTrait as _;
 tests!(postgres [
     three_processes_share_a_pooler_in_session_mode,
     three_processes_share_a_pooler_in_transaction_mode,
+    the_index_is_built_and_repaired_behind_a_pooler,
     other_clients_of_a_shared_session_keep_their_settings,
     an_unsupported_pooler_mode_is_refused_by_name,
     a_pooler_that_is_slow_to_connect_is_noticed,
@@ -98,6 +99,29 @@ async fn three_processes_share_a_pooler_in_session_mode(case: &Case) {
 async fn three_processes_share_a_pooler_in_transaction_mode(case: &Case) {
     let pooler = PgBouncer::start(case.database.server(), "transaction", 4).await;
     run_three_processes(case, &pooler.url(case.database.name(), SHARED)).await;
+}
+
+async fn the_index_is_built_and_repaired_behind_a_pooler(case: &Case) {
+    let upstream = case.upstream().await;
+    let pooler = PgBouncer::start(case.database.server(), "transaction", 3).await;
+    let url = pooler.url(case.database.name(), SHARED);
+    let migration = || case.program("migration").set("DATABASE_URL", &url).arguments(["up"]);
+    let index = "indexrelid = to_regclass('reservation_start_idx')";
+    let valid = format!("SELECT count(*) AS n FROM pg_index WHERE {index} AND indisvalid");
+    migration().run().await.expect_success();
+    case.database.execute("DROP INDEX reservation_start_idx").await;
+    migration().run().await.expect_success();
+    assert_eq!(case.database.number(&valid).await, 1, "the command waits for the build");
+
+    case.database.execute(&format!("UPDATE pg_index SET indisvalid = false WHERE {index}")).await;
+    let services =
+        together((0..3).map(|_| case.api(&upstream).set("DATABASE_URL", &url).start())).await;
+    eventually("the index is valid", async || {
+        services[0].post(&case.key(), &case.body()).await.expect_created();
+        (case.database.number(&valid).await == 1).then_some(())
+    })
+    .await;
+    assert!(services.iter().all(|service| !service.log().contains("cannot build")));
 }
 
 /// The service changes settings of its transactions. Another client gets the same session with the

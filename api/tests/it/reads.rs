@@ -6,6 +6,7 @@ tests!(both [
     a_reservation_is_read_with_a_strong_etag,
     a_reservation_is_found_by_the_callers_own_reference,
     pages_of_a_list_have_no_gaps,
+    a_day_is_listed_by_start_without_gaps,
     a_page_has_a_strong_etag,
     new_reservations_do_not_shift_the_pages,
     unknown_ids_are_not_found,
@@ -151,6 +152,66 @@ async fn pages_of_a_list_have_no_gaps(case: &Case) {
         "cursor=%00",
         "surplus=1",
         "limit=1&limit=2",
+    ] {
+        service.get(&format!("/reservations?{query}")).await.expect_problem(400, "request-invalid");
+    }
+}
+
+async fn a_day_is_listed_by_start_without_gaps(case: &Case) {
+    let upstream = case.upstream().await;
+    let tokens = "acme:acme-token-1,other:other-token-1";
+    let service = case.api(&upstream).set("API_TOKENS", tokens).start().await;
+    let book = async |token: &str, item: &str, start: Option<&str>| {
+        let start = start.map(|start| format!("2031-05-{start}+09:00"));
+        let body = changed(&case.body(), json!({"item_code": item, "starts_at": start}));
+        service.post(&case.key(), &body).token(token).await.id()
+    };
+    let mut ids = Vec::new();
+    for (item, start) in [
+        ("BOAT", Some("02T23:59:59.999999")),
+        ("ROOM", Some("02T15:00:00")),
+        ("BOAT", Some("02T15:00:00")),
+        ("ROOM", Some("02T15:00:00")),
+        ("ROOM", Some("02T00:00:00")),
+        ("ROOM", Some("03T00:00:00")),
+        ("ROOM", Some("01T23:59:59")),
+        ("BOAT", None),
+    ] {
+        ids.push(book("acme-token-1", item, start).await);
+    }
+    book("other-token-1", "ROOM", Some("02T15:00:00")).await;
+    service.delete(&ids[3]).await.expect_no_content();
+    let list = async |query: &str| {
+        let (mut listed, mut cursor) = (Vec::new(), String::new());
+        for _ in &ids {
+            let page = service.get(&format!("/reservations?{query}&limit=2{cursor}")).await.json();
+            let place = |item: &Value| ids.iter().position(|id| item["id"] == **id).unwrap();
+            listed.extend(page["items"].as_array().unwrap().iter().map(place));
+            let Some(next) = page["next_cursor"].as_str() else { break };
+            cursor = format!("&cursor={next}");
+        }
+        listed
+    };
+    // One `+` arrives as a space.
+    let (from, before) =
+        ("starts_from=2031-05-02T00:00:00+09:00", "starts_before=2031-05-03T00:00:00%2B09:00");
+    assert_eq!(list(&format!("{from}&{before}")).await, [4, 1, 2, 3, 0]);
+    assert_eq!(list(from).await, [4, 1, 2, 3, 0, 5]);
+    assert_eq!(list(before).await, [6, 4, 1, 2, 3, 0]);
+    assert_eq!(list(&format!("{from}&item_code=ROOM&status=confirmed")).await, [4, 1, 5]);
+    assert_eq!(list("item_code=BOAT").await, [7, 2, 0]);
+
+    let id = &ids[0];
+    for query in [
+        "starts_from=2031-05-02",
+        "starts_from=2031-05-02+00:00:00Z",
+        "starts_before=",
+        "item_code=",
+        "item_code=%00",
+        &format!("{from}&starts_before=2031-05-01T00:00:00Z"),
+        &format!("{from}&cursor={id}"),
+        &format!("{from}&cursor={id}_x"),
+        &format!("cursor={id}_1"),
     ] {
         service.get(&format!("/reservations?{query}")).await.expect_problem(400, "request-invalid");
     }

@@ -123,6 +123,15 @@ impl Database {
         migration::up(&self.0.pool, self.0.sessions).await
     }
 
+    /// Builds what [`Database::migrate`] leaves out because it would stop bookings. This may take
+    /// long, and nothing has to wait for it.
+    #[doc(hidden)]
+    pub async fn build_indexes(self) {
+        if let Err(error) = migration::late_indexes::build(&self.0.pool, self.0.sessions).await {
+            tracing::warn!("{error}");
+        }
+    }
+
     /// Whether no release has ever used this database. It is false if the database cannot be asked.
     pub async fn is_empty(&self) -> bool {
         migration::is_empty(&self.0.pool, self.0.sessions).await

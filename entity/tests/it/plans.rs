@@ -8,8 +8,9 @@ use crate::support::{
 use entity::key::KeyState;
 use entity::lifecycle::{Effect, KeyFilter, Precondition, Transition};
 use entity::tables::operator_action::OperatorAction;
-use entity::tables::reservation::{self, Filter, Reservation, Status};
+use entity::tables::reservation::{self, Filter, Reservation, Selection, Status};
 use entity::tables::{attempt_journal, booking_reference};
+use entity::timestamp::Timestamp;
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement};
 
 async fn value<T: sea_orm::TryGetable>(raw: &DatabaseConnection, sql: &str) -> T {
@@ -85,6 +86,42 @@ async fn a_list_reads_only_what_it_returns() {
     );
     assert_eq!(ids("small", None, Some("order"), Some("000000400")).await, ["307", "207"]);
     assert_eq!(ids("none", None, None, None).await, [""; 0]);
+    drop(fresh);
+    let read = counted(&url, READ).await - before;
+    assert!(read < 50, "{read} entries of indexes");
+}
+
+/// Many guests of a concert have the same start.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn a_list_by_start_reads_only_its_page_or_its_period() {
+    const READ: &str =
+        "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
+    let url = Fresh::postgres_database().await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    let many = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
+         booking_id, created_at_ms, updated_at_ms, client_reference, starts_at_us) \
+         SELECT '00000000-0000-0000-0000-' || lpad(i::text, 12, '0'), 'shop-' || i % 2, \
+         'confirmed', 'ROOM', 1, 'taro', i, 1, 1, NULL, greatest(i, 10000) \
+         FROM generate_series(1, 20000) AS i; ANALYZE reservation";
+    fresh.raw.execute_unprepared(many).await.unwrap();
+    drop(fresh);
+    let before = counted(&url, READ).await;
+
+    let fresh = Fresh::connect(url.clone(), None).await;
+    let at = |micros| Timestamp::from_micros(micros).ok();
+    let numbers = async |selection| {
+        let (page, _) = reservation::select(&fresh.db, selection, 2).await.unwrap();
+        page.into_iter().map(|reservation| reservation.booking_id).collect::<Vec<_>>()
+    };
+    let shop = Selection { account: Some("shop-1".into()), ..Selection::default() };
+    let from = Selection { starts_from: at(10000), ..shop.clone() };
+    assert_eq!(numbers(from.clone()).await, ["1", "3"]);
+    let after = "00000000-0000-0000-0000-000000009001_10000".parse().ok();
+    assert_eq!(numbers(Selection { after, ..from }).await, ["9003", "9005"]);
+    assert_eq!(numbers(Selection { starts_before: at(15000), ..shop }).await, ["1", "3"]);
+    let all = Selection { starts_from: at(15000), starts_before: at(15010), ..Default::default() };
+    assert_eq!(numbers(all).await, ["15000", "15001"]);
     drop(fresh);
     let read = counted(&url, READ).await - before;
     assert!(read < 50, "{read} entries of indexes");

@@ -12,6 +12,10 @@ use crate::support::Fresh;
 /// The number of migrations in release 0.3.0.
 const RELEASED: u32 = 16;
 
+const ONE_RESERVATION: &str = "INSERT INTO reservation (id, account, status, item_code, quantity, \
+     reserved_by, booking_id, created_at_ms, updated_at_ms, starts_at_us) \
+     VALUES (gen_random_uuid(), 'a', 'confirmed', 'ROOM', 1, 'taro', 'b', 1, 1, 1)";
+
 async fn texts(raw: &DatabaseConnection, sql: &str) -> Vec<String> {
     let rows =
         raw.query_all_raw(Statement::from_string(DatabaseBackend::Postgres, sql)).await.unwrap();
@@ -63,6 +67,7 @@ async fn no_new_migration_builds_an_index_on_a_large_table() {
          WHERE indrelid::regclass::text IN ('attempt_journal', 'booking_reference', \
          'idempotency_key', 'reservation', 'webhook_event')";
     migration::up_to(&raw, RELEASED).await.unwrap();
+    raw.execute_unprepared(ONE_RESERVATION).await.unwrap();
     let before = texts(&raw, files).await;
     assert!(before.len() > 10, "{before:?}");
     migration::up(&raw, Sessions::Own).await.unwrap();
@@ -73,4 +78,44 @@ async fn no_new_migration_builds_an_index_on_a_large_table() {
         "{built:?} would block bookings: use CREATE INDEX CONCURRENTLY, after the transaction of \
          `migration::up`"
     );
+}
+
+/// A build waits for the transaction of a dump, so the test can end it half-way.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn an_index_is_built_beside_bookings_by_one_process_and_repaired_by_the_next() {
+    let fresh = Fresh::postgres().await;
+    let raw = &fresh.raw;
+    let valid = "SELECT indisvalid::text FROM pg_index \
+         WHERE indexrelid = to_regclass('reservation_start_idx')";
+    assert_eq!(texts(raw, valid).await, ["true"], "a new database has it at once");
+    raw.execute_unprepared("DROP INDEX reservation_start_idx").await.unwrap();
+    let dump = raw.begin().await.unwrap();
+    dump.execute_unprepared("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; TABLE reservation")
+        .await
+        .unwrap();
+
+    let builds = [(); 3].map(|()| {
+        let db = raw.clone();
+        tokio::spawn(async move { migration::late_indexes::build(&db, Sessions::Own).await })
+    });
+    crate::support::until_one_waits(&fresh).await;
+    raw.execute_unprepared(&format!("SET LOCAL lock_timeout = '30s'; {ONE_RESERVATION}"))
+        .await
+        .unwrap();
+    migration::up(raw, Sessions::Own).await.unwrap();
+    // The others have had time to look again.
+    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+    let interrupt = "SELECT pg_cancel_backend(pid)::text FROM pg_stat_activity \
+         WHERE datname = current_database() AND query ~ '^(CREATE|DROP) INDEX CONCURRENTLY'";
+    assert_eq!(texts(raw, valid).await, ["false"]);
+    assert_eq!(texts(raw, interrupt).await, ["true"], "only one process builds");
+    dump.commit().await.unwrap();
+
+    let mut errors = Vec::new();
+    for build in builds {
+        errors.extend(build.await.unwrap().err().map(|error| error.to_string()));
+    }
+    assert!(matches!(&errors[..], [error] if error.contains("migration up")), "{errors:?}");
+    assert_eq!(texts(raw, valid).await, ["true"]);
 }

@@ -2,6 +2,8 @@
 
 use sea_orm_migration::MigrationTrait;
 
+use crate::late_indexes::LateIndex;
+
 mod m20261202_000001_create_idempotency_key;
 mod m20261202_000002_create_reservation;
 mod m20261202_000003_create_api_token;
@@ -24,6 +26,10 @@ mod m20261225_000025_create_booking_system;
 mod m20261225_000027_keep_events_of_disabled_webhooks;
 mod m20261225_000029_add_extras;
 mod m20261225_000031_add_mapping;
+mod m20261226_000036_index_starts;
+
+/// The indexes that their migrations may leave to [`crate::late_indexes::build`].
+pub(crate) const LATE_INDEXES: &[LateIndex] = &[m20261226_000036_index_starts::INDEX];
 
 /// Oldest first.
 pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
@@ -50,5 +56,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261225_000027_keep_events_of_disabled_webhooks::Migration),
         Box::new(m20261225_000029_add_extras::Migration),
         Box::new(m20261225_000031_add_mapping::Migration),
+        Box::new(m20261226_000036_index_starts::Migration),
     ]
 }

@@ -1,0 +1,131 @@
+//! Builds indexes of large tables on PostgreSQL after the migrations, while bookings go on.
+//!
+//! `CREATE INDEX CONCURRENTLY` cannot run in a transaction, and waits for every older one, such as
+//! that of a dump. So no start waits for it: without such an index, a statement is only slower. An
+//! interrupted build leaves an invalid index, which the next one drops.
+//!
+//! A build uses no prepared statement and no lock of a session, because a pooler may run each
+//! statement in another session.
+
+use std::time::Duration;
+
+use sea_orm_migration::SchemaManager;
+use sea_orm_migration::sea_orm::sqlx::{
+    self, AssertSqlSafe, ConnectOptions as _, Connection as _, PgConnection, PgPool, Row as _,
+};
+use sea_orm_migration::sea_orm::{DatabaseBackend, DatabaseConnection, DbErr};
+
+use crate::connect::message;
+use crate::migrations::LATE_INDEXES;
+use crate::session::Sessions;
+use crate::{ADVISORY_LOCK, DEADLOCK, LOCK_TIMED_OUT};
+
+const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(1);
+
+pub(crate) struct LateIndex {
+    pub(crate) name: &'static str,
+    pub(crate) table: &'static str,
+    /// Its columns and its condition, with the placeholder `{bytewise}` of [`crate::run`].
+    pub(crate) entries: &'static str,
+}
+
+/// An index is missing or invalid. The next build goes on from there.
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "cannot build the index {index} ({why}), so some reads are slow: run `migration up` with the \
+     role that owns the tables"
+)]
+pub struct NotBuilt {
+    index: &'static str,
+    why: String,
+}
+
+/// Returns once every index is valid, whichever process has built it. Call it after [`crate::up`].
+///
+/// # Errors
+/// [`NotBuilt`]: the service works all the same.
+pub async fn build(db: &DatabaseConnection, sessions: Sessions) -> Result<(), NotBuilt> {
+    if db.get_database_backend() != DatabaseBackend::Postgres {
+        return Ok(());
+    }
+    for index in LATE_INDEXES {
+        let built = index.build(db.get_postgres_connection_pool(), sessions).await;
+        built.map_err(|error| NotBuilt { index: index.name, why: message(&error) })?;
+    }
+    Ok(())
+}
+
+impl LateIndex {
+    /// The part of its migration: builds it at once in an empty table, and on SQLite, which has no
+    /// other way.
+    pub(crate) async fn migrate(&self, manager: &SchemaManager<'_>) -> Result<(), DbErr> {
+        let Self { name, table, entries } = self;
+        let create = format!("CREATE INDEX IF NOT EXISTS {name} ON {table} {entries}");
+        if manager.get_database_backend() != DatabaseBackend::Postgres {
+            return crate::run(manager, &[&create]).await;
+        }
+        let if_empty =
+            format!("DO $$ BEGIN IF NOT EXISTS (TABLE {table}) THEN {create}; END IF; END $$");
+        // Requests queue behind its lock, so it waits briefly, and `up` tries again.
+        let briefly = "SET LOCAL lock_timeout = '500ms'";
+        crate::run(manager, &[briefly, &if_empty, "SET LOCAL lock_timeout TO DEFAULT"]).await
+    }
+
+    async fn build(&self, pool: &PgPool, sessions: Sessions) -> Result<(), sqlx::Error> {
+        let state = sqlx::raw_sql(AssertSqlSafe(self.is_valid())).fetch_one(pool).await?;
+        if state.try_get::<Option<bool>, _>(0)? == Some(true) {
+            return Ok(());
+        }
+        // Sessions of the pool wait only briefly for a lock, and requests need them.
+        let mut own = pool.connect_options().connect().await?;
+        if sessions == Sessions::Own {
+            let patient = "SET lock_timeout = 0; SET statement_timeout = 0";
+            sqlx::raw_sql(patient).execute(&mut own).await?;
+        }
+        loop {
+            match self.take_step(&mut own).await {
+                Ok(true) => return own.close().await,
+                Err(error) if !met_another(&error) => return Err(error),
+                Ok(false) | Err(_) => tokio::time::sleep(LOOK_AGAIN_AFTER).await,
+            }
+        }
+    }
+
+    /// A query for whether the index is valid; null if there is none.
+    fn is_valid(&self) -> String {
+        let name = self.name;
+        format!("SELECT (SELECT indisvalid FROM pg_index WHERE indexrelid = to_regclass('{name}'))")
+    }
+
+    /// Drops the invalid index or builds the missing one, unless another process is at it: of two
+    /// builds at once, PostgreSQL would end one as a deadlock. Returns true if it finds the index
+    /// valid.
+    async fn take_step(&self, own: &mut PgConnection) -> Result<bool, sqlx::Error> {
+        let Self { name, table, entries } = self;
+        // One process at a time looks, and only after a pause in which the one before has begun its
+        // step. The two statements share a transaction, and each returns a row if it is our turn.
+        // An autovacuum takes the same lock as a build, but has no role and gives way by itself.
+        let look = format!(
+            "SELECT pg_sleep(0.5) IS NULL WHERE pg_try_advisory_xact_lock({ADVISORY_LOCK} + 1); \
+             {} WHERE NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) \
+             WHERE relation = '{table}'::regclass AND mode = 'ShareUpdateExclusiveLock' \
+             AND datname = current_database() AND usesysid IS NOT NULL)",
+            self.is_valid()
+        );
+        let rows = sqlx::raw_sql(AssertSqlSafe(look)).fetch_all(&mut *own).await?;
+        let [_, index] = &rows[..] else { return Ok(false) };
+        let step = match index.try_get(0)? {
+            Some(true) => return Ok(true),
+            Some(false) => format!("DROP INDEX CONCURRENTLY IF EXISTS {name}"),
+            None => format!("CREATE INDEX CONCURRENTLY IF NOT EXISTS {name} ON {table} {entries}")
+                .replace("{bytewise}", "COLLATE \"C\""),
+        };
+        sqlx::raw_sql(AssertSqlSafe(step)).execute(own).await?;
+        Ok(false)
+    }
+}
+
+fn met_another(error: &sqlx::Error) -> bool {
+    let code = error.as_database_error().and_then(|error| error.code());
+    matches!(code.as_deref(), Some(DEADLOCK | LOCK_TIMED_OUT))
+}
