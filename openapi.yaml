@@ -889,7 +889,7 @@ components:
       description: "The result of a refresh."
       properties:
         differences:
-          description: "With `differs`, the members that the booking system shows otherwise, such as `quantity` or `status`."
+          description: "With `differs`, the members that the booking system shows otherwise, such as `quantity` or `status`.\nWith `changed`, those that were taken over."
           items:
             type: "string"
           type: "array"
@@ -902,13 +902,18 @@ components:
           allOf:
             -
               "$ref": "#/components/schemas/RefreshResult"
-          description: "`same`: the booking stands as it is stored here. `cancelled`: the reservation is cancelled, by this request or before. `differs` and\n`not_found` have changed nothing; a person should look at them."
+          description: "`same`: the booking stands as it is stored here. `cancelled`: the reservation is cancelled, by this request or before. `differs` and\n`not_found` have changed nothing; a person should look at them.\nOnly with `follow=changes`: `changed`, the reservation has taken over other values."
       required:
         - "result"
         - "differences"
         - "reservation"
       title: "Refresh"
       type: "object"
+    RefreshFollow:
+      description: "What a refresh takes over besides a cancellation."
+      enum:
+        - "changes"
+      type: "string"
     RefreshResult:
       description: "The refresh ends with one of these results."
       enum:
@@ -916,6 +921,7 @@ components:
         - "cancelled"
         - "differs"
         - "not_found"
+        - "changed"
       type: "string"
     RefusalReason:
       description: "Why the booking system refused.\n\n- `sold_out`: nothing is left.\n- `not_available`: the item cannot be booked, or not at this time.\n- `too_many`: the quantity is larger than what is left or allowed.\n- `other`: anything else."
@@ -2977,7 +2983,7 @@ paths:
         - "Reservations"
   /reservations/{id}/refresh:
     post:
-      description: "Asks the booking system about the booking. If it shows the booking as cancelled or expired, the reservation is\ncancelled here. Everything else is only reported. This never changes the booking, so it needs no key."
+      description: "Asks the booking system about the booking. If it shows the booking as cancelled or expired, the reservation is\ncancelled here. Everything else is only reported, unless you set `follow`.\nThis never changes the booking, so it needs no key."
       operationId: "refreshReservation"
       parameters:
         -
@@ -2987,6 +2993,13 @@ paths:
           required: true
           schema:
             type: "string"
+        -
+          description: "`changes`: also take over the quantity, the times and the id that the booking system shows."
+          in: "query"
+          name: "follow"
+          required: false
+          schema:
+            "$ref": "#/components/schemas/RefreshFollow"
       responses:
         "200":
           content:

@@ -4,7 +4,7 @@ mod change;
 mod create;
 pub mod fields;
 pub(crate) mod read;
-mod refresh;
+pub(crate) mod refresh;
 
 use entity::tables::reservation::{Cursor, Selection};
 use entity::timestamp::Timestamp;
@@ -21,7 +21,7 @@ use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
 use fields::{Change, Creation, Order};
 use read::{ClientReference, ItemCode, Limit};
-use refresh::RefreshBody;
+use refresh::{Follow, RefreshBody};
 
 pub struct ReservationsApi;
 
@@ -131,7 +131,8 @@ impl ReservationsApi {
     /// Refresh a reservation
     ///
     /// Asks the booking system about the booking. If it shows the booking as cancelled or expired, the reservation is
-    /// cancelled here. Everything else is only reported. This never changes the booking, so it needs no key.
+    /// cancelled here. Everything else is only reported, unless you set `follow`.
+    /// This never changes the booking, so it needs no key.
     #[oai(path = "/reservations/:id/refresh", method = "post", operation_id = "refreshReservation")]
     async fn refresh(
         &self,
@@ -139,8 +140,10 @@ impl ReservationsApi {
         caller: Caller,
         /// Id of the reservation.
         id: Path<String>,
+        /// `changes`: also take over the quantity, the times and the id that the booking system shows.
+        follow: Query<Follow>,
     ) -> Result<RefreshBody> {
-        Ok(refresh::refresh(request, &caller, &id.0).await?)
+        Ok(refresh::refresh(request, &caller, &id.0, follow.0).await?)
     }
 
     /// Read a reservation

@@ -6,10 +6,11 @@ use entity::tables::reservation::{Reservation, Status};
 use jobs::booking::Unknown;
 use jobs::engine::representation::{self, JSON, Representation, ReservationBody};
 use jobs::gate::Priority;
-use jobs::operator::refresh::{Refreshed, Refresher};
+use jobs::operator::refresh::{Options, Refreshed, Refresher};
 use poem::{IntoResponse, Request, Response};
 use poem_openapi::payload::Json;
 use poem_openapi::registry::{MetaResponses, Registry};
+use poem_openapi::types::ParseFromParameter as _;
 use poem_openapi::{ApiResponse, Enum, Object};
 use serde::Serialize;
 
@@ -17,6 +18,7 @@ use crate::auth::Caller;
 use crate::found::Found;
 use crate::idempotency::precondition::is_settled;
 use crate::idempotency::problems::reservation_busy;
+use crate::openapi::parameters::QueryValue;
 use crate::problem::{Code, Problem};
 use crate::query::QueryParameters;
 use crate::state::Service;
@@ -31,6 +33,22 @@ pub enum RefreshResult {
     Cancelled,
     Differs,
     NotFound,
+    Changed,
+}
+
+/// What a refresh takes over besides a cancellation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Enum)]
+#[oai(rename = "RefreshFollow", rename_all = "snake_case")]
+pub(super) enum Follow {
+    Changes,
+}
+
+impl QueryValue for Follow {
+    type Schema = Self;
+
+    fn read(text: &str) -> Result<Self, String> {
+        Self::parse_from_parameter(text).map_err(|_| "must be `changes`".into())
+    }
 }
 
 /// The result of a refresh.
@@ -39,9 +57,11 @@ pub enum RefreshResult {
 pub struct RefreshBody {
     /// `same`: the booking stands as it is stored here. `cancelled`: the reservation is cancelled, by this request or before. `differs` and
     /// `not_found` have changed nothing; a person should look at them.
-    result: RefreshResult,
+    /// Only with `follow=changes`: `changed`, the reservation has taken over other values.
+    pub(crate) result: RefreshResult,
     /// With `differs`, the members that the booking system shows otherwise, such as `quantity` or `status`.
-    differences: Vec<String>,
+    /// With `changed`, those that were taken over.
+    pub(crate) differences: Vec<String>,
     /// The reservation after the refresh.
     reservation: ReservationBody,
 }
@@ -67,10 +87,17 @@ pub(super) async fn refresh(
     request: &Request,
     caller: &Caller,
     id: &str,
+    follow: Option<Follow>,
 ) -> Result<RefreshBody, Problem> {
-    QueryParameters::read(request, &[])?;
+    QueryParameters::read(request, &["follow"])?;
     let service = Service::of(request)?;
-    let find = async || match Found::find(&service, caller.account(), id).await? {
+    let seen = find(&service, caller.account(), id).await?;
+    let asked_by = format!("account {}", caller.account());
+    Ok(refresh_seen(&service, seen, asked_by, follow.is_some()).await?.0)
+}
+
+async fn find(service: &Service, account: &str, id: &str) -> Result<Arc<Reservation>, Problem> {
+    match Found::find(service, account, id).await? {
         Found::Permanent(reservation) => Ok(reservation),
         Found::KeyOnly(record) if is_settled(&record) => {
             let problem = Problem::new(
@@ -80,30 +107,43 @@ pub(super) async fn refresh(
             Err(problem.instance(representation::location(&service.public_base, id)))
         }
         Found::KeyOnly(_) => Err(reservation_busy(None)),
-    };
-    let seen = find().await?;
-    let found = if seen.status == Status::Cancelled {
-        Refreshed::Cancelled
+    }
+}
+
+/// Also returns what [`Refresher::run`] says could be taken over.
+pub(crate) async fn refresh_seen(
+    service: &Service,
+    seen: Arc<Reservation>,
+    asked_by: String,
+    follows_changes: bool,
+) -> Result<(RefreshBody, Option<Reservation>), Problem> {
+    let (found, there) = if seen.status == Status::Cancelled {
+        (Refreshed::Cancelled, None)
     } else {
-        ask(&service, &seen).await?
+        ask(service, Arc::clone(&seen), asked_by, follows_changes).await?
     };
-    let now = find().await?;
-    let (result, differences) = match found {
+    let now = find(service, &seen.account, &seen.id).await?;
+    let (result, members) = match found {
         _ if now.status == Status::Cancelled => (RefreshResult::Cancelled, Vec::new()),
         Refreshed::Unanswered(why) => return Err(unanswered(&why)),
+        Refreshed::Changed(members) => (RefreshResult::Changed, members),
         // The booking system was asked about another version.
         _ if now.version != seen.version => return Err(reservation_busy(None)),
         Refreshed::Same => (RefreshResult::Same, Vec::new()),
-        Refreshed::Differs(members) => {
-            (RefreshResult::Differs, members.into_iter().map(String::from).collect())
-        }
+        Refreshed::Differs(members) => (RefreshResult::Differs, members),
         Refreshed::NotFound => (RefreshResult::NotFound, Vec::new()),
         _ => return Err(reservation_busy(now.busy_for_ms)),
     };
-    Ok(RefreshBody { result, differences, reservation: ReservationBody::from(&*now) })
+    let differences = members.into_iter().map(String::from).collect();
+    Ok((RefreshBody { result, differences, reservation: ReservationBody::from(&*now) }, there))
 }
 
-async fn ask(service: &Service, seen: &Arc<Reservation>) -> Result<Refreshed, Problem> {
+async fn ask(
+    service: &Service,
+    seen: Arc<Reservation>,
+    asked_by: String,
+    follows_changes: bool,
+) -> Result<(Refreshed, Option<Reservation>), Problem> {
     let settings = service.settler.settings();
     if !settings.capabilities.lookup {
         return Err(misconfigured(
@@ -112,16 +152,14 @@ async fn ask(service: &Service, seen: &Arc<Reservation>) -> Result<Refreshed, Pr
     }
     let refresher =
         Refresher::new(service.keys.clone(), service.settler.gated_booking(Priority::Background));
-    let seen = Arc::clone(seen);
     // A statement must not be cancelled half-way, even if the caller hangs up.
-    let refresh = service
-        .settler
-        .tasks()
-        .spawn(async move { refresher.refresh(&seen, &format!("account {}", seen.account)).await });
+    let refresh = service.settler.tasks().spawn(async move {
+        refresher.run(&seen, Options { follows_changes, asked_by: Some(&asked_by) }).await
+    });
     match tokio::time::timeout(service.answer_within, refresh).await {
         Ok(Ok(refreshed)) => refreshed.map_err(|error| storage_problem(&error)),
         Ok(Err(_panicked)) => Err(Problem::internal()),
-        Err(_elapsed) => Ok(Refreshed::Unanswered(Unknown::TimedOut)),
+        Err(_elapsed) => Ok((Refreshed::Unanswered(Unknown::TimedOut), None)),
     }
 }
 

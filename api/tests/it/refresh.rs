@@ -9,6 +9,7 @@ tests!(both [
     a_cancellation_by_staff_is_followed_with_one_event,
     only_our_booking_shown_as_cancelled_or_expired_cancels,
     the_command_asks_about_all_that_have_not_ended,
+    a_change_by_staff_is_taken_over_only_on_request,
     a_change_during_the_lookup_wins,
     a_change_or_cancellation_that_is_not_settled_wins,
     a_reservation_that_a_refresh_has_cancelled_is_like_any_cancelled_one,
@@ -143,6 +144,63 @@ async fn only_our_booking_shown_as_cancelled_or_expired_cancels(case: &Case) {
         "cancelled"
     );
     assert!(upstream.requests("DELETE").is_empty());
+}
+
+async fn a_change_by_staff_is_taken_over_only_on_request(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let times = json!({"starts_at": "2031-05-02T15:00:00Z", "ends_at": "2031-05-02T16:00:00Z"});
+    let created = service.post(&case.key(), &changed(&case.body(), times)).await;
+    let (id, receiver) = (created.id(), Receiver::start(|_| Then::Say("204 Fine")).await);
+    let create = ["webhook", "create", "--account", "local", &receiver.url()];
+    case.program("api").arguments(create).run().await.expect_success();
+    let ask = async |query: &str, members: &Value| {
+        upstream.on_lookup([vec![showing(&created, members.clone())]]);
+        service.request("POST", &format!("/reservations/{id}/refresh{query}")).await
+    };
+    let moved = json!({"booking_id": "BK-new", "quantity": 3, "note": "theirs",
+        "starts_at": "2031-05-03T02:00:00+09:00", "ends_at": "2031-05-02T18:30:00Z"});
+    ask("?follow=all", &moved).await.expect_problem(400, "request-invalid");
+    assert_eq!(ask("", &moved).await.json()["result"], "differs");
+    for stays in [
+        json!({"note": "theirs"}),
+        json!({"quantity": 0}),
+        json!({"quantity": 3, "ends_at": "2031-05-02T14:00:00Z"}),
+        json!({"quantity": 3, "status": "cancelled", "booking_id": "BK-new"}),
+    ] {
+        assert_eq!(ask("?follow=changes", &stays).await.json()["result"], "differs", "{stays}");
+    }
+    assert_eq!(service.reservation(&id).await.etag(), created.etag());
+
+    let followed = ask("?follow=changes", &moved).await.json();
+    let now = service.reservation(&id).await.json();
+    let members = ["quantity", "starts_at", "ends_at", "booking_id"];
+    assert_eq!(followed, json!({"result": "changed", "differences": members, "reservation": now}));
+    assert_eq!(
+        json!([members.map(|member| &now[member]), now["note"]]),
+        json!([[3, "2031-05-02T17:00:00Z", "2031-05-02T18:30:00Z", "BK-new"], null])
+    );
+    let (_, event) = eventually("the event arrives", async || receiver.accepted().pop()).await;
+    let told = json!([event["type"], event["data"]["operation"]]);
+    assert_eq!(told, json!(["reservation.changed", "changeReservation"]));
+    let stale = service.patch(&id, &case.key(), &created.etag(), &json!({"quantity": 2})).await;
+    stale.expect_problem(412, "version-stale");
+
+    upstream.on_lookup([vec![showing(&created, changed(&moved, json!({"quantity": 4})))]]);
+    for (more, line, summary) in [
+        (&[][..], "differs: quantity, note", "0 cancelled, 1 differ"),
+        (&["--follow-changes", "--dry-run"], "would be changed: quantity", "1 would be changed"),
+        (&["--follow-changes"], "  changed: quantity\n", "0 cancelled, 1 changed, 0 differ"),
+    ] {
+        let command = ["bookings", "refresh"].iter().chain(more).copied();
+        let run = case.jobs(&upstream).arguments(command).run().await;
+        assert!(
+            run.expect_success().stdout.contains(line) && run.stdout.contains(summary),
+            "{run:?}"
+        );
+    }
+    assert_eq!(service.reservation(&id).await.json()["quantity"], 4);
+    let audit = "SELECT count(*) AS n FROM operator_action WHERE said = 'followed'";
+    assert_eq!((case.database.number(audit).await, upstream.requests("PATCH").len()), (2, 0));
 }
 
 async fn a_reservation_that_is_not_settled_or_not_ours_is_not_asked_about(case: &Case) {

@@ -1,18 +1,30 @@
-//! Refresh: store that the booking system has cancelled a booking by itself. There is no key, so no
-//! recovery can ever send a cancellation.
+//! Refresh: store that the booking system has cancelled or changed a booking by itself. There is no
+//! key, so no recovery can ever send a cancellation or a change.
+
+use sea_orm::Value;
 
 use super::Keys;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
+use crate::key::Operation;
 use crate::tables::operator_action::{OperatorAction, Subject};
 use crate::tables::reservation::Reservation;
 use crate::tables::webhook;
+use crate::timestamp::Timestamp;
 
+fn follow(values: &str) -> String {
+    format!(
+        "UPDATE reservation SET {values}, version = version + 1, updated_at_ms = {{now}} \
+         WHERE id{{by_bytes}} = $1 AND version = $2 AND status = 'confirmed' \
+         AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}})"
+    )
+}
+
+statement!(CANCEL = "follow cancellation", "{}", follow("status = 'cancelled'"));
 statement!(
-    CANCEL = "follow cancellation",
-    "UPDATE reservation SET status = 'cancelled', version = version + 1, updated_at_ms = {{now}} \
-     WHERE id{{by_bytes}} = $1 AND version = $2 AND status = 'confirmed' AND (busy_until_ms IS \
-     NULL OR busy_until_ms <= {{now}})"
+    CHANGE = "follow change",
+    "{}",
+    follow("quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6")
 );
 
 statement!(
@@ -34,20 +46,52 @@ impl Keys {
         seen: &Reservation,
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
+        let event = ("reservation.cancelled", "refreshReservation");
+        self.follow(seen, &CANCEL, Vec::new(), event, action).await
+    }
+
+    /// As [`Keys::follow_cancellation`], but stores the quantity, the times and the booking id of
+    /// `there`.
+    #[doc(hidden)]
+    pub async fn follow_change(
+        &self,
+        seen: &Reservation,
+        there: &Reservation,
+        action: &OperatorAction,
+    ) -> Result<bool, StoreError> {
+        let values = vec![
+            i64::from(there.details.quantity).into(),
+            there.details.starts_at.map(Timestamp::micros).into(),
+            there.details.ends_at.map(Timestamp::micros).into(),
+            there.booking_id.clone().into(),
+        ];
+        // Receivers take `refreshReservation` for a cancellation.
+        let event = ("reservation.changed", Operation::Change.as_str());
+        self.follow(seen, &CHANGE, values, event, action).await
+    }
+
+    async fn follow(
+        &self,
+        seen: &Reservation,
+        update: &Sql,
+        values: Vec<Value>,
+        (event_type, operation): (&str, &str),
+        action: &OperatorAction,
+    ) -> Result<bool, StoreError> {
+        let values = [vec![seen.id.clone().into(), seen.version.into()], values].concat();
         let tx = self.db.begin().await?;
         // The claim of a change locks the reservation too. So it has committed before the second
-        // statement begins, or it will see the new status.
+        // statement begins, or it will see the new status and version.
         // One statement would not do: after waiting for the lock, PostgreSQL does not read other
         // tables again.
-        let is_cancelled =
-            tx.execute(&CANCEL, vec![seen.id.clone().into(), seen.version.into()]).await? > 0;
-        if !is_cancelled
+        if tx.execute(update, values).await? == 0
             || !tx.query(&UNSETTLED_CHANGE, vec![seen.id.clone().into()]).await?.is_empty()
         {
             tx.rollback().await?;
             return Ok(false);
         }
-        tx.execute_built("write events", &webhook::event::cancelled_there(&self.db, seen)?).await?;
+        let events = webhook::event::without_key(&self.db, seen, event_type, operation)?;
+        tx.execute_built("write events", &events).await?;
         action
             .write(&tx, Subject { reference: &seen.id, account: &seen.account, attempt: 0 })
             .await?;

@@ -28,8 +28,10 @@ async fn read(fresh: &Fresh, id: &str) -> Reservation {
 
 async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under_way(fresh: Fresh) {
     let keys = &fresh.keys;
-    let follow =
-        async |seen: &Reservation| keys.follow_cancellation(seen, &action()).await.unwrap();
+    let follow = async |seen: &Reservation| {
+        keys.follow_change(seen, seen, &action()).await.unwrap()
+            || keys.follow_cancellation(seen, &action()).await.unwrap()
+    };
     let first = confirmed(&fresh).await;
     let change = lease(keys, &change_of(&first, "change", to_version(1))).await;
     assert!(!follow(&first).await, "the change is in progress");
@@ -49,7 +51,7 @@ async fn a_refresh_cancels_only_the_version_that_it_saw_while_no_change_is_under
     assert!(!follow(&first).await, "the booking system was asked before the change");
     assert_eq!(read(&fresh, &first.id).await.status, Status::Confirmed);
 
-    assert!(follow(&second).await);
+    assert!(keys.follow_cancellation(&second, &action()).await.unwrap());
     let cancelled = read(&fresh, &first.id).await;
     assert_eq!((cancelled.status, cancelled.version), (Status::Cancelled, 3));
     assert!(!follow(&cancelled).await, "it is cancelled once");

@@ -275,6 +275,14 @@ UPDATE reservation
   AND status = 'confirmed'
   AND (busy_until_ms IS NULL OR busy_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
 
+-- entity::lifecycle::refresh::CHANGE
+UPDATE reservation
+  SET quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6, version = version + 1, updated_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE id COLLATE "C" = $1
+  AND version = $2
+  AND status = 'confirmed'
+  AND (busy_until_ms IS NULL OR busy_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint);
+
 -- entity::lifecycle::refresh::UNSETTLED_CHANGE
 SELECT 1 FROM idempotency_key
   WHERE reservation_id COLLATE "C" = $1

@@ -271,6 +271,14 @@ UPDATE reservation
   AND status = 'confirmed'
   AND (busy_until_ms IS NULL OR busy_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER));
 
+-- entity::lifecycle::refresh::CHANGE
+UPDATE reservation
+  SET quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6, version = version + 1, updated_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  WHERE id = $1
+  AND version = $2
+  AND status = 'confirmed'
+  AND (busy_until_ms IS NULL OR busy_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER));
+
 -- entity::lifecycle::refresh::UNSETTLED_CHANGE
 SELECT 1 FROM idempotency_key
   WHERE reservation_id = $1

@@ -121,6 +121,34 @@ impl Shown {
             .collect()
     }
 
+    /// `details` with the quantity and the times that differ here. An end that is not shown moves
+    /// with the start. `None`: no reservation can have these values.
+    pub(crate) fn taken_over(&self, details: &Details) -> Option<Details> {
+        let differences = self.differences(details);
+        let mut there = details.clone();
+        if differences.contains(&"quantity") {
+            there.quantity = i32::try_from(self.quantity?).ok().filter(|shown| *shown > 0)?;
+        }
+        for (name, shown, time) in [
+            ("starts_at", self.starts_at, &mut there.starts_at),
+            ("ends_at", self.ends_at, &mut there.ends_at),
+        ] {
+            if differences.contains(&name) {
+                *time = match shown? {
+                    Some(shown) => Some(shown.instead_of((*time)?)?),
+                    None => None,
+                };
+            }
+        }
+        if let (None, Some(old), Some(new), Some(end)) =
+            (self.ends_at, details.starts_at, there.starts_at, details.ends_at)
+        {
+            let moved = end.micros() + (new.micros() - old.micros());
+            there.ends_at = Some(Timestamp::from_micros(moved).ok()?);
+        }
+        there.starts_at.zip(there.ends_at).is_none_or(|(start, end)| start < end).then_some(there)
+    }
+
     /// Whether a change from `before` to `after` took effect. Only the members that it changes
     /// count, and only if the shown value matches exactly one of the two. The note counts if
     /// nothing else decides: booking systems shorten texts. A change that changes nothing counts as
@@ -192,6 +220,18 @@ impl ShownTime {
             .map_or(0, |(_, after)| after.bytes().take_while(u8::is_ascii_digit).count());
         let step = 10_i64.pow(6 - u32::try_from(digits.min(6)).unwrap_or(6));
         Some(Self { from_us: at - step / 2, until_us: at + step })
+    }
+
+    /// The time that it most likely stands for. If it is a whole day, `ours` keeps its time of day.
+    fn instead_of(self, ours: Timestamp) -> Option<Timestamp> {
+        const HOUR_US: i64 = 3_600_000_000;
+        let Self { from_us, until_us } = self;
+        let next = |step: i64, like: i64| from_us + (like - from_us).rem_euclid(step);
+        let same_hour = next(24 * HOUR_US, ours.micros());
+        let round = (0..=6).rev().map(|digits| next(10_i64.pow(digits), 0));
+        let mut times =
+            (until_us - from_us > 12 * HOUR_US).then_some(same_hour).into_iter().chain(round);
+        Timestamp::from_micros(times.find(|time| *time < until_us)?).ok()
     }
 
     fn is(shown: Option<Self>, time: Option<Timestamp>) -> bool {
@@ -360,5 +400,36 @@ mod tests {
         };
         assert_eq!(["2", "2.0", r#""2""#, r#""2.00""#].map(read), [Some(2); 4]);
         assert_eq!(["2.5", r#""two""#, "null", "[2]"].map(read), [None; 4]);
+    }
+
+    #[test]
+    fn what_staff_have_changed_is_taken_over() {
+        let at = |time: &str| Timestamp::parse(&format!("2031-05-{time}Z")).unwrap();
+        let ours = json!({"item_code": "A", "quantity": 2, "reserved_by": "b",
+            "starts_at": at("01T15:00:00.25"), "ends_at": at("01T16:00:00.25")});
+        let ours: Details = serde_json::from_value(ours).unwrap();
+        let values = |shown: Shown| {
+            let there = shown.taken_over(&ours)?;
+            Some((there.quantity, there.starts_at?, there.ends_at))
+        };
+        let read = |booking: Value| values(Shown::read(booking.to_string().as_bytes()));
+        let (start, end) = (at("01T15:00:00.25"), Some(at("01T16:00:00.25")));
+        let rounded = json!({"quantity": 3, "starts_at": at("01T15:00:00"), "note": "x"});
+        assert_eq!(read(rounded), Some((3, start, end)));
+        let moved = at("01T17:00:00");
+        assert_eq!(read(json!({"starts_at": moved})), Some((2, moved, Some(at("01T18:00:00")))));
+        assert_eq!(read(json!({"ends_at": moved})), Some((2, start, Some(moved))));
+        assert_eq!(read(json!({"ends_at": null})), Some((2, start, None)));
+        let day = ShownTime::within(at("03T00:00:00"), 86_400_000_000);
+        assert_eq!(
+            values(Shown::new(None, Some(Some(day)), None)),
+            Some((2, at("03T15:00:00.25"), Some(at("03T16:00:00.25"))))
+        );
+        let before_its_start = json!({"ends_at": at("01T14:00:00")});
+        for impossible in
+            [json!({"quantity": 0}), json!({"quantity": 1_i64 << 32}), before_its_start]
+        {
+            assert_eq!(read(impossible), None);
+        }
     }
 }

@@ -1,5 +1,5 @@
 //! Refresh: asks the booking system about a confirmed reservation, and follows if its staff have
-//! cancelled the booking.
+//! cancelled the booking, and on request if they have changed it.
 
 use std::sync::Arc;
 
@@ -7,8 +7,13 @@ use entity::database::StoreError;
 use entity::lifecycle::{ERASED_NAME, Keys};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
+use serde_json::{Map, Value, json};
 
 use crate::booking::{BookingSystem, Context, Standing, Unknown, is_same_id};
+
+/// The words for the audit. The reason of a change that was followed is its new values, as JSON.
+pub(super) const REFRESHED: &str = "refresh";
+pub(super) const FOLLOWED: &str = "followed";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
@@ -23,6 +28,17 @@ pub enum Refreshed {
     /// the new ones.
     Busy,
     Unanswered(Unknown),
+    /// The names of the members that were taken over.
+    #[doc(hidden)]
+    Changed(Vec<&'static str>),
+}
+
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy)]
+pub struct Options<'a> {
+    pub follows_changes: bool,
+    /// Whom the audit names. Without it, nothing is stored.
+    pub asked_by: Option<&'a str>,
 }
 
 /// Clones share everything.
@@ -45,21 +61,51 @@ impl Refresher {
     /// # Errors
     /// [`StoreError`]: nothing is known.
     pub async fn compare(&self, reservation: &Reservation) -> Result<Refreshed, StoreError> {
-        if reservation.busy_for_ms.is_some()
-            || self.keys.find_unsettled_change(&reservation.id).await?.is_some()
-        {
-            return Ok(Refreshed::Busy);
-        }
-        let found = self.ask(reservation).await;
-        // A change or a cancellation of ours may have caused the difference.
-        let is_outdated = matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
-            && self.was_touched(reservation).await?;
-        Ok(if is_outdated { Refreshed::Busy } else { found })
+        Ok(self.run(reservation, Options { follows_changes: false, asked_by: None }).await?.0)
     }
 
-    async fn ask(&self, reservation: &Reservation) -> Refreshed {
+    /// Also returns the reservation with the values that could be taken over, if there are any.
+    #[doc(hidden)]
+    pub async fn run(
+        &self,
+        seen: &Reservation,
+        Options { follows_changes, asked_by }: Options<'_>,
+    ) -> Result<(Refreshed, Option<Reservation>), StoreError> {
+        if seen.busy_for_ms.is_some() || self.keys.find_unsettled_change(&seen.id).await?.is_some()
+        {
+            return Ok((Refreshed::Busy, None));
+        }
+        let (mut found, there) = self.ask(seen).await;
+        // A change or a cancellation of ours may have caused the difference.
+        if matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
+            && self.was_touched(seen).await?
+        {
+            return Ok((Refreshed::Busy, None));
+        }
+        let action = |said: &str, reason: String| {
+            asked_by.map(|name| OperatorAction { said: said.into(), reason, operator: name.into() })
+        };
+        let mut is_outdated = false;
+        if let Some(there) = there.as_ref().filter(|_| follows_changes) {
+            let (names, values): (Vec<_>, Map<String, Value>) =
+                changes(seen, there).map(|(name, value)| (name, (name.to_owned(), value))).unzip();
+            found = Refreshed::Changed(names);
+            if let Some(action) = action(FOLLOWED, Value::from(values).to_string()) {
+                is_outdated = !self.keys.follow_change(seen, there, &action).await?;
+            }
+        } else if found == Refreshed::Cancelled
+            && let Some(action) =
+                action(REFRESHED, "the booking system shows it as cancelled or expired".into())
+        {
+            is_outdated = !self.keys.follow_cancellation(seen, &action).await?;
+        }
+        Ok(if is_outdated { (Refreshed::Busy, None) } else { (found, there) })
+    }
+
+    async fn ask(&self, reservation: &Reservation) -> (Refreshed, Option<Reservation>) {
         let is_ours = |booking_id: &str| is_same_id(booking_id, &reservation.booking_id);
-        match self
+        let mut there = None;
+        let found = match self
             .booking
             .standing(&Context::of(reservation.reference(), None, Some(reservation)))
             .await
@@ -72,13 +118,21 @@ impl Refresher {
                 members.retain(|member| {
                     *member != "note" || reservation.details.reserved_by != ERASED_NAME
                 });
-                members.extend((!is_ours(&booking.booking_id)).then_some("booking_id"));
+                let new_id = (!is_ours(&booking.booking_id)).then_some(booking.booking_id);
+                members.extend(new_id.is_some().then_some("booking_id"));
+                let booking_id = new_id.unwrap_or_else(|| reservation.booking_id.clone());
+                there = booking.shown.taken_over(&reservation.details).map(|details| Reservation {
+                    details,
+                    booking_id,
+                    ..reservation.clone()
+                });
                 if members.is_empty() { Refreshed::Same } else { Refreshed::Differs(members) }
             }
             Standing::Other => Refreshed::Differs(vec!["status"]),
             Standing::NotFound => Refreshed::NotFound,
             Standing::Unknown(why) => Refreshed::Unanswered(why),
-        }
+        };
+        (found, there.filter(|there| there != reservation))
     }
 
     /// Reads the key first: a change that is settled between the two reads shows in the version.
@@ -98,16 +152,21 @@ impl Refresher {
         reservation: &Reservation,
         asked: &str,
     ) -> Result<Refreshed, StoreError> {
-        let found = self.compare(reservation).await?;
-        if found != Refreshed::Cancelled {
-            return Ok(found);
-        }
-        let reason = "the booking system shows it as cancelled or expired".into();
-        let action = OperatorAction { said: "refresh".into(), reason, operator: asked.into() };
-        Ok(if self.keys.follow_cancellation(reservation, &action).await? {
-            found
-        } else {
-            Refreshed::Busy
-        })
+        let options = Options { follows_changes: false, asked_by: Some(asked) };
+        Ok(self.run(reservation, options).await?.0)
     }
+}
+
+/// The members in which `there` differs, with its values.
+fn changes(here: &Reservation, there: &Reservation) -> impl Iterator<Item = (&'static str, Value)> {
+    let values = |Reservation { details, booking_id, .. }: &Reservation| {
+        [
+            ("quantity", json!(details.quantity)),
+            ("starts_at", json!(details.starts_at)),
+            ("ends_at", json!(details.ends_at)),
+            ("booking_id", json!(booking_id)),
+        ]
+    };
+    let old = values(here);
+    values(there).into_iter().filter(move |new| !old.contains(new))
 }

@@ -122,16 +122,18 @@ pub(super) fn lock_in_order(which: Expr) -> WithClause {
     choose(Entity::find().filter(which).order_by_asc(Column::Id).lock_exclusive())
 }
 
-/// The statement that tells the webhooks of its account that the booking system has cancelled a
-/// reservation.
-pub(crate) fn cancelled_there(
+/// The statement that tells the webhooks of its account what has become of a reservation in the
+/// booking system.
+pub(crate) fn without_key(
     db: &Database,
     reservation: &Reservation,
+    event_type: &str,
+    operation: &str,
 ) -> Result<InsertStatement, DbErr> {
     let (columns, values): (Vec<_>, Vec<_>) = [
         (Column::WebhookId, super::Column::Id.into_expr()),
-        (Column::EventType, "reservation.cancelled".into()),
-        (Column::Operation, "refreshReservation".into()),
+        (Column::EventType, event_type.into()),
+        (Column::Operation, operation.into()),
         (Column::ReservationId, reservation.id.as_str().into()),
         (Column::KeyId, reservation.id.as_str().into()),
         (Column::ClientReference, reservation.details.client_reference.clone().into()),

@@ -7,7 +7,7 @@ use program::terminal::{show, show_progress};
 
 use super::operator_name;
 use crate::booking::Unknown;
-use crate::operator::refresh::{Refreshed, Refresher};
+use crate::operator::refresh::{Options, Refreshed, Refresher};
 use crate::operator::{Operator, OperatorError};
 
 const PAGE: u64 = 100;
@@ -22,12 +22,17 @@ pub struct Refresh {
     /// Only say what would happen
     #[arg(long)]
     dry_run: bool,
+    /// Also take over the quantity, the times and the id that the booking system shows
+    #[arg(long)]
+    follow_changes: bool,
 }
 
 #[derive(Debug, Default)]
 struct Counts {
     same: u64,
     cancelled: u64,
+    /// Without `--follow-changes`, the summary does not name it.
+    changed: Option<u64>,
     differ: u64,
     not_found: u64,
     busy: u64,
@@ -44,7 +49,7 @@ struct Counts {
 /// One line for the user, if some reservation could not be asked about. What was printed is stored.
 pub(super) async fn run(
     operator: &Operator,
-    &Refresh { dry_run }: &Refresh,
+    &Refresh { dry_run, follow_changes }: &Refresh,
 ) -> Result<String, Box<dyn Error>> {
     let refresher = Refresher::new(
         operator.keys.clone(),
@@ -55,12 +60,12 @@ pub(super) async fn run(
             "the booking system answers no lookups (BOOKING_LOOKUP), so it cannot be asked".into(),
         );
     }
-    let (asked, cancelled) =
-        (operator_name(), if dry_run { "would be cancelled" } else { "cancelled" });
-    let ask = async |one: &Reservation| {
-        if dry_run { refresher.compare(one).await } else { refresher.refresh(one, &asked).await }
-    };
-    let (mut counts, mut after) = (Counts::default(), String::new());
+    let (name, would) = (operator_name(), if dry_run { "would be " } else { "" });
+    let options =
+        Options { follows_changes: follow_changes, asked_by: (!dry_run).then_some(&*name) };
+    let ask = async |one: &Reservation| refresher.run(one, options).await.map(|(found, _)| found);
+    let mut counts = Counts { changed: follow_changes.then_some(0), ..Counts::default() };
+    let mut after = String::new();
     while !counts.gives_up() {
         let page = reservation::current(operator.keys.db(), &after, PAGE).await?;
         let Some(last) = page.last() else { break };
@@ -72,21 +77,21 @@ pub(super) async fn run(
                     found = ask(one).await?;
                 }
             }
-            if let Some(finding) = counts.add(found, cancelled) {
+            if let Some(finding) = counts.add(found, would) {
                 show_progress("");
                 show(&format!("{}  {}  {finding}", one.id, one.booking_id));
             }
             if counts.gives_up() {
                 break;
             }
-            show_progress(&counts.summary(cancelled));
+            show_progress(&counts.summary(would));
         }
     }
     show_progress("");
     if counts.unanswered == 0 {
-        return Ok(counts.summary(cancelled));
+        return Ok(counts.summary(would));
     }
-    show(&counts.summary(cancelled));
+    show(&counts.summary(would));
     let rest = if counts.gives_up() { ", and the rest was not asked about" } else { "" };
     Err(format!(
         "the booking system gave no clear answer for {} reservations{rest}",
@@ -97,7 +102,7 @@ pub(super) async fn run(
 
 impl Counts {
     /// Returns the words for a finding that a person should see.
-    fn add(&mut self, found: Refreshed, cancelled: &str) -> Option<String> {
+    fn add(&mut self, found: Refreshed, would: &str) -> Option<String> {
         // An unreadable answer may concern these reservations alone, and must not keep every run
         // from reaching the others.
         let is_outage = matches!(
@@ -107,7 +112,11 @@ impl Counts {
         self.unanswered_in_a_row = if is_outage { self.unanswered_in_a_row + 1 } else { 0 };
         let (count, words) = match found {
             Refreshed::Same => (&mut self.same, None),
-            Refreshed::Cancelled => (&mut self.cancelled, Some(cancelled.into())),
+            Refreshed::Cancelled => (&mut self.cancelled, Some(format!("{would}cancelled"))),
+            Refreshed::Changed(members) => {
+                let words = format!("{would}changed: {}", members.join(", "));
+                (self.changed.get_or_insert(0), Some(words))
+            }
             Refreshed::Differs(members) => {
                 (&mut self.differ, Some(format!("differs: {}", members.join(", "))))
             }
@@ -125,11 +134,12 @@ impl Counts {
         self.unanswered_in_a_row >= GIVE_UP_AFTER
     }
 
-    fn summary(&self, word: &str) -> String {
+    fn summary(&self, would: &str) -> String {
         let Self { same, cancelled, differ, not_found, busy, unanswered, .. } = self;
+        let changed = self.changed.map(|n| format!("{n} {would}changed, ")).unwrap_or_default();
         format!(
-            "{same} same, {cancelled} {word}, {differ} differ, {not_found} not found, {busy} \
-             skipped, {unanswered} unanswered"
+            "{same} same, {cancelled} {would}cancelled, {changed}{differ} differ, {not_found} not \
+             found, {busy} skipped, {unanswered} unanswered"
         )
     }
 }
