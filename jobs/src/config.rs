@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Args, ValueEnum};
 use entity::database::{Database, DatabaseSettings};
 use migration::start::Start;
@@ -15,13 +16,15 @@ use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
 
 use crate::booking::http::HttpBookingSystem;
 use crate::booking::octo::{Items, OctoBookingSystem};
-use crate::booking::rest::{self, RestArgs, RestBookingSystem};
+use crate::booking::rest::{RestArgs, RestBookingSystem};
 use crate::booking::{BookingSystem, CheckError, HttpSettings, proxy};
 use crate::engine::settle::SettleSettings;
 use crate::engine::settle::policy::{Capabilities, Timing};
 use crate::gate::{Concurrency, Gate, GateSettings, RateOrOff};
 use crate::process::boot_clock::millis;
 use crate::process::schedule::check_schedule;
+use crate::process::values::base_address;
+pub use crate::process::values::{duration, duration_or_zero};
 
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Database")]
@@ -96,7 +99,7 @@ pub struct BookingArgs {
             long,
             env,
             value_name = "PROTOCOL",
-            value_parser = rest::settings::protocol(),
+            value_parser = protocol(),
             global = true
         )
     ]
@@ -665,46 +668,14 @@ pub fn account(text: &str) -> Result<String, String> {
     }
 }
 
-/// Parses a duration above zero, at most ten years.
-///
-/// # Errors
-/// One line for the user.
-pub fn duration(text: &str) -> Result<Duration, String> {
-    duration_or_zero(text)
-        .and_then(|d| if d.as_millis() == 0 { Err("must be at least 1ms".into()) } else { Ok(d) })
-}
-
-/// Parses a duration of at most ten years.
-///
-/// # Errors
-/// One line for the user.
-pub fn duration_or_zero(text: &str) -> Result<Duration, String> {
-    const TEN_YEARS: Duration = Duration::from_secs(10 * 366 * 86_400);
-    match humantime::parse_duration(text) {
-        Ok(duration) if duration <= TEN_YEARS => Ok(duration),
-        Ok(_) => Err("must be at most ten years".into()),
-        Err(_) => Err("not a duration such as 500ms, 30s or 24h".into()),
-    }
-}
-
-/// Parses an http or https address without query and fragment.
-pub(crate) fn base_address(text: &str) -> Result<Url, String> {
-    // The parser repairs these slips as a browser would.
-    let has_host = text.split_once("://").is_some_and(|(_, rest)| !rest.starts_with('/'));
-    if !has_host || text.contains(char::is_whitespace) {
-        return Err("must be an address such as https://booking.example/v1".into());
-    }
-    let url = Url::parse(text).map_err(|error| error.to_string())?;
-    if !matches!(url.scheme(), "http" | "https") || url.host_str().is_none_or(str::is_empty) {
-        return Err("must be an http or https address".into());
-    }
-    if !url.username().is_empty() || url.password().is_some() {
-        return Err("must hold neither user nor password".into());
-    }
-    if url.query().is_some() || url.fragment().is_some() {
-        return Err("must have neither a query nor a fragment".into());
-    }
-    Ok(url)
+/// Parses `BOOKING_PROTOCOL`.
+fn protocol() -> impl TypedValueParser<Value = Protocol> {
+    let rest = PossibleValue::new("rest")
+        .help("Any REST system, as BOOKING_MAPPING describes it: docs/connect.md");
+    let names =
+        Protocol::value_variants().iter().filter_map(Protocol::to_possible_value).chain([rest]);
+    PossibleValuesParser::new(names)
+        .map(|name| Protocol::from_str(&name, false).unwrap_or(Protocol::Http))
 }
 
 /// Parses the address of an HTTP proxy. It may hold user and password.

@@ -19,6 +19,7 @@ pub mod engine;
 pub mod gate;
 pub mod operator;
 pub mod process;
+mod released;
 pub mod scheduled;
 pub mod webhooks;
 #[doc(hidden)]

@@ -83,6 +83,14 @@ impl KeyDigest {
         Self::of_parts([account, "POST", "/reservations/ensure", client_reference])
     }
 
+    /// How the journal knows the order number of a request that had no effect. No key has this
+    /// digest: a key contains no line break.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_unsent_order(account: &str, client_reference: &str) -> Self {
+        Self::of(account, Operation::Create, &format!("client_reference\n{client_reference}"))
+    }
+
     /// The `client_reference` of this request, if this is the key of that order. The digest itself
     /// tells, so no column marks such a key, and earlier releases recover it like any creation.
     #[must_use]

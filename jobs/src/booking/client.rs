@@ -9,10 +9,8 @@ use reqwest::header::{self, HeaderMap};
 use reqwest::{Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
-use crate::booking::{
-    NoEffect, SendResult, Unknown, content_coding, proxy, transcript, unreadable,
-};
-use crate::gate;
+use crate::booking::adapter::{Fault, Sent};
+use crate::booking::{content_coding, proxy, traffic, transcript};
 use crate::process::telemetry::{self, TRACE};
 
 /// A longer response is unreadable, both before and after decoding.
@@ -140,13 +138,12 @@ impl Client {
     }
 
     async fn send_and_read(request: RequestBuilder, limit_bytes: usize) -> Result<Reply, Failed> {
-        unreadable::forget();
-        gate::note_request();
+        traffic::note_request();
         let response = request.send().await.map_err(|e| failure(&e))?;
         let (status, retry_after_s, json) =
             (response.status(), retry_after_s(response.headers()), is_json(response.headers()));
         if status == 429 {
-            gate::note_busy(retry_after_s);
+            traffic::note_busy(retry_after_s);
         }
         let headers = response.headers().clone();
         let body = read_limited(response, limit_bytes).await.map_err(Failed::Unknown)?;
@@ -196,25 +193,23 @@ pub(crate) async fn call_webhook(request: RequestBuilder) -> reqwest::Result<Res
 /// There is no complete response.
 #[derive(Debug)]
 pub(super) enum Failed {
-    /// There was no connection.
-    NotSent,
-    Unknown(Unknown),
+    NotSent(Fault),
+    Unknown(Fault),
 }
 
-impl<T> From<Failed> for SendResult<T> {
+impl<T> From<Failed> for Sent<T> {
     fn from(failed: Failed) -> Self {
         match failed {
-            Failed::NotSent => Self::NoEffect(NoEffect::NoConnection),
+            Failed::NotSent(why) => Self::NoEffect(why),
             Failed::Unknown(why) => Self::Unknown(why),
         }
     }
 }
 
-impl From<Failed> for Unknown {
+impl From<Failed> for Fault {
     fn from(failed: Failed) -> Self {
         match failed {
-            Failed::NotSent => Self::Disconnected,
-            Failed::Unknown(why) => why,
+            Failed::NotSent(why) | Failed::Unknown(why) => why,
         }
     }
 }
@@ -236,17 +231,34 @@ impl Reply {
     pub(super) fn asks_to_come_again(&self) -> bool {
         self.headers.contains_key(header::RETRY_AFTER)
     }
+
+    /// The status says nothing about the booking.
+    pub(super) fn inconclusive(&self) -> Fault {
+        self.inconclusive_as(self.status)
+    }
+
+    /// The same, if the body names another `status` than the response has.
+    pub(super) fn inconclusive_as(&self, status: u16) -> Fault {
+        let retry_after = Duration::from_secs(self.retry_after_s);
+        Fault::Status { status, retry_after: self.asks_to_come_again().then_some(retry_after) }
+    }
 }
 
 /// Classifies an error of the HTTP client. Only an error before the connection was made proves that
 /// nothing was sent.
 fn failure(error: &reqwest::Error) -> Failed {
-    if error.is_connect() || error.is_builder() {
-        Failed::NotSent
+    if error.is_builder() {
+        Failed::NotSent(Fault::NotBuilt)
+    } else if error.is_connect() {
+        // Only the origin: a mapping may put a secret into the path or the query.
+        let origin = error.url().map(|url| url.origin().ascii_serialization()).unwrap_or_default();
+        let causes = std::iter::successors(error.source(), |&cause| cause.source());
+        let cause = causes.last().map(ToString::to_string).unwrap_or_default();
+        Failed::NotSent(Fault::NoConnection(Some(format!("{origin}: {cause}"))))
     } else if error.is_timeout() {
-        Failed::Unknown(Unknown::TimedOut)
+        Failed::Unknown(Fault::TimedOut)
     } else {
-        Failed::Unknown(Unknown::Disconnected)
+        Failed::Unknown(Fault::Disconnected)
     }
 }
 
@@ -286,17 +298,17 @@ fn http_date(text: &str) -> Option<SystemTime> {
     httpdate::parse_http_date(text.trim()).ok()
 }
 
-async fn read_limited(mut response: Response, limit_bytes: usize) -> Result<Vec<u8>, Unknown> {
+async fn read_limited(mut response: Response, limit_bytes: usize) -> Result<Vec<u8>, Fault> {
     let mut body = Vec::new();
     loop {
         match response.chunk().await {
             Ok(None) => return Ok(body),
             Ok(Some(chunk)) if body.len() + chunk.len() > limit_bytes => {
-                return Err(unreadable::because("the body is too long"));
+                return Err(Fault::unreadable("the body is too long"));
             }
             Ok(Some(chunk)) => body.extend_from_slice(&chunk),
-            Err(error) if error.is_timeout() => return Err(Unknown::TimedOut),
-            Err(_) => return Err(Unknown::Disconnected),
+            Err(error) if error.is_timeout() => return Err(Fault::TimedOut),
+            Err(_) => return Err(Fault::Disconnected),
         }
     }
 }
@@ -381,7 +393,7 @@ mod tests {
     async fn a_response_has_a_limited_length() {
         let read = |length| read_limited(poem::http::Response::new(vec![b'x'; length]).into(), 10);
         assert_eq!(read(10).await.unwrap().len(), 10);
-        assert_eq!(read(11).await, Err(Unknown::Unreadable));
+        assert_eq!(read(11).await, Err(Fault::unreadable("the body is too long")));
     }
 
     #[test]

@@ -4,7 +4,7 @@ use std::io::{self, BufRead, BufReader, Read};
 
 use reqwest::header::{self, HeaderMap};
 
-use crate::booking::Unknown;
+use crate::booking::adapter::Fault;
 
 /// 8 MiB, the window that every zstd decoder on the web supports (RFC 9659).
 const ZSTD_WINDOW_LOG: u32 = 23;
@@ -18,9 +18,9 @@ pub(super) const ACCEPTED: &str = "gzip, deflate, br, zstd";
 /// decodes to gigabytes costs no memory.
 ///
 /// # Errors
-/// [`Unknown::ContentCoding`] for a coding that is not in [`ACCEPTED`]. [`Unknown::Unreadable`] for
+/// [`Fault::ContentCoding`] for a coding that is not in [`ACCEPTED`]. [`Fault::Unreadable`] for
 /// a damaged body, or one that decodes to more than `limit` bytes.
-pub(super) fn decode(headers: &HeaderMap, body: Vec<u8>, limit: usize) -> Result<Vec<u8>, Unknown> {
+pub(super) fn decode(headers: &HeaderMap, body: Vec<u8>, limit: usize) -> Result<Vec<u8>, Fault> {
     let codings = codings(headers);
     if codings.is_empty() {
         return Ok(body);
@@ -38,8 +38,8 @@ pub(super) fn decode(headers: &HeaderMap, body: Vec<u8>, limit: usize) -> Result
     let most = u64::try_from(limit).unwrap_or(u64::MAX).saturating_add(1);
     match reader.take(most).read_to_end(&mut decoded) {
         Ok(length) if length <= limit => Ok(decoded),
-        Ok(_) => Err(super::unreadable::because("the decoded body is too long")),
-        Err(_) => Err(super::unreadable::because("the compressed body is damaged")),
+        Ok(_) => Err(Fault::unreadable("the decoded body is too long")),
+        Err(_) => Err(Fault::unreadable("the compressed body is damaged")),
     }
 }
 
@@ -54,20 +54,19 @@ fn codings(headers: &HeaderMap) -> Vec<String> {
     names.filter(|name| !name.is_empty() && name != "identity").collect()
 }
 
-fn decoder(coding: &str, coded: Box<dyn BufRead>) -> Result<Box<dyn BufRead>, Unknown> {
+fn decoder(coding: &str, coded: Box<dyn BufRead>) -> Result<Box<dyn BufRead>, Fault> {
     Ok(match coding {
         "gzip" | "x-gzip" => buffered(flate2::bufread::MultiGzDecoder::new(coded)),
-        "deflate" => return inflate(coded).map_err(|_| Unknown::Unreadable),
+        "deflate" => return inflate(coded).map_err(|_| Fault::Unreadable(None)),
         "br" => buffered(brotli_decompressor::Decompressor::new(coded, 4096)),
         "zstd" => {
-            let mut decoder = zstd::Decoder::with_buffer(coded).map_err(|_| Unknown::Unreadable)?;
-            decoder.window_log_max(ZSTD_WINDOW_LOG).map_err(|_| Unknown::Unreadable)?;
+            let mut decoder =
+                zstd::Decoder::with_buffer(coded).map_err(|_| Fault::Unreadable(None))?;
+            decoder.window_log_max(ZSTD_WINDOW_LOG).map_err(|_| Fault::Unreadable(None))?;
             buffered(decoder)
         }
         unknown => {
-            return Err(Unknown::ContentCoding(
-                unknown.escape_default().take(NAME_LIMIT).collect(),
-            ));
+            return Err(Fault::ContentCoding(unknown.escape_default().take(NAME_LIMIT).collect()));
         }
     })
 }
@@ -160,7 +159,7 @@ mod tests {
     #[test]
     fn what_cannot_be_undone_says_why() {
         let name = |line: &str| match decode(&headers(&[line]), vec![1], LIMIT) {
-            Err(Unknown::ContentCoding(name)) => name,
+            Err(Fault::ContentCoding(name)) => name,
             other => panic!("{other:?}"),
         };
         assert_eq!(name("dcb"), "dcb");
@@ -172,13 +171,16 @@ mod tests {
             ("zstd", b"{}".to_vec()),
             ("deflate", vec![0xff; 9]),
         ] {
-            assert_eq!(decode(&headers(&[line]), body, LIMIT), Err(Unknown::Unreadable), "{line}");
+            assert!(
+                matches!(decode(&headers(&[line]), body, LIMIT), Err(Fault::Unreadable(_))),
+                "{line}"
+            );
         }
         let whole = gzip(&[b'x'; 4096]);
-        assert_eq!(
+        assert!(matches!(
             decode(&headers(&["gzip"]), whole[..whole.len() - 9].to_vec(), LIMIT),
-            Err(Unknown::Unreadable)
-        );
+            Err(Fault::Unreadable(_))
+        ));
     }
 
     #[test]
@@ -192,9 +194,11 @@ mod tests {
                 Ok(LIMIT),
                 "{line}"
             );
-            assert_eq!(
-                decode(&headers(&[line]), code(&too_large), LIMIT),
-                Err(Unknown::Unreadable),
+            assert!(
+                matches!(
+                    decode(&headers(&[line]), code(&too_large), LIMIT),
+                    Err(Fault::Unreadable(_))
+                ),
                 "{line}"
             );
         }

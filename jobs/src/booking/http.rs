@@ -8,12 +8,11 @@ use reqwest::{Method, RequestBuilder};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+use crate::booking::adapter::{Adapter, Fault, Lookup, Sent};
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::Shown;
-use crate::booking::unreadable::because;
 use crate::booking::{
-    Booking, BookingSystem, Context, Created, LeaseLasts, LookupResult, NewBooking, NoEffect,
-    Reason, Refusal, SendResult, Standing, Unknown, is_booking_id,
+    Booking, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
 };
 
 #[derive(Debug, Clone)]
@@ -54,7 +53,7 @@ impl HttpBookingSystem {
         self.0.request(method, segments, key).header("Idempotency-Key", format!("\"{key}\""))
     }
 
-    async fn get(&self, reference: &str) -> Result<Reply, Unknown> {
+    async fn get(&self, reference: &str) -> Result<Reply, Fault> {
         Ok(self
             .0
             .exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference))
@@ -63,17 +62,9 @@ impl HttpBookingSystem {
 }
 
 #[async_trait]
-impl BookingSystem for HttpBookingSystem {
-    async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
-        self.create_with(new, &Context::new(new.reference)).await
-    }
-
+impl Adapter for HttpBookingSystem {
     /// The reference is also the idempotency key of the request.
-    async fn create_with(
-        &self,
-        new: &NewBooking<'_>,
-        context: &Context<'_>,
-    ) -> SendResult<Created> {
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
         let request = self.request(Method::POST, &["bookings"], new.reference).json(&body(
             new.reference,
             new.details,
@@ -83,29 +74,19 @@ impl BookingSystem for HttpBookingSystem {
             Err(failed) => failed.into(),
             Ok(Reply { status: status @ (200 | 201), body, .. }) => {
                 match booking(&body, new.reference, false) {
-                    Ok(_) if has_ended(&body) => SendResult::Refused(Refusal::with_status(status)),
-                    Ok(booking) => SendResult::Done { status, result: Created::Booked(booking) },
-                    Err(why) => SendResult::Unknown(why),
+                    Ok(_) if has_ended(&body) => Sent::Refused(Refusal::with_status(status)),
+                    Ok(booking) => Sent::Done { status, result: Created::Booked(booking) },
+                    Err(why) => Sent::Unknown(why),
                 }
             }
             Ok(reply @ Reply { status: 404 | 405, .. }) => {
-                SendResult::NoEffect(NoEffect::Misconfigured { status: reply.status })
+                Sent::NoEffect(Fault::NotAccepted { status: reply.status })
             }
             Ok(reply) => class(&reply),
         }
     }
 
-    async fn change(
-        &self,
-        reference: &str,
-        key: &str,
-        details: &Details,
-        _: LeaseLasts<'_>,
-    ) -> SendResult {
-        self.change_with(&Context::new(reference), key, details).await
-    }
-
-    async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
+    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
         let (reference, before) = (context.reference, context.details.unwrap_or(details));
         let request = self.request(Method::PATCH, &["bookings", reference], key).json(&body(
             reference,
@@ -115,27 +96,26 @@ impl BookingSystem for HttpBookingSystem {
         match self.0.exchange("change", request).await {
             Err(failed) => failed.into(),
             Ok(reply @ Reply { status: 200 | 204, .. }) => match done(&reply, reference) {
-                SendResult::Done { status, .. } if has_ended(&reply.body) => {
-                    SendResult::Refused(Refusal::with_status(status))
+                Sent::Done { status, .. } if has_ended(&reply.body) => {
+                    Sent::Refused(Refusal::with_status(status))
                 }
-                SendResult::Done { .. }
-                    if Shown::read(&reply.body).contradicts(before, details) =>
-                {
-                    SendResult::Unknown(Unknown::NotShown)
+                Sent::Done { .. } if Shown::read(&reply.body).contradicts(before, details) => {
+                    Sent::Unknown(Fault::NotShown)
                 }
                 result => result,
             },
-            Ok(reply @ Reply { status: 404, json: true, .. }) => {
-                SendResult::Refused(refusal(&reply))
-            }
+            Ok(reply @ Reply { status: 404, json: true, .. }) => Sent::Refused(refusal(&reply)),
             // A gateway's error page says nothing about the booking.
-            Ok(Reply { status: 410, json: false, .. }) => SendResult::Unknown(Unknown::Status(410)),
+            Ok(reply @ Reply { status: 410, json: false, .. }) => {
+                Sent::Unknown(reply.inconclusive())
+            }
             Ok(reply) => class(&reply),
         }
     }
 
     /// A booking that does not exist counts as cancelled.
-    async fn cancel(&self, reference: &str, key: &str) -> SendResult {
+    async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
+        let reference = context.reference;
         match self
             .0
             .exchange("cancel", self.request(Method::DELETE, &["bookings", reference], key))
@@ -144,30 +124,26 @@ impl BookingSystem for HttpBookingSystem {
             Err(failed) => failed.into(),
             Ok(reply @ Reply { status: 200 | 204, .. }) => done(&reply, reference),
             Ok(Reply { status: status @ (404 | 410), json: true, .. }) => {
-                SendResult::Done { status, result: () }
+                Sent::Done { status, result: () }
             }
             // A gateway's error page says nothing about the booking.
-            Ok(Reply { status: 410, .. }) => SendResult::Unknown(Unknown::Status(410)),
+            Ok(reply @ Reply { status: 410, .. }) => Sent::Unknown(reply.inconclusive()),
             Ok(reply) => class(&reply),
         }
     }
 
-    async fn look_up(&self, reference: &str) -> LookupResult {
-        self.get(reference)
-            .await
-            .map_or_else(LookupResult::Unknown, |reply| found(&reply, reference))
+    async fn look_up(&self, context: &Context<'_>) -> Lookup {
+        let reference = context.reference;
+        self.get(reference).await.map_or_else(Lookup::Unknown, |reply| found(&reply, reference))
     }
 
-    async fn standing(&self, context: &Context<'_>) -> Standing {
-        match self.get(context.reference).await {
-            Ok(Reply { status: 200 | 404, body, .. }) if has_ended(&body) => {
-                match booking(&body, context.reference, true) {
-                    Ok(booking) => Standing::Ended { booking_id: booking.booking_id },
-                    Err(why) => Standing::Unknown(why),
-                }
+    async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
+        match self.get(context.reference).await? {
+            Reply { status: 200 | 404, body, .. } if has_ended(&body) => {
+                let Booking { booking_id, .. } = booking(&body, context.reference, true)?;
+                Ok(Standing::Ended { booking_id })
             }
-            Ok(reply) => found(&reply, context.reference).into(),
-            Err(why) => Standing::Unknown(why),
+            reply => found(&reply, context.reference).standing(),
         }
     }
 
@@ -179,15 +155,16 @@ impl BookingSystem for HttpBookingSystem {
 }
 
 /// Classifies the response to a lookup.
-fn found(reply: &Reply, reference: &str) -> LookupResult {
+fn found(reply: &Reply, reference: &str) -> Lookup {
     match reply {
         Reply { status: 200, body, .. } => match booking(body, reference, true) {
-            Ok(_) if has_ended(body) => LookupResult::Refused(Refusal::with_status(200)),
-            Ok(booking) => LookupResult::Found(booking),
-            Err(why) => LookupResult::Unknown(why),
+            Ok(_) if has_ended(body) => Lookup::Refused(Refusal::with_status(200)),
+            Ok(booking) => Lookup::Found(booking),
+            Err(why) => Lookup::Unknown(why),
         },
-        Reply { status: 404, json: true, .. } => LookupResult::NotFound,
-        Reply { status, .. } => LookupResult::Unknown(Unknown::Status(*status)),
+        Reply { status: 404, json: true, .. } => Lookup::NotFound,
+        &Reply { status: 429, retry_after_s, .. } => Lookup::Unknown(Fault::Busy { retry_after_s }),
+        _ => Lookup::Unknown(reply.inconclusive()),
     }
 }
 
@@ -206,25 +183,23 @@ fn has_ended(body: &[u8]) -> bool {
 
 /// A change or cancellation with a successful status. 200 comes with the booking: a gateway may
 /// answer 200 with a page of its own.
-fn done(reply: &Reply, reference: &str) -> SendResult {
+fn done(reply: &Reply, reference: &str) -> Sent {
     match booking(&reply.body, reference, true) {
-        Err(why) if reply.status != 204 => SendResult::Unknown(why),
-        Ok(_) | Err(_) => SendResult::Done { status: reply.status, result: () },
+        Err(why) if reply.status != 204 => Sent::Unknown(why),
+        Ok(_) | Err(_) => Sent::Done { status: reply.status, result: () },
     }
 }
 
 /// Classifies a status that means the same for all methods.
-fn class<T>(reply: &Reply) -> SendResult<T> {
+fn class<T>(reply: &Reply) -> Sent<T> {
     match reply.status {
         409 if reply.asks_to_come_again() && !has_code_of_refusal(reply) => {
-            SendResult::Unknown(Unknown::Status(409))
+            Sent::Unknown(reply.inconclusive())
         }
-        400 | 402 | 409 | 410 | 422 => SendResult::Refused(refusal(reply)),
-        status @ (401 | 403 | 405 | 407) => {
-            SendResult::NoEffect(NoEffect::Misconfigured { status })
-        }
-        429 => SendResult::NoEffect(NoEffect::Busy { retry_after_s: reply.retry_after_s }),
-        status => SendResult::Unknown(Unknown::Status(status)),
+        400 | 402 | 409 | 410 | 422 => Sent::Refused(refusal(reply)),
+        status @ (401 | 403 | 405 | 407) => Sent::NoEffect(Fault::NotAccepted { status }),
+        429 => Sent::NoEffect(Fault::Busy { retry_after_s: reply.retry_after_s }),
+        _ => Sent::Unknown(reply.inconclusive()),
     }
 }
 
@@ -261,13 +236,13 @@ fn body<'a>(reference: &'a str, details: &'a Details, extras: &'a Extras) -> Boo
 }
 
 /// Reads a booking. It must name our reference; only the response to a `POST` may leave it out.
-fn booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Unknown> {
+fn booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Fault> {
     // serde would also read a struct from an array.
     if !body.trim_ascii_start().starts_with(b"{") {
-        return Err(because("the body is not a JSON object"));
+        return Err(Fault::unreadable("the body is not a JSON object"));
     }
     let response: BookingResponse = serde_json::from_slice(body).map_err(|error| {
-        because(if error.is_data() {
+        Fault::unreadable(if error.is_data() {
             "`booking_id` or `reference` occurs twice"
         } else {
             "the body is not valid JSON"
@@ -277,18 +252,24 @@ fn booking(body: &[u8], reference: &str, must_name: bool) -> Result<Booking, Unk
         // A UUID may come back in capitals (RFC 9562, section 4).
         Value::String(named) if named.eq_ignore_ascii_case(reference) => {}
         Value::Null if !must_name => {}
-        Value::Null => return Err(because("`reference` is missing")),
-        _ => return Err(because("`reference` is not ours")),
+        Value::Null => return Err(Fault::unreadable("`reference` is missing")),
+        _ => return Err(Fault::unreadable("`reference` is not ours")),
     }
     let booking_id = match response.booking_id {
         Value::String(id) if is_booking_id(&id) => id,
         Value::String(_) => {
-            return Err(because("`booking_id` is blank, too long, or has a control character"));
+            return Err(Fault::unreadable(
+                "`booking_id` is blank, too long, or has a control character",
+            ));
         }
         // A negative number more likely reports a failure, and a fraction has no exact digits.
         Value::Number(id) if id.is_u64() => id.to_string(),
-        Value::Null => return Err(because("`booking_id` is missing")),
-        _ => return Err(because("`booking_id` is neither a string nor an unsigned integer")),
+        Value::Null => return Err(Fault::unreadable("`booking_id` is missing")),
+        _ => {
+            return Err(Fault::unreadable(
+                "`booking_id` is neither a string nor an unsigned integer",
+            ));
+        }
     };
     Ok(Booking { booking_id, shown: Shown::read(body) })
 }
@@ -308,7 +289,7 @@ mod tests {
                 [(reqwest::header::RETRY_AFTER, "5".parse().unwrap())].into_iter().collect();
             let reply =
                 Reply { status: 409, headers, retry_after_s: 5, json: true, body: body.into() };
-            assert_eq!(matches!(class::<()>(&reply), SendResult::Refused(_)), is_refusal, "{body}");
+            assert_eq!(matches!(class::<()>(&reply), Sent::Refused(_)), is_refusal, "{body}");
         }
     }
 

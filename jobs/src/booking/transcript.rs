@@ -84,8 +84,7 @@ pub(super) fn exchanged(request: &str, reply: &Result<Reply, Failed>) {
         Ok(reply) => {
             note(format_args!("< {} {}", reply.status, String::from_utf8_lossy(&reply.body)))
         }
-        Err(Failed::NotSent) => note("< no connection"),
-        Err(Failed::Unknown(why)) => note(format_args!("< {why}")),
+        Err(Failed::NotSent(why) | Failed::Unknown(why)) => note(format_args!("< {why}")),
     }
 }
 

@@ -31,7 +31,6 @@ use tokio::time::Instant;
 
 pub use settings::{Concurrency, GateSettings, Rate, RateOrOff};
 pub use signal::{CallResult, Kind, Signal};
-pub(crate) use signal::{note_busy, note_request};
 
 use crate::process::metrics::{Seconds, gauge};
 use queue::Place;
@@ -313,7 +312,7 @@ impl Turn {
         // A call that is dropped half-way has used its turn too.
         ticket.call = Some(Call { kind: R::KIND, signal: Signal::None, requests: 1 });
         let began = Instant::now();
-        let (result, traffic) = signal::with_traffic(call).await;
+        let (result, traffic) = crate::booking::traffic::of(call).await;
         let signal =
             traffic.retry_after.map_or_else(|| result.signal(began.elapsed()), Signal::Busy);
         ticket.call = Some(Call { kind: R::KIND, signal, requests: traffic.requests });

@@ -1,11 +1,11 @@
 //! What the end of a call says about the load of the booking system.
 
-use std::cell::Cell;
 use std::time::Duration;
 
 use entity::tables::reservation::Details;
 
-use crate::booking::{LookupResult, NoEffect, SendResult, Standing, Unknown};
+use crate::booking::Standing;
+use crate::booking::adapter::{Fault, Lookup, Sent};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signal {
@@ -32,7 +32,7 @@ pub trait CallResult {
     fn signal(&self, took: Duration) -> Signal;
 }
 
-impl<T> CallResult for SendResult<T> {
+impl<T> CallResult for Sent<T> {
     const KIND: Kind = Kind::Send;
 
     fn signal(&self, took: Duration) -> Signal {
@@ -40,16 +40,16 @@ impl<T> CallResult for SendResult<T> {
             // The adapter refused by itself.
             Self::Refused(refusal) if refusal.status.is_none() => Signal::None,
             Self::Done { .. } | Self::Refused(_) | Self::Spent => Signal::Answered(took),
-            Self::NoEffect(NoEffect::Busy { retry_after_s }) => {
+            Self::NoEffect(Fault::Busy { retry_after_s }) => {
                 Signal::Busy(Duration::from_secs(*retry_after_s))
             }
-            Self::NoEffect(NoEffect::NoConnection | NoEffect::Misconfigured { .. }) => Signal::None,
+            Self::NoEffect(_) => Signal::None,
             Self::Unknown(why) => inconclusive(why),
         }
     }
 }
 
-impl CallResult for LookupResult {
+impl CallResult for Lookup {
     const KIND: Kind = Kind::Lookup;
 
     fn signal(&self, took: Duration) -> Signal {
@@ -57,11 +57,11 @@ impl CallResult for LookupResult {
     }
 }
 
-impl CallResult for Standing {
+impl CallResult for Result<Standing, Fault> {
     const KIND: Kind = Kind::Lookup;
 
     fn signal(&self, took: Duration) -> Signal {
-        if let Self::Unknown(why) = self { inconclusive(why) } else { Signal::Answered(took) }
+        if let Err(why) = self { inconclusive(why) } else { Signal::Answered(took) }
     }
 }
 
@@ -73,42 +73,11 @@ impl CallResult for Option<Details> {
     }
 }
 
-fn inconclusive(why: &Unknown) -> Signal {
+fn inconclusive(why: &Fault) -> Signal {
     match why {
-        Unknown::TimedOut | Unknown::Status(502..=504) => Signal::Failed,
-        Unknown::Status(429) => Signal::Busy(Duration::from_secs(1)),
+        Fault::TimedOut | Fault::Status { status: 502..=504, .. } => Signal::Failed,
+        Fault::Busy { retry_after_s } => Signal::Busy(Duration::from_secs(*retry_after_s)),
+        Fault::Status { status: 429, .. } => Signal::Busy(Duration::from_secs(1)),
         _ => Signal::None,
     }
-}
-
-/// What our HTTP client saw during one call. The result does not tell it: an adapter may need
-/// several requests, and a lookup has no class for 429.
-#[derive(Debug, Clone, Copy, Default)]
-pub(super) struct Traffic {
-    pub(super) requests: u32,
-    pub(super) retry_after: Option<Duration>,
-}
-
-tokio::task_local! {
-    static TRAFFIC: Cell<Traffic>;
-}
-
-pub(super) async fn with_traffic<R>(call: impl Future<Output = R>) -> (R, Traffic) {
-    TRAFFIC.scope(Cell::default(), async { (call.await, TRAFFIC.with(Cell::get)) }).await
-}
-
-/// Tells the gate that the current call sends a request.
-pub(crate) fn note_request() {
-    let _ = TRAFFIC
-        .try_with(|traffic| traffic.update(|seen| Traffic { requests: seen.requests + 1, ..seen }));
-}
-
-/// Tells the gate that a request of the current call got 429.
-pub(crate) fn note_busy(retry_after_s: u64) {
-    let _ = TRAFFIC.try_with(|traffic| {
-        traffic.update(|seen| Traffic {
-            retry_after: Some(Duration::from_secs(retry_after_s)),
-            ..seen
-        })
-    });
 }

@@ -9,7 +9,8 @@ use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation, Status};
 
 use super::{Operator, OperatorError};
-use crate::booking::{Booking, Context, LookupResult};
+use crate::booking::adapter::Lookup;
+use crate::booking::{Booking, Context};
 use crate::engine::representation;
 use crate::engine::settle::booked;
 use crate::process::boot_clock::millis;
@@ -163,7 +164,7 @@ impl Operator {
         action: Option<&OperatorAction>,
     ) -> Result<Details, OperatorError> {
         let Listed { reference, booking_id } = listed;
-        let booking = self.booking.as_ref().ok_or(OperatorError::NoBookingSystem)?;
+        let booking = self.adapter()?;
         let known_as = match booked_as {
             Some(reference) => reference.to_owned(),
             None => self.booked_as(&reference).await?,
@@ -171,13 +172,13 @@ impl Operator {
         let key = self.released_key(&reference, &account, client_reference.as_deref()).await?;
         let requested = key.as_ref().map(|(_, (details, _))| details);
         let shown = match booking
-            .look_up_with(&Context {
+            .look_up(&Context {
                 booking_id: Some(&booking_id),
                 ..Context::of(&known_as, given.as_ref().or(requested), None)
             })
             .await
         {
-            LookupResult::Found(found) if found.booking_id == booking_id => {
+            Lookup::Found(found) if found.booking_id == booking_id => {
                 // Nobody has to type the note.
                 let mut others =
                     given.as_ref().map(|given| found.shown.differences(given)).unwrap_or_default();
@@ -191,10 +192,10 @@ impl Operator {
                 }
                 found.shown
             }
-            LookupResult::Found(found) => {
+            Lookup::Found(found) => {
                 return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id)));
             }
-            LookupResult::Unknown(why) => {
+            Lookup::Unknown(why) => {
                 return Err(OperatorError::NoSuchBooking(format!(
                     "it gave no clear answer ({why})"
                 )));

@@ -104,12 +104,6 @@ impl History {
     }
 }
 
-/// How the journal knows the `client_reference` of a request that had no effect. No key has this
-/// digest: a key contains no line break.
-pub(crate) fn order_digest(account: &str, client_reference: &str) -> KeyDigest {
-    KeyDigest::of(account, Operation::Create, &format!("client_reference\n{client_reference}"))
-}
-
 impl Operator {
     /// Finds a key, or what is left of it.
     ///
@@ -184,8 +178,10 @@ impl Operator {
             None if let Some(refused) = orders.pop() => return Ok(refused),
             // This comes last, because a later request for the same order may have booked.
             None => {
-                let digests: Vec<_> =
-                    accounts.iter().map(|account| order_digest(account, name)).collect();
+                let digests: Vec<_> = accounts
+                    .iter()
+                    .map(|account| KeyDigest::of_unsent_order(account, name))
+                    .collect();
                 attempt_journal::find(db, None, &digests).await?.ok_or(OperatorError::NotFound)?
             }
         };

@@ -1,6 +1,7 @@
 //! What an operator can do with a key: find it, look at its history, and settle it by hand if
 //! nobody else can.
 
+mod booking_check;
 pub mod booking_list;
 pub mod bookings;
 mod cause;
@@ -18,13 +19,14 @@ use entity::key::{KeyState, Operation};
 use entity::lifecycle::Keys;
 
 pub use cause::Cause;
-pub(crate) use find::order_digest;
+
 pub use find::{History, KeyName, KeyTrace};
 // The name of earlier releases.
 #[doc(hidden)]
 pub use find::KeyTrace as Found;
 
 use crate::booking::BookingSystem;
+use crate::booking::adapter::{self, Adapter};
 use crate::engine::representation::UnreadableRequest;
 use crate::engine::settle::{SettleSettings, Settler};
 use crate::gate::Priority;
@@ -151,6 +153,10 @@ impl Operator {
             booking: Some(settler.gated_booking(Priority::Settling)),
             settings: settler.settings().clone(),
         }
+    }
+
+    fn adapter(&self) -> Result<Arc<dyn Adapter>, OperatorError> {
+        self.booking.clone().map(adapter::of).ok_or(OperatorError::NoBookingSystem)
     }
 }
 

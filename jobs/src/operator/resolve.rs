@@ -27,7 +27,7 @@ impl Operator {
     /// # Errors
     /// [`OperatorError::NoBookingSystem`], or [`StoreError`].
     pub async fn look_up(&self, reservation_id: &str) -> Result<LookupResult, OperatorError> {
-        let booking = self.booking.as_ref().ok_or(OperatorError::NoBookingSystem)?;
+        let booking = self.adapter()?;
         let reservation = reservation::find_any(self.keys.db(), reservation_id).await?;
         let key = match reservation {
             Some(_) => self.keys.find_unsettled_change(reservation_id).await?,
@@ -38,10 +38,11 @@ impl Operator {
         let (reference, extras) =
             (self.booked_as(reservation_id).await?, extras.unwrap_or_default());
         Ok(booking
-            .look_up_with(
+            .look_up(
                 &Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras),
             )
-            .await)
+            .await
+            .into())
     }
 
     /// The reference under which the booking system knows this reservation.
@@ -243,8 +244,8 @@ impl Operator {
         let retention_ms = millis(settings.retention);
         // The last send may still arrive, whatever the operator found out.
         let situation = Situation::of(seen, 0, settings.capabilities, &settings.timing);
-        let holds_first = self.booking.as_ref().is_none_or(|booking| booking.holds_first());
-        let busy_for_ms = situation.delays_next_change_ms(&settings.timing, holds_first);
+        let repeats = self.adapter().ok().is_none_or(|booking| booking.habits().repeats_changes);
+        let busy_for_ms = situation.delays_next_change_ms(&settings.timing, repeats);
         let (response, effect) = match (seen.operation, finding) {
             (Operation::Create, Finding::NotBooked) => {
                 let final_check =

@@ -13,3 +13,4 @@ mod resources;
 pub(crate) mod schedule;
 pub mod telemetry;
 pub(crate) mod text_file;
+pub(crate) mod values;

@@ -14,7 +14,8 @@ use entity::tables::booking_reference;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::booking::{Context, LookupResult, SendResult, Unknown};
+use crate::booking::Context;
+use crate::booking::adapter::{self, Fault, Lookup, Sent};
 use crate::engine::representation;
 use crate::engine::retry::add_jitter_ms;
 use crate::engine::settle::policy::{Trigger, backoff_ms};
@@ -161,28 +162,28 @@ impl ReleaseStaleLeases {
     /// Looks up the booking of a released key, and cancels a late hold: nobody will confirm it. A
     /// retry may claim the key at this moment. So the key first gets a new reference, under which
     /// any later worker books, and only if it is still released.
-    async fn look_up_released(&self, record: &Record) -> LookupResult {
+    async fn look_up_released(&self, record: &Record) -> Lookup {
         let reference =
             match self.settler.latest_reference(record.operation, &record.reservation_id).await {
                 Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
-                Err(_) => return LookupResult::Unknown(Unknown::Undecided),
+                Err(_) => return Lookup::Unknown(Fault::Undecided),
             };
-        let booking = self.settler.gated_booking(Priority::Settling);
+        let booking = adapter::of(self.settler.gated_booking(Priority::Settling));
         let (request, extras) = representation::stored_creation(record).ok().unzip();
         let extras = extras.unwrap_or_default();
         let context = Context::of(&reference, request.as_ref(), None).or_extras(&extras);
-        match booking.look_up_with(&context).await {
-            LookupResult::Held => {
+        match booking.look_up(&context).await {
+            Lookup::Held => {
                 let next = uuid::Uuid::new_v4().to_string();
                 match booking_reference::note_released(self.settler.keys().db(), record, &next)
                     .await
                 {
-                    Ok(true) => match booking.cancel_with(&context, &record.reference).await {
-                        SendResult::Done { .. } => LookupResult::HoldCancelled,
+                    Ok(true) => match booking.cancel(&context, &record.reference).await {
+                        Sent::Done { .. } => Lookup::HoldCancelled,
                         // It expires by itself.
-                        _ => LookupResult::Unknown(Unknown::Undecided),
+                        _ => Lookup::Unknown(Fault::Undecided),
                     },
-                    Ok(false) | Err(_) => LookupResult::Held,
+                    Ok(false) | Err(_) => Lookup::Held,
                 }
             }
             found => found,
@@ -196,18 +197,17 @@ impl ReleaseStaleLeases {
         // Lookup may have been switched off since the release.
         let looked = match settler.settings().capabilities.lookup {
             true => self.look_up_released(record).await,
-            false => LookupResult::NotFound,
+            false => Lookup::NotFound,
         };
         settler.metrics().final_check_ended(match &looked {
-            LookupResult::Found(_) => "booked",
-            LookupResult::Held | LookupResult::Unknown(_) => "inconclusive",
-            LookupResult::NotFound
-            | LookupResult::Spent
-            | LookupResult::HoldCancelled
-            | LookupResult::Refused(_) => "not booked",
+            Lookup::Found(_) => "booked",
+            Lookup::Held | Lookup::Unknown(_) => "inconclusive",
+            Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
+                "not booked"
+            }
         });
         let stored = match &looked {
-            LookupResult::Found(booking) => match representation::stored_creation(record) {
+            Lookup::Found(booking) => match representation::stored_creation(record) {
                 Ok(creation) => {
                     let (response, effect) = crate::engine::settle::booked(
                         &settler.settings().public_base,
@@ -230,13 +230,10 @@ impl ReleaseStaleLeases {
                     Ok(None)
                 }
             },
-            LookupResult::NotFound
-            | LookupResult::Spent
-            | LookupResult::HoldCancelled
-            | LookupResult::Refused(_) => {
+            Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
                 keys.confirm_absence(record, retention_ms).await.map(|_| None)
             }
-            LookupResult::Held | LookupResult::Unknown(_) => {
+            Lookup::Held | Lookup::Unknown(_) => {
                 tracing::warn!(
                     reference = %record.reference,
                     result = ?looked,

@@ -9,37 +9,36 @@ use serde_json::{Value, json};
 use super::catalogue::Wanted;
 use super::errors::{class, is_gone};
 use super::messages::Booking;
-use super::{OctoBookingSystem, not_in_catalogue, state};
+use super::{OctoBookingSystem, state};
+use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::shown::is_same_text;
-use crate::booking::{Context, LookupResult, NoEffect, Reason, Refusal, SendResult, Unknown};
+use crate::booking::{Context, Reason, Refusal};
 
 impl OctoBookingSystem {
     /// Sends only what differs from the booking. Its units keep their ids. Until the change itself
     /// is sent, nothing has an effect.
-    pub(super) async fn change_booking(
-        &self,
-        context: &Context<'_>,
-        details: &Details,
-    ) -> SendResult {
+    pub(super) async fn change_booking(&self, context: &Context<'_>, details: &Details) -> Sent {
         let Context { reference, extras, lease_lasts, .. } = *context;
         let before = match self.find(reference).await {
             Ok(Some(booking)) => booking,
-            Ok(None) => return SendResult::Refused(Refusal::with_status(404)),
-            Err(why) => return why.no_effect(),
+            Ok(None) => return Sent::Refused(Refusal::with_status(404)),
+            Err(why) => return Sent::NoEffect(why),
         };
         match state(&before) {
-            LookupResult::Found(_) => {}
+            Lookup::Found(_) => {}
             // The supplier still decides about an earlier change.
-            LookupResult::Unknown(_) => {
-                return SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 });
+            Lookup::Unknown(_) => {
+                return Sent::NoEffect(Fault::EarlierChangeUndecided);
             }
-            _ => return SendResult::Refused(Refusal::with_status(200)),
+            _ => return Sent::Refused(Refusal::with_status(200)),
         }
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
-            Err(why) => return why.no_effect(),
+            Err(why) => return Sent::NoEffect(why),
         };
-        let Some(item) = catalogue.find(&details.item_code) else { return not_in_catalogue() };
+        let Some(item) = catalogue.find(&details.item_code) else {
+            return Sent::NoEffect(Fault::NotInCatalogue);
+        };
 
         let (units, quantity) = (before.units(), i64::from(details.quantity));
         let more = quantity - count(&before);
@@ -47,13 +46,13 @@ impl OctoBookingSystem {
         let is_noted =
             before.notes.is_some() && is_same_text(note(&before), details.note.as_deref());
         if more == 0 && !moves && is_noted {
-            return SendResult::Done { status: 200, result: () };
+            return Sent::Done { status: 200, result: () };
         }
         // Many suppliers ignore null.
         let mut body = json!({"notes": details.note.as_deref().unwrap_or_default()});
         if more != 0 {
             if let Err(refusal) = item.check_quantity(quantity) {
-                return SendResult::Refused(refusal);
+                return Sent::Refused(refusal);
             }
             let kept = units.iter().map(|unit| json!({"uuid": unit.uuid, "unitId": unit.unit_id}));
             let new = std::iter::repeat_with(|| item.unit(details, extras));
@@ -73,7 +72,7 @@ impl OctoBookingSystem {
         }
 
         if !lease_lasts() {
-            return SendResult::NoEffect(NoEffect::NoConnection);
+            return Sent::NoEffect(Fault::LeaseTooShort);
         }
         let (mut status, mut after) = match self.send_change(reference, &body).await {
             Ok(changed) => changed,
@@ -87,7 +86,7 @@ impl OctoBookingSystem {
                 || item.is_booked_for(&booked, details.starts_at)
         };
         if count(&after) != quantity || !chosen.as_ref().is_none_or(is_moved) {
-            return SendResult::Unknown(Unknown::NotShown);
+            return Sent::Unknown(Fault::NotShown);
         }
         // A new note may be shown in another form, but one that is still shown was not removed.
         let removes_note = !is_noted && is_same_text(details.note.as_deref(), None);
@@ -99,7 +98,7 @@ impl OctoBookingSystem {
         if keeps_note(&after) {
             // Some suppliers ignore an empty text instead.
             if !lease_lasts() {
-                return SendResult::Unknown(Unknown::Undecided);
+                return Sent::Unknown(Fault::LeaseTooShort);
             }
             (status, after) = match self.send_change(reference, &json!({"notes": null})).await {
                 Ok(changed) => changed,
@@ -109,7 +108,7 @@ impl OctoBookingSystem {
         if keeps_note(&after) {
             if more == 0 && !moves {
                 let detail = Some("The booking system keeps the old note.".into());
-                return SendResult::Refused(Refusal {
+                return Sent::Refused(Refusal {
                     detail,
                     reason: Some(Reason::Other),
                     ..Refusal::with_status(status)
@@ -119,24 +118,21 @@ impl OctoBookingSystem {
                 %reference, "the supplier has changed the booking, but keeps its old note"
             );
         }
-        SendResult::Done { status, result: () }
+        Sent::Done { status, result: () }
     }
 
     /// Returns the status of the response, and the booking after the change.
-    async fn send_change(
-        &self,
-        reference: &str,
-        body: &Value,
-    ) -> Result<(u16, Booking), SendResult> {
+    async fn send_change(&self, reference: &str, body: &Value) -> Result<(u16, Booking), Sent> {
         let request = self.request(Method::PATCH, &["bookings", reference], reference).json(body);
-        let reply = self.client.exchange("change", request).await.map_err(SendResult::from)?;
+        let reply = self.client.exchange("change", request).await.map_err(Sent::from)?;
         match Self::booking(&reply, reference) {
-            Some(after) if matches!(state(&after), LookupResult::Found(_)) => {
+            Some(Ok(after)) if matches!(state(&after), Lookup::Found(_)) => {
                 Ok((reply.status, after))
             }
-            Some(_) => Err(SendResult::Unknown(Unknown::Undecided)),
+            Some(Ok(_)) => Err(Sent::Unknown(Fault::Undecided)),
+            Some(Err(why)) => Err(Sent::Unknown(why)),
             // The engine finds out by a lookup what became of it.
-            None if is_gone(&reply) => Err(SendResult::Refused(Refusal::with_status(reply.status))),
+            None if is_gone(&reply) => Err(Sent::Refused(Refusal::with_status(reply.status))),
             None => Err(class(&reply)),
         }
     }

@@ -4,42 +4,17 @@
 use serde::de::DeserializeOwned;
 
 use super::messages;
+use crate::booking::Refusal;
+use crate::booking::adapter::{Fault, Sent};
 use crate::booking::client::Reply;
-use crate::booking::{LookupResult, NoEffect, Refusal, SendResult, Unknown};
 
-/// Why a question, which has no effect on any booking, has no answer.
-#[derive(Debug, thiserror::Error)]
-pub(super) enum Unanswered {
-    #[error("{0}")]
-    Failed(Unknown),
-    #[error("status {status}")]
-    Status { status: u16, retry_after_s: u64 },
-}
-
-impl Unanswered {
-    pub(super) fn of(reply: &Reply) -> Self {
-        match status(reply) {
-            ..300 => Self::Failed(Unknown::Unreadable),
-            status => Self::Status { status, retry_after_s: reply.retry_after_s },
-        }
-    }
-
-    /// Nothing was sent that could book.
-    pub(super) fn no_effect<T>(self) -> SendResult<T> {
-        SendResult::NoEffect(match self {
-            Self::Status { status: 429, retry_after_s } => NoEffect::Busy { retry_after_s },
-            Self::Status { status: status @ 400..500, .. } => NoEffect::Misconfigured { status },
-            Self::Status { .. } | Self::Failed(_) => NoEffect::NoConnection,
-        })
-    }
-}
-
-impl From<Unanswered> for LookupResult {
-    fn from(why: Unanswered) -> Self {
-        Self::Unknown(match why {
-            Unanswered::Failed(why) => why,
-            Unanswered::Status { status, .. } => Unknown::Status(status),
-        })
+/// Why this response does not answer a question, which has no effect on any booking.
+pub(super) fn unanswered(reply: &Reply) -> Fault {
+    match status(reply) {
+        ..300 => Fault::Unreadable(None),
+        429 => Fault::Busy { retry_after_s: reply.retry_after_s },
+        status @ 400..500 => Fault::NotAccepted { status },
+        status => reply.inconclusive_as(status),
     }
 }
 
@@ -88,18 +63,16 @@ pub(super) fn is_gone(reply: &Reply) -> bool {
 }
 
 /// Classifies an error.
-pub(super) fn class<T>(reply: &Reply) -> SendResult<T> {
+pub(super) fn class<T>(reply: &Reply) -> Sent<T> {
     match (status(reply), error(reply)) {
-        (429, _) => SendResult::NoEffect(NoEffect::Busy { retry_after_s: reply.retry_after_s }),
-        (status @ (401 | 403 | 407), _) => SendResult::NoEffect(NoEffect::Misconfigured { status }),
-        (409, _) if reply.asks_to_come_again() => SendResult::Unknown(Unknown::Status(409)),
-        (400..500, Some(error)) if error.error == "INVALID_BOOKING_UUID" => SendResult::Spent,
-        (status @ 400..500, Some(error)) => SendResult::Refused(Refusal::said(
-            status,
-            Some(&error.error),
-            error.error_message.as_deref(),
-        )),
-        (..300, _) => SendResult::Unknown(Unknown::Unreadable),
-        (status, _) => SendResult::Unknown(Unknown::Status(status)),
+        (429, _) => Sent::NoEffect(Fault::Busy { retry_after_s: reply.retry_after_s }),
+        (status @ (401 | 403 | 407), _) => Sent::NoEffect(Fault::NotAccepted { status }),
+        (409, _) if reply.asks_to_come_again() => Sent::Unknown(reply.inconclusive_as(409)),
+        (400..500, Some(error)) if error.error == "INVALID_BOOKING_UUID" => Sent::Spent,
+        (status @ 400..500, Some(error)) => {
+            Sent::Refused(Refusal::said(status, Some(&error.error), error.error_message.as_deref()))
+        }
+        (..300, _) => Sent::Unknown(Fault::Unreadable(None)),
+        (status, _) => Sent::Unknown(reply.inconclusive_as(status)),
     }
 }

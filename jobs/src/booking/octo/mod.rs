@@ -23,16 +23,16 @@ use tokio::sync::Mutex;
 
 pub use items::{Item, Items};
 
+use crate::booking::adapter::{Adapter, Fault, Habits, Lookup, Sent};
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
-    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking,
-    NoEffect, Reason, Refusal, SendResult, Standing, Unknown, is_booking_id, is_same_id,
-    unreadable,
+    Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
+    is_same_id,
 };
 use crate::process::boot_clock::{BootInstant, millis};
 use catalogue::{Wanted, contact};
-use errors::{Unanswered, class, code, is_gone, read};
+use errors::{class, code, is_gone, read, unanswered};
 use products::{CATALOGUE_VALID, Known};
 
 const SECOND_US: i64 = 1_000_000;
@@ -71,8 +71,9 @@ impl OctoBookingSystem {
         self.client.request(method, path, trace).headers(self.headers.clone())
     }
 
-    /// The booking in a response, if it is the one of this reference.
-    fn booking(reply: &Reply, reference: &str) -> Option<messages::Booking> {
+    /// The booking in a response, which must be the one of this reference. `None`: the response is
+    /// an error.
+    fn booking(reply: &Reply, reference: &str) -> Option<Result<messages::Booking, Fault>> {
         if reply.status >= 300 {
             return None;
         }
@@ -83,35 +84,35 @@ impl OctoBookingSystem {
             Some(booking) if !is_booking_id(&booking.id) => {
                 "`id` is blank, too long, or has a control character"
             }
-            Some(booking) => return Some(booking),
+            Some(booking) => return Some(Ok(booking)),
             None if !reply.json => "the body is not JSON",
             None if lacks("id") => "`id` is missing or not a string",
             None if lacks("uuid") => "`uuid` is missing or not a string",
             None if lacks("status") => "`status` is missing or not a string",
             None => "a member has another type than in the standard",
         };
-        unreadable::because(cause);
-        None
+        Some(Err(Fault::unreadable(cause)))
+    }
+
+    /// What the booking in a response says.
+    fn found(reply: &Reply, reference: &str) -> Option<Lookup> {
+        Some(Self::booking(reply, reference)?.map_or_else(Lookup::Unknown, |one| state(&one)))
     }
 
     /// Looks the booking up. `None`: the supplier has none.
-    async fn find(&self, reference: &str) -> Result<Option<messages::Booking>, Unanswered> {
+    async fn find(&self, reference: &str) -> Result<Option<messages::Booking>, Fault> {
         let request = self.request(Method::GET, &["bookings", reference], reference);
-        let reply = self
-            .client
-            .exchange("look up", request)
-            .await
-            .map_err(|failed| Unanswered::Failed(failed.into()))?;
+        let reply = self.client.exchange("look up", request).await.map_err(Fault::from)?;
         match Self::booking(&reply, reference) {
-            Some(booking) => Ok(Some(booking)),
+            Some(booking) => booking.map(Some),
             None if is_gone(&reply) => Ok(None),
-            None => Err(Unanswered::of(&reply)),
+            None => Err(unanswered(&reply)),
         }
     }
 }
 
 #[async_trait]
-impl BookingSystem for OctoBookingSystem {
+impl Adapter for OctoBookingSystem {
     async fn check(&self) -> Result<(), CheckError> {
         match self.read_catalogue().await {
             Ok((_, mistakes)) if !mistakes.is_empty() => Err(CheckError::Mistakes(mistakes)),
@@ -126,31 +127,25 @@ impl BookingSystem for OctoBookingSystem {
         }
     }
 
-    async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
-        self.create_with(new, &Context::new(new.reference)).await
-    }
-
     /// Makes a hold. Nothing before its request has an effect.
-    async fn create_with(
-        &self,
-        new: &NewBooking<'_>,
-        context: &Context<'_>,
-    ) -> SendResult<Created> {
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
         let extras = context.extras;
         let (details, quantity) = (new.details, i64::from(new.details.quantity));
         if !self.items.0.contains_key(&details.item_code) {
             let detail = format!("There is no item `{}`.", details.item_code);
-            return SendResult::Refused(Refusal::before_sending(Reason::NotAvailable, detail));
+            return Sent::Refused(Refusal::before_sending(Reason::NotAvailable, detail));
         }
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
-            Err(why) => return why.no_effect(),
+            Err(why) => return Sent::NoEffect(why),
         };
-        let Some(item) = catalogue.find(&details.item_code) else { return not_in_catalogue() };
+        let Some(item) = catalogue.find(&details.item_code) else {
+            return Sent::NoEffect(Fault::NotInCatalogue);
+        };
         if let Err(refusal) =
             item.check_quantity(quantity).and_then(|()| item.check_contact(extras))
         {
-            return SendResult::Refused(refusal);
+            return Sent::Refused(refusal);
         }
         let availability = match self
             .availability(item, details.starts_at, Wanted { total: quantity, more: quantity })
@@ -172,41 +167,33 @@ impl BookingSystem for OctoBookingSystem {
             body["availabilityId"] = json!(availability.id);
         }
         if !(new.lease_lasts)() {
-            return SendResult::NoEffect(NoEffect::NoConnection);
+            return Sent::NoEffect(Fault::LeaseTooShort);
         }
         let request = self.request(Method::POST, &["bookings"], new.reservation_id).json(&body);
         let reply = match self.client.exchange("book", request).await {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
-        if let Some(booking) = Self::booking(&reply, new.reference) {
-            return created(reply.status, state(&booking));
+        if let Some(found) = Self::found(&reply, new.reference) {
+            return created(reply.status, found);
         }
         let result = class(&reply);
         // The reference was used before. Some suppliers say so with a 500. If its hold is gone, it
         // can never be used again.
-        if result == SendResult::Spent || (new.used_before && reply.status >= 500) {
-            return match self.look_up(new.reference).await {
-                LookupResult::NotFound => SendResult::Spent,
+        if result == Sent::Spent || (new.used_before && reply.status >= 500) {
+            return match self.look_up(&Context::new(new.reference)).await {
+                Lookup::NotFound => Sent::Spent,
                 found => created(reply.status, found),
             };
         }
         result
     }
 
-    async fn confirm(&self, held: &NewBooking<'_>) -> SendResult<Booking> {
-        self.confirm_with(held, &Context::new(held.reference)).await
-    }
-
-    async fn confirm_with(
-        &self,
-        held: &NewBooking<'_>,
-        context: &Context<'_>,
-    ) -> SendResult<Booking> {
+    async fn confirm(&self, held: &NewBooking<'_>, context: &Context<'_>) -> Sent<Booking> {
         let extras = context.extras;
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
-            Err(why) => return why.no_effect(),
+            Err(why) => return Sent::NoEffect(why),
         };
         // The item may have been removed since it was held.
         let item = catalogue.find(&held.details.item_code);
@@ -218,7 +205,7 @@ impl BookingSystem for OctoBookingSystem {
             ),
         });
         if !(held.lease_lasts)() {
-            return SendResult::NoEffect(NoEffect::NoConnection);
+            return Sent::NoEffect(Fault::LeaseTooShort);
         }
         let request = self
             .request(Method::POST, &["bookings", held.reference, "confirm"], held.reservation_id)
@@ -227,41 +214,25 @@ impl BookingSystem for OctoBookingSystem {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
-        match Self::booking(&reply, held.reference).map(|booking| state(&booking)) {
-            Some(LookupResult::Found(result)) => SendResult::Done { status: reply.status, result },
-            Some(LookupResult::Spent) => SendResult::Spent,
-            Some(LookupResult::Refused(_) | LookupResult::HoldCancelled) => {
-                SendResult::Refused(Refusal::with_status(reply.status))
+        match Self::found(&reply, held.reference) {
+            Some(Lookup::Found(result)) => Sent::Done { status: reply.status, result },
+            Some(Lookup::Spent) => Sent::Spent,
+            Some(Lookup::Refused(_) | Lookup::HoldCancelled) => {
+                Sent::Refused(Refusal::with_status(reply.status))
             }
-            Some(LookupResult::Held | LookupResult::NotFound) => {
-                SendResult::Unknown(Unknown::Undecided)
-            }
-            Some(LookupResult::Unknown(why)) => SendResult::Unknown(why),
-            None if is_gone(&reply) => SendResult::Spent,
+            Some(Lookup::Held | Lookup::NotFound) => Sent::Unknown(Fault::Undecided),
+            Some(Lookup::Unknown(why)) => Sent::Unknown(why),
+            None if is_gone(&reply) => Sent::Spent,
             None => class(&reply),
         }
     }
 
-    async fn change(
-        &self,
-        reference: &str,
-        key: &str,
-        details: &Details,
-        lease_lasts: LeaseLasts<'_>,
-    ) -> SendResult {
-        self.change_with(&Context { lease_lasts, ..Context::new(reference) }, key, details).await
-    }
-
-    async fn change_with(
-        &self,
-        context: &Context<'_>,
-        _key: &str,
-        details: &Details,
-    ) -> SendResult {
+    async fn change(&self, context: &Context<'_>, _key: &str, details: &Details) -> Sent {
         self.change_booking(context, details).await
     }
 
-    async fn cancel(&self, reference: &str, _key: &str) -> SendResult {
+    async fn cancel(&self, context: &Context<'_>, _key: &str) -> Sent {
+        let reference = context.reference;
         let body = json!({"reason": REASON});
         let request =
             self.request(Method::POST, &["bookings", reference, "cancel"], reference).json(&body);
@@ -283,33 +254,31 @@ impl BookingSystem for OctoBookingSystem {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
-        match Self::booking(&reply, reference).map(|booking| state(&booking)) {
-            Some(LookupResult::Found(_) | LookupResult::Held | LookupResult::Unknown(_)) => {
-                SendResult::Unknown(Unknown::Undecided)
-            }
-            Some(_) => SendResult::Done { status: reply.status, result: () },
+        match Self::found(&reply, reference) {
+            Some(Lookup::Found(_) | Lookup::Held) => Sent::Unknown(Fault::Undecided),
+            Some(Lookup::Unknown(why)) => Sent::Unknown(why),
+            Some(_) => Sent::Done { status: reply.status, result: () },
             // The engine finds out by a lookup what became of it.
-            None if is_gone(&reply) => SendResult::Refused(Refusal::with_status(reply.status)),
+            None if is_gone(&reply) => Sent::Refused(Refusal::with_status(reply.status)),
             None => class(&reply),
         }
     }
 
-    async fn look_up(&self, reference: &str) -> LookupResult {
-        match self.find(reference).await {
+    async fn look_up(&self, context: &Context<'_>) -> Lookup {
+        match self.find(context.reference).await {
             Ok(Some(booking)) => state(&booking),
-            Ok(None) => LookupResult::NotFound,
-            Err(why) => why.into(),
+            Ok(None) => Lookup::NotFound,
+            Err(why) => Lookup::Unknown(why),
         }
     }
 
-    async fn standing(&self, context: &Context<'_>) -> Standing {
-        match self.find(context.reference).await {
-            Ok(Some(booking)) if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED") => {
-                Standing::Ended { booking_id: booking.id }
+    async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
+        match self.find(context.reference).await? {
+            Some(booking) if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED") => {
+                Ok(Standing::Ended { booking_id: booking.id })
             }
-            Ok(Some(booking)) => state(&booking).into(),
-            Ok(None) => Standing::NotFound,
-            Err(why) => LookupResult::from(why).into(),
+            Some(booking) => state(&booking).standing(),
+            None => Ok(Standing::NotFound),
         }
     }
 
@@ -319,47 +288,37 @@ impl BookingSystem for OctoBookingSystem {
         self.items.describe(&booking, |item_code| catalogue.as_ref()?.find(item_code)?.time_zone)
     }
 
-    fn holds_first(&self) -> bool {
-        true
+    fn habits(&self) -> Habits {
+        Habits { holds: true, asks_first: true, repeats_changes: true }
     }
-}
-
-/// `OCTO_ITEMS` names the item, but the supplier does not. An operator can correct that, so it is
-/// no refusal.
-fn not_in_catalogue<T>() -> SendResult<T> {
-    SendResult::NoEffect(NoEffect::Misconfigured { status: 404 })
 }
 
 /// What the status of a booking means.
-fn state(booking: &messages::Booking) -> LookupResult {
+fn state(booking: &messages::Booking) -> Lookup {
     match booking.status.as_str() {
-        "ON_HOLD" => LookupResult::Held,
+        "ON_HOLD" => Lookup::Held,
         // A booking that the supplier has upgraded or moved to another one still has its guest.
         "CONFIRMED" | "REDEEMED" | "NO_SHOW" | "UPGRADED" | "REBOOKED" => {
-            LookupResult::Found(Booking { booking_id: booking.id.clone(), shown: shown(booking) })
+            Lookup::Found(Booking { booking_id: booking.id.clone(), shown: shown(booking) })
         }
-        "PENDING" => LookupResult::Unknown(Unknown::Undecided),
-        "EXPIRED" => LookupResult::Spent,
+        "PENDING" => Lookup::Unknown(Fault::Undecided),
+        "EXPIRED" => Lookup::Spent,
         // A quote holds no place.
-        "QUOTE" => LookupResult::HoldCancelled,
-        "CANCELLED" if booking.utc_confirmed_at.is_none() => LookupResult::HoldCancelled,
-        "CANCELLED" | "REJECTED" => LookupResult::Refused(Refusal::with_status(200)),
-        _ => LookupResult::Unknown(unreadable::because("`status` is not one of the standard")),
+        "QUOTE" => Lookup::HoldCancelled,
+        "CANCELLED" if booking.utc_confirmed_at.is_none() => Lookup::HoldCancelled,
+        "CANCELLED" | "REJECTED" => Lookup::Refused(Refusal::with_status(200)),
+        _ => Lookup::Unknown(Fault::unreadable("`status` is not one of the standard")),
     }
 }
 
-fn created(status: u16, found: LookupResult) -> SendResult<Created> {
+fn created(status: u16, found: Lookup) -> Sent<Created> {
     match found {
-        LookupResult::Found(booking) => {
-            SendResult::Done { status, result: Created::Booked(booking) }
-        }
-        LookupResult::Held => SendResult::Done { status, result: Created::Held },
-        LookupResult::HoldCancelled | LookupResult::Refused(_) => {
-            SendResult::Refused(Refusal::with_status(status))
-        }
-        LookupResult::Spent => SendResult::Spent,
-        LookupResult::NotFound => SendResult::Unknown(Unknown::Undecided),
-        LookupResult::Unknown(why) => SendResult::Unknown(why),
+        Lookup::Found(booking) => Sent::Done { status, result: Created::Booked(booking) },
+        Lookup::Held => Sent::Done { status, result: Created::Held },
+        Lookup::HoldCancelled | Lookup::Refused(_) => Sent::Refused(Refusal::with_status(status)),
+        Lookup::Spent => Sent::Spent,
+        Lookup::NotFound => Sent::Unknown(Fault::Undecided),
+        Lookup::Unknown(why) => Sent::Unknown(why),
     }
 }
 

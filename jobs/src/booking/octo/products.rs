@@ -11,10 +11,11 @@ use serde_json::{Value, json};
 
 use super::OctoBookingSystem;
 use super::catalogue::{Bookable, Catalogue, Wanted};
-use super::errors::{Unanswered, class, read};
+use super::errors::{class, read, unanswered};
 use super::messages::{self, Availability};
+use crate::booking::adapter::{Fault, Sent};
 use crate::booking::client::Reply;
-use crate::booking::{Reason, Refusal, SendResult, Unknown, is_same_id};
+use crate::booking::{Reason, Refusal, is_same_id};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// A page of products may be longer than a booking.
@@ -43,8 +44,8 @@ impl Known {
     /// It said nothing, and nothing is known from before.
     pub(super) fn learn(
         &mut self,
-        read: Result<(Arc<Catalogue>, Vec<String>), Unanswered>,
-    ) -> Result<(), Unanswered> {
+        read: Result<(Arc<Catalogue>, Vec<String>), Fault>,
+    ) -> Result<(), Fault> {
         let (valid, learnt) = match read {
             Ok((catalogue, mistakes)) => {
                 mistakes.iter().for_each(|mistake| tracing::error!("{mistake}"));
@@ -65,11 +66,8 @@ impl Known {
 }
 
 impl OctoBookingSystem {
-    pub(super) async fn ask(&self, request: RequestBuilder) -> Result<Reply, Unanswered> {
-        self.client
-            .send(request, PAGE_LIMIT_BYTES)
-            .await
-            .map_err(|failed| Unanswered::Failed(failed.into()))
+    pub(super) async fn ask(&self, request: RequestBuilder) -> Result<Reply, Fault> {
+        self.client.send(request, PAGE_LIMIT_BYTES).await.map_err(Fault::from)
     }
 
     pub(super) fn question(&self, method: Method, path: &str) -> RequestBuilder {
@@ -77,7 +75,7 @@ impl OctoBookingSystem {
     }
 
     /// Reads the products that `OCTO_ITEMS` names, page by page until all are found.
-    async fn products(&self) -> Result<Vec<Value>, Unanswered> {
+    async fn products(&self) -> Result<Vec<Value>, Fault> {
         let names = |product: &Value, id: &str| {
             product["id"].as_str().is_some_and(|found| is_same_id(found, id))
         };
@@ -85,7 +83,7 @@ impl OctoBookingSystem {
             (Vec::<Value>::new(), self.question(Method::GET, "products"));
         for _ in 0..MOST_PAGES {
             let reply = self.ask(page).await?;
-            let listed = read::<Vec<Value>>(&reply).ok_or_else(|| Unanswered::of(&reply))?;
+            let listed = read::<Vec<Value>>(&reply).ok_or_else(|| unanswered(&reply))?;
             products.extend(
                 listed.into_iter().filter(|product| {
                     self.items.0.values().any(|item| names(product, &item.product))
@@ -112,18 +110,21 @@ impl OctoBookingSystem {
     }
 
     /// Reads the products of the supplier, and returns the mistakes of `OCTO_ITEMS`.
-    pub(super) async fn read_catalogue(&self) -> Result<(Arc<Catalogue>, Vec<String>), Unanswered> {
+    pub(super) async fn read_catalogue(&self) -> Result<(Arc<Catalogue>, Vec<String>), Fault> {
         let (catalogue, mistakes) = Catalogue::new(&self.items, &self.products().await?);
         Ok((Arc::new(catalogue), mistakes))
     }
 
-    pub(super) async fn catalogue(&self) -> Result<Arc<Catalogue>, Unanswered> {
+    pub(super) async fn catalogue(&self) -> Result<Arc<Catalogue>, Fault> {
         let mut known = self.known.lock().await;
         if known.ask_at.is_none_or(|at| at <= BootInstant::now()) {
             let read = self.read_catalogue().await;
             known.learn(read)?;
         }
-        known.catalogue.clone().ok_or(Unanswered::Failed(Unknown::Disconnected))
+        known
+            .catalogue
+            .clone()
+            .ok_or_else(|| Fault::NoConnection(Some("the products could not be read".into())))
     }
 
     /// Finds the availability to book for this item; `None` if it is booked without one.
@@ -132,9 +133,9 @@ impl OctoBookingSystem {
         item: &Bookable,
         starts_at: Option<Timestamp>,
         wanted: Wanted,
-    ) -> Result<Option<Availability>, SendResult<T>> {
+    ) -> Result<Option<Availability>, Sent<T>> {
         let (Some((first, last)), Some(starts_at)) =
-            (item.dates(starts_at).map_err(SendResult::Refused)?, starts_at)
+            (item.dates(starts_at).map_err(Sent::Refused)?, starts_at)
         else {
             return Ok(None);
         };
@@ -159,13 +160,13 @@ impl OctoBookingSystem {
                             .cloned()
                             .map_err(|before| if is_closed(&before) { refusal } else { before })
                     }
-                    Err(SendResult::Refused(_)) => Err(refusal),
-                    Err(unanswered) => return Err(unanswered),
+                    Err(Sent::Refused(_)) => Err(refusal),
+                    Err(other) => return Err(other),
                 }
             }
             (on_time, _) => on_time,
         };
-        chosen.map(Some).map_err(SendResult::Refused)
+        chosen.map(Some).map_err(Sent::Refused)
     }
 
     /// Asks what is available on these local dates.
@@ -174,7 +175,7 @@ impl OctoBookingSystem {
         item: &Bookable,
         (first, last): (NaiveDate, NaiveDate),
         wanted: Wanted,
-    ) -> Result<Vec<Availability>, SendResult<T>> {
+    ) -> Result<Vec<Availability>, Sent<T>> {
         let question = json!({
             "productId": item.item.product,
             "optionId": item.item.option,
@@ -185,20 +186,18 @@ impl OctoBookingSystem {
         let reply = self
             .ask(self.question(Method::POST, "availability").json(&question))
             .await
-            .map_err(Unanswered::no_effect)?;
+            .map_err(Sent::NoEffect)?;
         read(&reply).map(messages::list::<Availability>).ok_or_else(|| match class::<T>(&reply) {
-            SendResult::Refused(refusal) => {
-                SendResult::Refused(Refusal { status: None, ..refusal })
-            }
-            _ => Unanswered::of(&reply).no_effect(),
+            Sent::Refused(refusal) => Sent::Refused(Refusal { status: None, ..refusal }),
+            _ => Sent::NoEffect(unanswered(&reply)),
         })
     }
 }
 
 /// Asks for the page after the one that came with this cursor.
-fn on_page(request: RequestBuilder, cursor: &str) -> Result<RequestBuilder, Unanswered> {
+fn on_page(request: RequestBuilder, cursor: &str) -> Result<RequestBuilder, Fault> {
     let (client, request) = request.build_split();
-    let mut request = request.map_err(|_| Unanswered::Failed(Unknown::Disconnected))?;
+    let mut request = request.map_err(|_| Fault::NotBuilt)?;
     request.url_mut().query_pairs_mut().append_pair("page", cursor);
     Ok(RequestBuilder::from_parts(client, request))
 }

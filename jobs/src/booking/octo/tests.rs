@@ -8,25 +8,25 @@ fn the_status_of_a_booking_decides_what_a_worker_does_next() {
             json!({"id": "OC-1", "uuid": "u", "status": status, "utcConfirmedAt": confirmed_at});
         state(&serde_json::from_value(booking).unwrap())
     };
-    assert_eq!(of("ON_HOLD", None), LookupResult::Held);
+    assert_eq!(of("ON_HOLD", None), Lookup::Held);
     for status in ["CONFIRMED", "REDEEMED", "NO_SHOW", "UPGRADED", "REBOOKED"] {
         assert!(matches!(
             of(status, None),
-            LookupResult::Found(Booking { booking_id, .. }) if booking_id == "OC-1"
+            Lookup::Found(Booking { booking_id, .. }) if booking_id == "OC-1"
         ));
     }
-    assert_eq!(of("PENDING", None), LookupResult::Unknown(Unknown::Undecided));
-    assert_eq!(of("EXPIRED", None), LookupResult::Spent);
+    assert_eq!(of("PENDING", None), Lookup::Unknown(Fault::Undecided));
+    assert_eq!(of("EXPIRED", None), Lookup::Spent);
     assert_eq!(
         [of("CANCELLED", None), of("QUOTE", None)],
-        [LookupResult::HoldCancelled, LookupResult::HoldCancelled]
+        [Lookup::HoldCancelled, Lookup::HoldCancelled]
     );
     assert_eq!(
         of("CANCELLED", Some("2031-07-01T09:00:00Z")),
-        LookupResult::Refused(Refusal::with_status(200))
+        Lookup::Refused(Refusal::with_status(200))
     );
-    assert_eq!(of("REJECTED", None), LookupResult::Refused(Refusal::with_status(200)));
-    assert_eq!(of("NEW_IN_OCTO", None), LookupResult::Unknown(Unknown::Unreadable));
+    assert_eq!(of("REJECTED", None), Lookup::Refused(Refusal::with_status(200)));
+    assert!(matches!(of("NEW_IN_OCTO", None), Lookup::Unknown(Fault::Unreadable(_))));
 }
 
 #[test]
@@ -38,47 +38,42 @@ fn the_code_of_an_error_decides_before_its_status() {
         json: body.starts_with('{'),
         body: body.into(),
     };
-    let misconfigured = |status| SendResult::NoEffect(NoEffect::Misconfigured { status });
-    let unknown = |status| SendResult::Unknown(Unknown::Status(status));
+    let misconfigured = |status| Sent::NoEffect(Fault::NotAccepted { status });
+    let unknown = |status| Sent::Unknown(Fault::Status { status, retry_after: None });
     let unauthorized = r#"{"error":"UNAUTHORIZED"}"#;
     let sold_out = r#"{"error":"UNPROCESSABLE_ENTITY","errorMessage":"Sold out"}"#;
     for (status, body, expected) in [
-        (429, "{}", SendResult::NoEffect(NoEffect::Busy { retry_after_s: 7 })),
+        (429, "{}", Sent::NoEffect(Fault::Busy { retry_after_s: 7 })),
         (401, "{}", misconfigured(401)),
         (400, unauthorized, misconfigured(401)),
         (403, "no JSON", misconfigured(403)),
         (400, r#"{"error":"FORBIDDEN"}"#, misconfigured(403)),
-        (400, r#"{"error":"INVALID_BOOKING_UUID"}"#, SendResult::Spent),
-        (
-            400,
-            r#"{"error":"TOO_MANY_REQUESTS"}"#,
-            SendResult::NoEffect(NoEffect::Busy { retry_after_s: 7 }),
-        ),
+        (400, r#"{"error":"INVALID_BOOKING_UUID"}"#, Sent::Spent),
+        (400, r#"{"error":"TOO_MANY_REQUESTS"}"#, Sent::NoEffect(Fault::Busy { retry_after_s: 7 })),
         (
             400,
             r#"{"error":"INVALID_OPTION_ID"}"#,
-            SendResult::Refused(Refusal::said(400, Some("INVALID_OPTION_ID"), None)),
+            Sent::Refused(Refusal::said(400, Some("INVALID_OPTION_ID"), None)),
         ),
         (
             400,
             sold_out,
-            SendResult::Refused(Refusal::said(400, Some("UNPROCESSABLE_ENTITY"), Some("Sold out"))),
+            Sent::Refused(Refusal::said(400, Some("UNPROCESSABLE_ENTITY"), Some("Sold out"))),
         ),
         (400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#, unknown(500)),
         (400, r#"{"error":"SERVICE_UNAVAILABLE"}"#, unknown(503)),
         (400, r#"{"error":"Bad Request"}"#, unknown(400)),
         (400, r#"{"error":""}"#, unknown(400)),
         (500, r#"{"error":"INVALID_OPTION_ID"}"#, unknown(500)),
-        (200, unauthorized, SendResult::Unknown(Unknown::Unreadable)),
+        (200, unauthorized, Sent::Unknown(Fault::Unreadable(None))),
     ] {
         assert_eq!(class::<()>(&reply(status, body)), expected, "{status} {body}");
     }
-    assert_eq!(Unanswered::of(&reply(400, unauthorized)).no_effect::<()>(), misconfigured(401));
-    let busy = Unanswered::of(&reply(400, r#"{"error":"TOO_MANY_REQUESTS"}"#)).no_effect::<()>();
-    assert_eq!(busy, SendResult::NoEffect(NoEffect::Busy { retry_after_s: 7 }));
-    let failed =
-        Unanswered::of(&reply(400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#)).no_effect::<()>();
-    assert_eq!(failed, SendResult::NoEffect(NoEffect::NoConnection));
+    assert_eq!(unanswered(&reply(400, unauthorized)), Fault::NotAccepted { status: 401 });
+    let busy = unanswered(&reply(400, r#"{"error":"TOO_MANY_REQUESTS"}"#));
+    assert_eq!(busy, Fault::Busy { retry_after_s: 7 });
+    let failed = unanswered(&reply(400, r#"{"error":"INTERNAL_SERVER_ERROR"}"#));
+    assert_eq!(failed, Fault::Status { status: 500, retry_after: None });
     let is_read = |status, body| read::<Value>(&reply(status, body)).is_some();
     assert_eq!(
         [is_read(200, "{}"), is_read(300, "{}"), is_read(500, "{}"), is_read(200, "no JSON")],

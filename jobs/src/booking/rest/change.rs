@@ -10,8 +10,9 @@ use super::mapping::Call;
 use super::rows::{Owner, Row};
 use super::rules::{Meaning, Response};
 use super::template::Scope;
-use super::{RestBookingSystem, Unanswered};
-use crate::booking::{BookingSystem as _, Context, NoEffect, Reason, Refusal, SendResult, Unknown};
+use super::{Purpose, RestBookingSystem, Unanswered};
+use crate::booking::adapter::{Adapter as _, Fault, Sent};
+use crate::booking::{Context, Reason, Refusal};
 
 impl RestBookingSystem {
     pub(super) async fn send_change(
@@ -19,7 +20,7 @@ impl RestBookingSystem {
         context: &Context<'_>,
         key: &str,
         after: &Details,
-    ) -> Result<SendResult, Unanswered> {
+    ) -> Result<Sent, Unanswered> {
         let refused =
             |detail: String| Unanswered::Refused(Refusal::before_sending(Reason::Other, detail));
         let (call, members) = self
@@ -27,7 +28,7 @@ impl RestBookingSystem {
             .change
             .as_ref()
             .ok_or_else(|| refused("The booking system cannot change a booking.".into()))?;
-        let before = context.details.ok_or(Unanswered::NoEffect(NoEffect::NoConnection))?;
+        let before = context.details.ok_or(Unanswered::NoEffect(Fault::NotBuilt))?;
         let (old, new) = (json!(before), json!(after));
         let names = [&old, &new]
             .into_iter()
@@ -43,16 +44,16 @@ impl RestBookingSystem {
             return Err(refused("The booking system no longer has this booking.".into()));
         };
         let scope = self.scope(context, Some(after));
-        let response = self.send_to(row, "change", call, &scope, context, key).await?;
+        let response = self.send_to(row, Purpose::Change, call, &scope, context, key).await?;
         // Some systems accept a change and ignore it. A body that is no booking says nothing.
         match response
             .body
             .map(|body| self.mapping.booking.owner(body, &self.form_of(context.reference), &scope))
         {
             Some(Ok(Owner::We(row))) if row.booking.shown.contradicts(before, after) => {
-                Ok(SendResult::Unknown(Unknown::NotShown))
+                Ok(Sent::Unknown(Fault::NotShown))
             }
-            _ => Ok(SendResult::Done { status: response.status, result: () }),
+            _ => Ok(Sent::Done { status: response.status, result: () }),
         }
     }
 
@@ -60,12 +61,12 @@ impl RestBookingSystem {
         &self,
         context: &Context<'_>,
         key: &str,
-    ) -> Result<SendResult, Unanswered> {
+    ) -> Result<Sent, Unanswered> {
         let status = match self.live_booking(context).await? {
             Some(row) => {
                 self.send_to(
                     row,
-                    "cancel",
+                    Purpose::Cancel,
                     &self.mapping.cancel,
                     &self.scope(context, context.details),
                     context,
@@ -76,17 +77,15 @@ impl RestBookingSystem {
             }
             None => 200,
         };
-        Ok(SendResult::Done { status, result: () })
+        Ok(Sent::Done { status, result: () })
     }
 
     /// The booking, unless it has ended. Nothing with an effect has been sent if this fails.
     async fn live_booking(&self, context: &Context<'_>) -> Result<Option<Row>, Unanswered> {
         match self.find(context, context.booking_id).await {
-            // The search may not show a new booking yet. "Busy" would make the gate hold back all
-            // other calls.
-            Ok(None) if context.is_recent => Err(Unanswered::NoEffect(NoEffect::NoConnection)),
+            Ok(None) if context.is_recent => Err(Unanswered::NoEffect(Fault::NotListedYet)),
             Ok(found) => Ok(found.filter(Row::stands)),
-            Err(Unanswered::Unknown(_)) => Err(Unanswered::NoEffect(NoEffect::NoConnection)),
+            Err(Unanswered::Unknown(why)) => Err(Unanswered::NoEffect(why)),
             Err(other) => Err(other),
         }
     }
@@ -95,7 +94,7 @@ impl RestBookingSystem {
     async fn send_to(
         &self,
         row: Row,
-        name: &str,
+        purpose: Purpose,
         call: &Call,
         scope: &Scope,
         context: &Context<'_>,
@@ -104,9 +103,9 @@ impl RestBookingSystem {
         let scope = scope.and(&Scope::of(
             &json!({"key": key, "booking_id": row.booking.booking_id, "row": row.json}),
         ));
-        match self.call(name, call, &scope, context).await? {
+        match self.call(purpose, call, &scope, context).await? {
             (Meaning::Done, response) => Ok(response),
-            _ => Err(Unanswered::Unknown(Unknown::Unreadable)),
+            _ => Err(Unanswered::Unknown(Fault::Unreadable(None))),
         }
     }
 }

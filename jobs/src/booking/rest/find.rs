@@ -6,9 +6,10 @@ use serde_json::Value;
 use super::rows::{Owner, Row};
 use super::rules::{Meaning, Response};
 use super::template::Scope;
-use super::{Mistake, RestBookingSystem, Unanswered};
-use crate::booking::unreadable::because;
-use crate::booking::{BookingSystem as _, Context, Unknown, transcript};
+use super::{Mistake, Purpose, RestBookingSystem, Unanswered};
+
+use crate::booking::adapter::{Adapter as _, Fault};
+use crate::booking::{Context, transcript};
 
 impl RestBookingSystem {
     /// The booking of the reference: the one that stands, or else one that has ended. `None`: there
@@ -22,7 +23,7 @@ impl RestBookingSystem {
     ) -> Result<Option<Row>, Unanswered> {
         let scope = self.scope(context, context.details);
         let (meaning, response) = self
-            .call("look up", &self.mapping.find, &scope, &Context::new(context.reference))
+            .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
             .await?;
         let reference = self.form_of(context.reference);
         let (rows, complete) = match meaning {
@@ -58,7 +59,7 @@ impl RestBookingSystem {
             let named =
                 standing.into_iter().find(|row| Some(&*row.booking.booking_id) == among_several);
             return named.map(Some).ok_or_else(|| {
-                Unanswered::Unknown(because("several bookings have this reference"))
+                Unanswered::Unknown(Fault::unreadable("several bookings have this reference"))
             });
         }
         match (standing.pop(), unreadable) {
@@ -67,7 +68,7 @@ impl RestBookingSystem {
             (None, None) if complete => Ok(ended.pop()),
             (None, None) => {
                 transcript::note("the list is not complete");
-                Err(Unanswered::Unknown(Unknown::Undecided))
+                Err(Unanswered::Unknown(Fault::ListIncomplete))
             }
         }
     }
@@ -83,7 +84,7 @@ impl RestBookingSystem {
         let row = match (meaning, &response.body) {
             (Meaning::Booking { row: Some(row) }, _) => row.value(&response.scope)?,
             (Meaning::Booking { row: None }, Some(body)) => body.clone(),
-            _ => return Err(Unanswered::Unknown(because("the body is no JSON"))),
+            _ => return Err(Unanswered::Unknown(Fault::unreadable("the body is no JSON"))),
         };
         let is_whole_body = matches!(meaning, Meaning::Booking { row: None });
         let owner = self.mapping.booking.owner(row, reference, scope);
@@ -97,7 +98,9 @@ impl RestBookingSystem {
             Owner::We(row) => Ok(*row),
             Owner::Other | Owner::Nobody => {
                 transcript::note("`booking.reference` does not find our reference in this booking");
-                Err(Unanswered::Unknown(because("the booking does not have our reference")))
+                Err(Unanswered::Unknown(Fault::unreadable(
+                    "the booking does not have our reference",
+                )))
             }
         }
     }

@@ -9,8 +9,9 @@ use super::document::{Mistake, Node};
 use super::request::{self, Headers, Request};
 use super::rules::Response;
 use super::template::{Scope, Template, Uses, as_text};
+use crate::booking::adapter::Fault;
 use crate::booking::client::Client;
-use crate::booking::{NoEffect, transcript};
+use crate::booking::transcript;
 use crate::process::boot_clock::BootInstant;
 
 /// All who waited for a login that failed get its result, instead of trying one after the other.
@@ -28,7 +29,8 @@ impl Login {
     pub(super) fn read(node: Node, uses: &mut Uses) -> Result<Self, Mistake> {
         let mut table = node.table(&[&request::MEMBERS[..], &["url", "seconds"]].concat())?;
         let url = table.optional("url").map(|node| {
-            crate::config::base_address(node.text()?).map_err(|what| node.place.mistake(what))
+            crate::process::values::base_address(node.text()?)
+                .map_err(|what| node.place.mistake(what))
         });
         let seconds =
             table.required("seconds", "how long the token lasts, such as \"= body.expires_in\"")?;
@@ -50,7 +52,7 @@ pub(super) struct Session {
 #[derive(Clone)]
 struct Attempt {
     ends_at: BootInstant,
-    result: Result<Token, NoEffect>,
+    result: Result<Token, Fault>,
 }
 
 #[derive(Clone)]
@@ -72,7 +74,7 @@ impl Session {
         login: &Login,
         secrets: &Scope,
         trace: &str,
-    ) -> Result<Token, NoEffect> {
+    ) -> Result<Token, Fault> {
         let mut latest = self.latest.lock().await;
         if let Some(attempt) = latest.as_ref().filter(|attempt| !attempt.ends_at.left().is_zero()) {
             return attempt.result.clone();
@@ -98,21 +100,20 @@ impl Session {
         login: &Login,
         secrets: &Scope,
         trace: &str,
-    ) -> Result<(BootInstant, Token), NoEffect> {
+    ) -> Result<(BootInstant, Token), Fault> {
         let began = BootInstant::now();
         let request = login
             .request
             .build(&self.client, &Headers::default(), secrets, trace)
             .map_err(|mistake| super::unsent(&mistake))?;
-        let reply = transcript::without_response_body(self.client.exchange("log in", request))
-            .await
-            .map_err(|_| NoEffect::NoConnection)?;
+        let reply =
+            transcript::without_response_body(self.client.exchange("log in", request)).await?;
         let response = Response::of(&reply, &Scope::of(&json!({})));
         match response.status {
             200..300 => {}
-            429 => return Err(NoEffect::Busy { retry_after_s: response.retry_after_s }),
-            500.. => return Err(NoEffect::NoConnection),
-            status => return Err(NoEffect::Misconfigured { status }),
+            429 => return Err(Fault::Busy { retry_after_s: response.retry_after_s }),
+            500.. => return Err(reply.inconclusive()),
+            status => return Err(Fault::NotAccepted { status }),
         }
         let seconds = login.seconds.typed(&response.scope, "a number of seconds", |value| {
             as_text(value)?.parse::<u32>().ok()

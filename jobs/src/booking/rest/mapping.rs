@@ -15,8 +15,8 @@ use super::request::{self, Headers, Request};
 use super::rows::{RowReader, SHOWN};
 use super::rules::{self, Rule};
 use super::template::Uses;
-use crate::config::{duration, duration_or_zero};
 use crate::process::text_file;
+use crate::process::values::{duration, duration_or_zero};
 
 const TABLES: [&str; 13] = [
     "format",

@@ -17,7 +17,7 @@ mod remarks;
 mod request;
 mod rows;
 mod rules;
-pub(crate) mod settings;
+mod settings;
 mod template;
 
 use std::error::Error;
@@ -34,12 +34,12 @@ pub use document::Mistake;
 pub use mapping::Mapping;
 pub use settings::RestArgs;
 
+use crate::booking::adapter::{Adapter, Fault, Habits, Lookup, Sent};
 use crate::booking::client::{Client, Failed, HttpSettings};
 use crate::booking::secrets::Secrets;
 use crate::booking::shown::Shown;
 use crate::booking::{
-    Booking, BookingSystem, CheckError, Context, Created, LeaseLasts, LookupResult, NewBooking,
-    NoEffect, Reason, Refusal, SendResult, Standing, Unknown, transcript, unreadable,
+    Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, transcript,
 };
 use login::Session;
 use mapping::Call;
@@ -66,22 +66,42 @@ impl std::fmt::Debug for RestBookingSystem {
     }
 }
 
+#[derive(Clone, Copy)]
+enum Purpose {
+    Book,
+    LookUp,
+    Change,
+    Cancel,
+}
+
+impl Purpose {
+    /// The name in traces and crash points.
+    const fn as_str(self) -> &'static str {
+        match self {
+            Self::Book => "book",
+            Self::LookUp => "look up",
+            Self::Change => "change",
+            Self::Cancel => "cancel",
+        }
+    }
+}
+
 /// A call did not give what it asked for.
 enum Unanswered {
     Refused(Refusal),
-    NoEffect(NoEffect),
-    Unknown(Unknown),
+    NoEffect(Fault),
+    Unknown(Fault),
 }
 
 /// An expression failed while it read a response.
 impl From<Mistake> for Unanswered {
     fn from(mistake: Mistake) -> Self {
         report(&mistake);
-        Self::Unknown(unreadable::because("an expression of BOOKING_MAPPING failed"))
+        Self::Unknown(Fault::unreadable("an expression of BOOKING_MAPPING failed"))
     }
 }
 
-impl<T> From<Unanswered> for SendResult<T> {
+impl<T> From<Unanswered> for Sent<T> {
     fn from(why: Unanswered) -> Self {
         match why {
             Unanswered::Refused(refusal) => Self::Refused(refusal),
@@ -97,10 +117,10 @@ fn report(mistake: &Mistake) {
     }
 }
 
-/// An expression failed while it built a request. There is no status, because nothing was sent.
-fn unsent(mistake: &Mistake) -> NoEffect {
+/// An expression failed while it built a request.
+fn unsent(mistake: &Mistake) -> Fault {
     report(mistake);
-    NoEffect::Misconfigured { status: 0 }
+    Fault::Expression
 }
 
 /// The members of a request. Those that the caller has left out are none.
@@ -200,7 +220,7 @@ impl RestBookingSystem {
     /// token, it logs in once more.
     async fn call<'a>(
         &'a self,
-        name: &str,
+        purpose: Purpose,
         call: &'a Call,
         scope: &Scope,
         context: &Context<'_>,
@@ -208,7 +228,7 @@ impl RestBookingSystem {
         transcript::hide(&self.secrets);
         let secrets = &self.secret_scope;
         let (Some(session), Some(login)) = (&self.session, &self.mapping.login) else {
-            return self.send(name, call, scope, secrets, context).await;
+            return self.send(purpose, call, scope, secrets, context).await;
         };
         let mut may_repeat = true;
         loop {
@@ -216,9 +236,8 @@ impl RestBookingSystem {
                 .token(login, secrets, context.reference)
                 .await
                 .map_err(Unanswered::NoEffect)?;
-            let result = self.send(name, call, scope, &secrets.and(&token.scope), context).await;
-            if !matches!(result, Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: 1.. })))
-            {
+            let result = self.send(purpose, call, scope, &secrets.and(&token.scope), context).await;
+            if !matches!(result, Err(Unanswered::NoEffect(Fault::NotAccepted { .. }))) {
                 return result;
             }
             session.forget(&token).await;
@@ -232,7 +251,7 @@ impl RestBookingSystem {
     /// become errors.
     async fn send<'a>(
         &'a self,
-        name: &str,
+        purpose: Purpose,
         call: &'a Call,
         scope: &Scope,
         credentials: &Scope,
@@ -248,18 +267,23 @@ impl RestBookingSystem {
         };
         let (request, remarks) = remarks::collect(build);
         // A search or a cancellation may be vague about a time, and a booking may not.
-        if let Some(why) = remarks.unfit.filter(|_| matches!(name, "book" | "change")) {
+        if let Some(why) =
+            remarks.unfit.filter(|_| matches!(purpose, Purpose::Book | Purpose::Change))
+        {
             return Err(Unanswered::Refused(Refusal::before_sending(Reason::Other, why.into())));
         }
         let request = request.map_err(|mistake| Unanswered::NoEffect(unsent(&mistake)))?;
         // A login or a lookup may have taken long.
         if !(context.lease_lasts)() {
-            return Err(Unanswered::NoEffect(NoEffect::NoConnection));
+            return Err(Unanswered::NoEffect(Fault::LeaseTooShort));
         }
-        let reply = self.client.exchange(name, request).await.map_err(|failed| match failed {
-            Failed::NotSent => Unanswered::NoEffect(NoEffect::NoConnection),
-            Failed::Unknown(why) => Unanswered::Unknown(why),
-        })?;
+        let reply =
+            self.client.exchange(purpose.as_str(), request).await.map_err(
+                |failed| match failed {
+                    Failed::NotSent(why) => Unanswered::NoEffect(why),
+                    Failed::Unknown(why) => Unanswered::Unknown(why),
+                },
+            )?;
         let response = Response::of(&reply, scope);
         let status = response.status;
         for rule in call.rules.iter().chain(&self.mapping.rules) {
@@ -278,23 +302,23 @@ impl RestBookingSystem {
                     Unanswered::Refused(response.refusal(*reason, text.as_ref(), &secrets)?)
                 }
                 Meaning::Busy => {
-                    Unanswered::NoEffect(NoEffect::Busy { retry_after_s: response.retry_after_s })
+                    Unanswered::NoEffect(Fault::Busy { retry_after_s: response.retry_after_s })
                 }
-                Meaning::Misconfigured => Unanswered::NoEffect(NoEffect::Misconfigured { status }),
-                Meaning::Undecided => Unanswered::Unknown(Unknown::Undecided),
-                Meaning::Unknown => Unanswered::Unknown(Unknown::Status(status)),
+                Meaning::Misconfigured => Unanswered::NoEffect(Fault::NotAccepted { status }),
+                Meaning::Undecided => Unanswered::Unknown(Fault::Undecided),
+                Meaning::Unknown => Unanswered::Unknown(reply.inconclusive()),
                 meaning => return Ok((meaning, response)),
             });
         }
         transcript::note(format_args!("no rule matches status {status} with this body"));
-        Err(Unanswered::Unknown(Unknown::Status(status)))
+        Err(Unanswered::Unknown(reply.inconclusive()))
     }
 
     async fn book(
         &self,
         new: &NewBooking<'_>,
         extras: &Extras,
-    ) -> Result<SendResult<Created>, Unanswered> {
+    ) -> Result<Sent<Created>, Unanswered> {
         self.accepts(new.details, Some(extras))?;
         let context = Context {
             details: Some(new.details),
@@ -304,7 +328,8 @@ impl RestBookingSystem {
         };
         let scope =
             self.scope(&context, context.details).and(&Scope::of(&json!({"key": new.reference})));
-        let (meaning, response) = self.call("book", &self.mapping.create, &scope, &context).await?;
+        let (meaning, response) =
+            self.call(Purpose::Book, &self.mapping.create, &scope, &context).await?;
         let booking = match meaning {
             Meaning::BookedAs(id) => Booking {
                 booking_id: rows::booking_id(id, &response.scope)?,
@@ -313,19 +338,19 @@ impl RestBookingSystem {
             _ => match self.only_row(meaning, &response, &self.form_of(new.reference), &scope)? {
                 Row { state: State::Booked, booking, .. } => booking,
                 Row { state: State::Pending, .. } => {
-                    return Err(Unanswered::Unknown(Unknown::Undecided));
+                    return Err(Unanswered::Unknown(Fault::Undecided));
                 }
                 Row { .. } => {
                     return Err(Unanswered::Refused(Refusal::with_status(response.status)));
                 }
             },
         };
-        Ok(SendResult::Done { status: response.status, result: Created::Booked(booking) })
+        Ok(Sent::Done { status: response.status, result: Created::Booked(booking) })
     }
 }
 
 #[async_trait]
-impl BookingSystem for RestBookingSystem {
+impl Adapter for RestBookingSystem {
     /// Looks up a reference that nobody has used.
     async fn check(&self) -> Result<(), CheckError> {
         let reference = uuid::Uuid::now_v7().to_string();
@@ -339,16 +364,16 @@ impl BookingSystem for RestBookingSystem {
             Ok(Some(_)) => {
                 mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into())
             }
-            Err(Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. })) => {
-                mistake(format!(
-                    "the booking system answers {status}: check BOOKING_URL, the secrets, and that \
+            Err(Unanswered::NoEffect(Fault::NotAccepted { status })) => mistake(format!(
+                "the booking system answers {status}: check BOOKING_URL, the secrets, and that \
                      the common `headers` stand above the first table"
-                ))
-            }
-            Err(Unanswered::NoEffect(NoEffect::NoConnection)) => Err(CheckError::Unavailable(
-                "no connection; check the scheme, the host and the port of BOOKING_URL".into(),
             )),
-            Err(Unanswered::Unknown(Unknown::Status(status))) => {
+            Err(Unanswered::NoEffect(why @ Fault::NoConnection(_))) => {
+                Err(CheckError::Unavailable(format!(
+                    "{why}; check the scheme, the host and the port of BOOKING_URL"
+                )))
+            }
+            Err(Unanswered::Unknown(Fault::Status { status, .. })) => {
                 Err(CheckError::Unavailable(format!(
                     "no rule of [find] explains status {status}; check the path of BOOKING_URL"
                 )))
@@ -357,77 +382,50 @@ impl BookingSystem for RestBookingSystem {
         }
     }
 
-    async fn create(&self, new: &NewBooking<'_>) -> SendResult<Created> {
-        self.create_with(new, &Context::new(new.reference)).await
-    }
-
-    async fn create_with(
-        &self,
-        new: &NewBooking<'_>,
-        context: &Context<'_>,
-    ) -> SendResult<Created> {
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
         self.book(new, context.extras).await.unwrap_or_else(Into::into)
     }
 
-    async fn change(
-        &self,
-        reference: &str,
-        key: &str,
-        details: &Details,
-        lease_lasts: LeaseLasts<'_>,
-    ) -> SendResult {
-        self.change_with(&Context { lease_lasts, ..Context::new(reference) }, key, details).await
-    }
-
-    async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
+    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
         self.send_change(&Context { changed_to: Some(details), ..*context }, key, details)
             .await
             .unwrap_or_else(Into::into)
     }
 
-    async fn cancel(&self, reference: &str, key: &str) -> SendResult {
-        self.cancel_with(&Context::new(reference), key).await
-    }
-
-    async fn cancel_with(&self, context: &Context<'_>, key: &str) -> SendResult {
+    async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
         self.send_cancellation(context, key).await.unwrap_or_else(Into::into)
     }
 
-    async fn look_up(&self, reference: &str) -> LookupResult {
-        self.look_up_with(&Context::new(reference)).await
-    }
-
-    async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
+    async fn look_up(&self, context: &Context<'_>) -> Lookup {
         match self.find(context, None).await {
             // The booking exists, and the search lags. After a refused cancellation, "not found"
             // would count as cancelled.
             Ok(None) if context.is_recent && context.booking_id.is_some() => {
-                LookupResult::Unknown(Unknown::Undecided)
+                Lookup::Unknown(Fault::NotListedYet)
             }
-            Ok(None) => LookupResult::NotFound,
+            Ok(None) => Lookup::NotFound,
             Ok(Some(row)) => match row.state {
-                State::Booked => LookupResult::Found(row.booking),
-                State::Pending => LookupResult::Unknown(Unknown::Undecided),
+                State::Booked => Lookup::Found(row.booking),
+                State::Pending => Lookup::Unknown(Fault::Undecided),
                 State::Cancelled | State::Expired | State::Refused => {
-                    LookupResult::Refused(Refusal::with_status(200))
+                    Lookup::Refused(Refusal::with_status(200))
                 }
             },
-            Err(why) => LookupResult::Unknown(inconclusive(why)),
+            Err(why) => Lookup::Unknown(inconclusive(why)),
         }
     }
 
-    async fn standing(&self, context: &Context<'_>) -> Standing {
-        match self.find(context, None).await {
-            Ok(None) => Standing::NotFound,
-            Ok(Some(row)) => match row.state {
-                State::Booked => Standing::Booked(row.booking),
-                State::Cancelled | State::Expired => {
-                    Standing::Ended { booking_id: row.booking.booking_id }
-                }
-                State::Pending | State::Refused => Standing::Other,
-            },
-            Err(why) => Standing::Unknown(inconclusive(why)),
-        }
+    async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
+        let Some(row) = self.find(context, None).await.map_err(inconclusive)? else {
+            return Ok(Standing::NotFound);
+        };
+        Ok(match row.state {
+            State::Booked => Standing::Booked(row.booking),
+            State::Cancelled | State::Expired => {
+                Standing::Ended { booking_id: row.booking.booking_id }
+            }
+            State::Pending | State::Refused => Standing::Other,
+        })
     }
 
     fn form_of(&self, reference: &str) -> String {
@@ -438,24 +436,15 @@ impl BookingSystem for RestBookingSystem {
         }
     }
 
-    /// A login or a lookup may come before a request, and a change that was delayed may undo a
-    /// later one.
-    fn holds_first(&self) -> bool {
-        true
+    fn habits(&self) -> Habits {
+        Habits { holds: false, asks_first: true, repeats_changes: true }
     }
 }
 
 /// Why a lookup tells nothing.
-fn inconclusive(why: Unanswered) -> Unknown {
+fn inconclusive(why: Unanswered) -> Fault {
     match why {
-        Unanswered::Unknown(why) => why,
-        Unanswered::NoEffect(NoEffect::NoConnection) => Unknown::Disconnected,
-        Unanswered::NoEffect(NoEffect::Busy { .. }) => Unknown::Status(429),
-        Unanswered::NoEffect(NoEffect::Misconfigured { status: status @ 1.. }) => {
-            Unknown::Status(status)
-        }
-        Unanswered::NoEffect(NoEffect::Misconfigured { .. }) | Unanswered::Refused(_) => {
-            Unknown::Unreadable
-        }
+        Unanswered::Unknown(why) | Unanswered::NoEffect(why) => why,
+        Unanswered::Refused(_) => Fault::Unreadable(None),
     }
 }

@@ -1,32 +1,21 @@
 //! The settings `BOOKING_PROTOCOL=rest` and `BOOKING_MAPPING`.
 //!
-//! Programs that match [`Protocol`] must keep compiling, so it has no variant for `rest`. It says
+//! Programs that match `Protocol` must keep compiling, so it has no variant for `rest`. It says
 //! `Http`, and [`RestArgs`] says the rest.
 
 use std::sync::Arc;
 
-use clap::builder::{PathBufValueParser, PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::builder::PathBufValueParser;
 use clap::error::ErrorKind;
 use clap::parser::ValueSource;
-use clap::{Arg, ArgMatches, Args, Command, FromArgMatches, ValueEnum as _};
+use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
 
 use super::Mapping;
-use crate::config::Protocol;
 
 /// A mapping says these things itself. A setting beside it would be ignored, although somebody
 /// relies on it.
 const REPLACED: [&str; 4] =
     ["booking_idempotent", "booking_lookup", "booking_key_retention", "absent_after"];
-
-/// Parses `BOOKING_PROTOCOL`.
-pub(crate) fn protocol() -> impl TypedValueParser<Value = Protocol> {
-    let rest = PossibleValue::new("rest")
-        .help("Any REST system, as BOOKING_MAPPING describes it: docs/connect.md");
-    let names =
-        Protocol::value_variants().iter().filter_map(Protocol::to_possible_value).chain([rest]);
-    PossibleValuesParser::new(names)
-        .map(|name| Protocol::from_str(&name, false).unwrap_or(Protocol::Http))
-}
 
 /// It must stand before the other settings of the booking system, because reading them removes
 /// their values.

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use entity::extras::Extras;
-use entity::key::{Operation, Record};
+use entity::key::{KeyDigest, Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
 use entity::tables::attempt_journal::Entry;
 use entity::tables::reservation::Reservation;
@@ -12,7 +12,8 @@ use entity::tables::reservation::Reservation;
 use super::heartbeat::LiveLease;
 use super::policy::{self, Leave, Situation, Timing, Trigger};
 use super::{Outcome, SettleSettings, Settler};
-use crate::booking::{NoEffect, Unknown, unreadable};
+use crate::booking::NoEffect;
+use crate::booking::adapter::Fault;
 use crate::engine::representation::{self, UnreadableRequest};
 use crate::gate::{Kind, Lane, Priority, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
@@ -48,6 +49,8 @@ pub(super) struct Attempt<'a> {
     pub(super) has_new_reference: bool,
     /// The least time until the release job tries a change again.
     pub(super) recheck_after_ms: i64,
+    /// Why the call had no effect, once the attempt has tried to unclaim the key.
+    pub(super) unclaimed_for: Option<Fault>,
     pauses: u32,
 }
 
@@ -81,6 +84,7 @@ impl<'a> Attempt<'a> {
             replacement_reference: None,
             has_new_reference: false,
             recheck_after_ms: 0,
+            unclaimed_for: None,
             pauses: 0,
         }
     }
@@ -114,8 +118,8 @@ impl<'a> Attempt<'a> {
             }
         }
         match self.record.operation {
-            Operation::Create => unreadable::with_causes(self.create()).await,
-            Operation::Change | Operation::Cancel => unreadable::with_causes(self.change()).await,
+            Operation::Create => self.create().await,
+            Operation::Change | Operation::Cancel => self.change().await,
         }
     }
 
@@ -137,8 +141,8 @@ impl<'a> Attempt<'a> {
             outcome = outcome.name(),
             "attempt ended"
         );
-        if let Outcome::Unclaimed(no_effect) = outcome {
-            self.log_unclaimed(*no_effect);
+        if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &self.unclaimed_for) {
+            self.log_unclaimed(why);
             self.note_order(outcome);
         }
     }
@@ -151,7 +155,7 @@ impl<'a> Attempt<'a> {
             .and_then(|details| details.client_reference)
             .filter(|_| self.record.operation == Operation::Create)
         {
-            let unclaimed = Some(crate::operator::order_digest(&self.record.account, &order));
+            let unclaimed = Some(KeyDigest::of_unsent_order(&self.record.account, &order));
             self.settler.0.journal.note(Entry {
                 unclaimed,
                 ..self.entry("attempt", (outcome.name().into(), None), self.started)
@@ -160,16 +164,14 @@ impl<'a> Attempt<'a> {
     }
 
     /// The caller may succeed with a retry. If all callers fail, an operator must learn why.
-    fn log_unclaimed(&self, no_effect: NoEffect) {
+    fn log_unclaimed(&self, why: &Fault) {
         let reference = &self.record.reference;
         let pass = |kind| self.settler.0.unclaimed_logs.pass(kind, BootInstant::now());
-        match no_effect {
-            NoEffect::Misconfigured { status } => {
+        match NoEffect::from(why.clone()) {
+            NoEffect::Misconfigured { .. } => {
                 if let Some(left_out) = pass("misconfigured") {
                     tracing::error!(
-                        %reference,
-                        status,
-                        left_out,
+                        %reference, %why, left_out,
                         "the booking system does not accept our calls; check BOOKING_URL and \
                          BOOKING_TOKEN"
                     );
@@ -178,7 +180,7 @@ impl<'a> Attempt<'a> {
             NoEffect::NoConnection => {
                 if let Some(left_out) = pass("no connection") {
                     tracing::warn!(
-                        %reference, left_out, "a request could not be sent to the booking system"
+                        %reference, %why, left_out, "a request could not be sent to the booking system"
                     );
                 }
             }
@@ -250,8 +252,8 @@ impl<'a> Attempt<'a> {
 
     /// Lines an accepted request up again if it got 429 as a probe, and returns whether it did.
     /// Otherwise each probe of a pause would undo a 202.
-    pub(super) fn lines_up_again(&mut self, was_probe: bool, no_effect: NoEffect) -> bool {
-        let again = self.is_accepted && was_probe && matches!(no_effect, NoEffect::Busy { .. });
+    pub(super) fn lines_up_again(&mut self, was_probe: bool, why: &Fault) -> bool {
+        let again = self.is_accepted && was_probe && matches!(why, Fault::Busy { .. });
         if again {
             self.ticket = Some(self.settler.gate().line_up(self.lane(Kind::Send), Priority::New));
         }
@@ -296,11 +298,11 @@ impl<'a> Attempt<'a> {
         true
     }
 
-    pub(super) fn log_unknown(&self, call: &str, why: &Unknown) {
+    pub(super) fn log_unknown(&self, call: &str, why: &Fault) {
         tracing::warn!(
             reference = %self.record.reference,
             call,
-            why = %unreadable::explain(why),
+            %why,
             "inconclusive response of the booking system"
         );
     }

@@ -5,9 +5,8 @@ use entity::tables::reservation::Details;
 
 use super::attempt::Attempt;
 use super::journal::{CallEntry, lookup_entry, send_entry};
-use crate::booking::{
-    Booking, Context, Created, LeaseLasts, LookupResult, NewBooking, SendResult, Unknown,
-};
+use crate::booking::adapter::{Fault, Lookup, Sent};
+use crate::booking::{Booking, Context, Created, LeaseLasts, NewBooking};
 use crate::engine::representation;
 use crate::gate::Turn;
 use crate::process::boot_clock::BootInstant;
@@ -58,7 +57,7 @@ impl Attempt<'_> {
     /// The latest time at which a request with an unknown outcome was sent. An adapter may first
     /// ask for availability, so this can be later than the start of the call.
     pub(super) fn latest_send(&self, began: BootInstant) -> BootInstant {
-        if self.settler.booking().holds_first() { BootInstant::now() } else { began }
+        if self.settler.booking().habits().asks_first { BootInstant::now() } else { began }
     }
 
     fn call_ended(&self, call: &'static str, entry: CallEntry, began: BootInstant) {
@@ -71,64 +70,59 @@ impl Attempt<'_> {
         turn: Turn,
         details: &Details,
         used_before: bool,
-    ) -> SendResult<Created> {
+    ) -> Sent<Created> {
         let began = BootInstant::now();
         let lease_lasts = || self.lease_lasts();
         let (new, context) = (
             self.new_booking(details, used_before, &lease_lasts),
             self.context(Some(details), &lease_lasts),
         );
-        let result = turn.call(self.settler.booking().create_with(&new, &context)).await;
+        let result = turn.call(self.settler.booking().create(&new, &context)).await;
         self.call_ended("book", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn send_confirmation(
-        &self,
-        turn: Turn,
-        details: &Details,
-    ) -> SendResult<Booking> {
+    pub(super) async fn send_confirmation(&self, turn: Turn, details: &Details) -> Sent<Booking> {
         let began = BootInstant::now();
         let lease_lasts = || self.lease_lasts();
         let (held, context) = (
             self.new_booking(details, true, &lease_lasts),
             self.context(Some(details), &lease_lasts),
         );
-        let result = turn.call(self.settler.booking().confirm_with(&held, &context)).await;
+        let result = turn.call(self.settler.booking().confirm(&held, &context)).await;
         self.call_ended("confirm", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn send_change(&self, turn: Turn, details: &Details) -> SendResult {
+    pub(super) async fn send_change(&self, turn: Turn, details: &Details) -> Sent {
         let began = BootInstant::now();
         let lease_lasts = || self.lease_lasts();
         let context = self.context(Some(details), &lease_lasts);
         let result = turn
-            .call(self.settler.booking().change_with(&context, &self.record.reference, details))
+            .call(self.settler.booking().change(&context, &self.record.reference, details))
             .await;
         self.call_ended("change", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn send_cancellation(&self, turn: Turn) -> SendResult {
+    pub(super) async fn send_cancellation(&self, turn: Turn) -> Sent {
         let began = BootInstant::now();
         let result = turn
             .call(
-                self.settler.booking().cancel_with(
-                    &self.context(None, &|| self.lease_lasts()),
-                    &self.record.reference,
-                ),
+                self.settler
+                    .booking()
+                    .cancel(&self.context(None, &|| self.lease_lasts()), &self.record.reference),
             )
             .await;
         self.call_ended("cancel", send_entry(&result), began);
         result
     }
 
-    pub(super) async fn look_up(&self, turn: Turn) -> LookupResult {
+    pub(super) async fn look_up(&self, turn: Turn) -> Lookup {
         let began = BootInstant::now();
         let request = representation::stored_details(&self.record).ok();
         let result = turn
-            .call(self.settler.booking().look_up_with(&self.context(request.as_ref(), &|| true)))
+            .call(self.settler.booking().look_up(&self.context(request.as_ref(), &|| true)))
             .await;
         self.call_ended("look up", lookup_entry(&result), began);
         result
@@ -136,16 +130,17 @@ impl Attempt<'_> {
 
     /// Looks the booking up after a refusal; `None` if the booking system offers no lookup. While
     /// the caller waits, an inconclusive lookup is repeated.
-    pub(super) async fn look_up_after_refusal(&mut self) -> Option<LookupResult> {
+    pub(super) async fn look_up_after_refusal(&mut self) -> Option<Lookup> {
         if !self.settings().capabilities.lookup {
             return None;
         }
         loop {
             let Some(turn) = self.turn_to_look_up().await else {
-                return Some(LookupResult::Unknown(Unknown::TimedOut));
+                let retry_after_s = self.settler.gate().retry_after_s();
+                return Some(Lookup::Unknown(Fault::NoTurn { retry_after_s }));
             };
             let result = self.look_up(turn).await;
-            let LookupResult::Unknown(why) = &result else { return Some(result) };
+            let Lookup::Unknown(why) = &result else { return Some(result) };
             self.log_unknown("look up", why);
             if !self.pause().await {
                 return Some(result);

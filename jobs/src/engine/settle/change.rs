@@ -11,8 +11,9 @@ use entity::tables::reservation::{self, Details, Reservation};
 
 use super::Outcome;
 use super::attempt::Attempt;
+use crate::booking::Refusal;
+use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::shown::Change;
-use crate::booking::{LookupResult, Refusal, SendResult, Unknown};
 use crate::engine::representation;
 use crate::gate::Turn;
 use crate::process::boot_clock::BootInstant;
@@ -82,23 +83,21 @@ impl Attempt<'_> {
             None => self.send_cancellation(turn).await,
         };
         match result {
-            SendResult::Done { .. } => Round::Applied,
-            SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
+            Sent::Done { .. } => Round::Applied,
+            Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 self.refused_or_applied(change, refusal, before.may_unclaim(), began).await
             }
-            SendResult::NoEffect(no_effect)
-                if before.may_unclaim() && self.lines_up_again(is_probe, no_effect) =>
+            Sent::NoEffect(no_effect)
+                if before.may_unclaim() && self.lines_up_again(is_probe, &no_effect) =>
             {
                 Round::LinedUp
             }
-            SendResult::NoEffect(no_effect) if before.may_unclaim() => {
+            Sent::NoEffect(no_effect) if before.may_unclaim() => {
                 Round::Ended(self.unclaim(no_effect).await)
             }
-            SendResult::Refused(_) | SendResult::Spent | SendResult::NoEffect(_) => {
-                Round::Inconclusive
-            }
+            Sent::Refused(_) | Sent::Spent | Sent::NoEffect(_) => Round::Inconclusive,
             // An earlier copy had its time. What a lookup shows now is what the booking will show.
-            SendResult::Unknown(Unknown::NotShown)
+            Sent::Unknown(Fault::NotShown)
                 if self.settings().capabilities.lookup
                     && !before.may_unclaim()
                     && before.refusal_is_trusted(self.timing()) =>
@@ -106,7 +105,7 @@ impl Attempt<'_> {
                 self.refused_or_applied(change, Refusal::not_made(), false, began).await
             }
             // Sending it again would change nothing.
-            SendResult::Unknown(why @ Unknown::NotShown) => {
+            Sent::Unknown(why @ Fault::NotShown) => {
                 self.last_sent = Some(began);
                 self.log_unknown("change", &why);
                 if self.settings().capabilities.lookup {
@@ -116,7 +115,7 @@ impl Attempt<'_> {
                 }
                 Round::Undecidable
             }
-            SendResult::Unknown(why) => {
+            Sent::Unknown(why) => {
                 self.last_sent = Some(self.latest_send(began));
                 self.log_unknown("change", &why);
                 Round::Inconclusive
@@ -138,19 +137,14 @@ impl Attempt<'_> {
             return Round::Refused(refusal);
         }
         match (self.look_up_after_refusal().await, change) {
-            (None, _) | (Some(LookupResult::Found(_)), None) => return Round::Refused(refusal),
+            (None, _) | (Some(Lookup::Found(_)), None) => return Round::Refused(refusal),
             (
-                Some(
-                    LookupResult::NotFound
-                    | LookupResult::Spent
-                    | LookupResult::HoldCancelled
-                    | LookupResult::Refused(_),
-                ),
+                Some(Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_)),
                 change,
             ) => {
                 return if change.is_some() { Round::Refused(refusal) } else { Round::Applied };
             }
-            (Some(LookupResult::Found(booking)), Some(change)) => {
+            (Some(Lookup::Found(booking)), Some(change)) => {
                 return match booking.shown.compare(&change.before.details, &change.details) {
                     Change::Applied => Round::Applied,
                     Change::NotApplied => Round::Refused(refusal),
@@ -159,7 +153,7 @@ impl Attempt<'_> {
                     Change::Undecidable => Round::Undecidable,
                 };
             }
-            (Some(LookupResult::Unknown(_) | LookupResult::Held), _) => {}
+            (Some(Lookup::Unknown(_) | Lookup::Held), _) => {}
         }
         if first {
             self.last_sent = Some(sent);
@@ -174,7 +168,7 @@ impl Attempt<'_> {
         };
         let busy_for_ms = self
             .situation()
-            .delays_next_change_ms(self.timing(), self.settler.booking().holds_first());
+            .delays_next_change_ms(self.timing(), self.settler.booking().habits().repeats_changes);
         // An earlier release may have claimed the key, without the reference.
         let details =
             Details { client_reference: before.details.client_reference.clone(), ..details };

@@ -12,7 +12,8 @@ use entity::tables::reservation::{Details, Reservation};
 use super::Outcome;
 use super::attempt::Attempt;
 use super::policy::{Situation, Step};
-use crate::booking::{Booking, Created, LookupResult, Refusal, SendResult};
+use crate::booking::adapter::{Lookup, Sent};
+use crate::booking::{Booking, Created, Refusal};
 use crate::engine::representation;
 use crate::process::boot_clock::BootInstant;
 
@@ -48,11 +49,11 @@ impl Attempt<'_> {
         // The result is as old as the beginning of the lookup: a request may have arrived since.
         let began = self.situation();
         match self.look_up(turn).await {
-            LookupResult::NotFound => {
+            Lookup::NotFound => {
                 self.absent = began.absence_is_certain(self.timing());
                 Continue(began.after_not_found(self.trigger, self.timing()))
             }
-            LookupResult::Unknown(why) => {
+            Lookup::Unknown(why) => {
                 self.log_unknown("look up", &why);
                 Continue(self.next_step().await)
             }
@@ -63,28 +64,26 @@ impl Attempt<'_> {
     /// Acts on a conclusive lookup.
     async fn conclude(
         &mut self,
-        found: LookupResult,
+        found: Lookup,
         details: &Details,
         began: &Situation,
     ) -> ControlFlow<Outcome, Step> {
         match found {
-            LookupResult::Found(booking) => {
-                Break(self.store_booking(details.clone(), booking).await)
-            }
-            LookupResult::Held => Continue(Step::Confirm),
-            LookupResult::Spent => Continue(began.after_spent(self.trigger, self.timing())),
+            Lookup::Found(booking) => Break(self.store_booking(details.clone(), booking).await),
+            Lookup::Held => Continue(Step::Confirm),
+            Lookup::Spent => Continue(began.after_spent(self.trigger, self.timing())),
             // The supplier cancelled the hold, or one of our workers did after its confirmation was
             // refused.
-            LookupResult::Refused(_) | LookupResult::HoldCancelled
+            Lookup::Refused(_) | Lookup::HoldCancelled
                 if !began.refusal_is_trusted(self.timing()) =>
             {
                 Continue(Step::Stop)
             }
-            LookupResult::Refused(refusal) => Break(self.reject(&refusal).await),
-            LookupResult::HoldCancelled | LookupResult::NotFound => {
+            Lookup::Refused(refusal) => Break(self.reject(&refusal).await),
+            Lookup::HoldCancelled | Lookup::NotFound => {
                 Break(self.reject(&Refusal::default()).await)
             }
-            LookupResult::Unknown(_) => Continue(Step::Stop),
+            Lookup::Unknown(_) => Continue(Step::Stop),
         }
     }
 
@@ -102,12 +101,12 @@ impl Attempt<'_> {
         self.absent = false;
         let is_probe = turn.is_probe();
         match self.send_creation(turn, details, used_before).await {
-            SendResult::Done { result: Created::Booked(booking), .. } => {
+            Sent::Done { result: Created::Booked(booking), .. } => {
                 Break(self.store_booking(details.clone(), booking).await)
             }
-            SendResult::Done { result: Created::Held, .. } => Continue(Step::Confirm),
-            SendResult::Spent => Continue(before.after_spent(self.trigger, self.timing())),
-            SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
+            Sent::Done { result: Created::Held, .. } => Continue(Step::Confirm),
+            Sent::Spent => Continue(before.after_spent(self.trigger, self.timing())),
+            Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 tracing::info!(
                     reference = %self.record.reference,
                     status = refusal.status,
@@ -115,17 +114,17 @@ impl Attempt<'_> {
                 );
                 self.refused_or_booked(details, refusal, began, &before).await
             }
-            SendResult::NoEffect(no_effect)
-                if before.may_unclaim() && self.lines_up_again(is_probe, no_effect) =>
+            Sent::NoEffect(no_effect)
+                if before.may_unclaim() && self.lines_up_again(is_probe, &no_effect) =>
             {
                 Continue(Step::Send)
             }
-            SendResult::NoEffect(no_effect) if before.may_unclaim() => {
+            Sent::NoEffect(no_effect) if before.may_unclaim() => {
                 Break(self.unclaim(no_effect).await)
             }
             // An earlier request may still arrive there, so this response proves nothing.
-            SendResult::Refused(_) | SendResult::NoEffect(_) => Continue(self.next_step().await),
-            SendResult::Unknown(why) => {
+            Sent::Refused(_) | Sent::NoEffect(_) => Continue(self.next_step().await),
+            Sent::Unknown(why) => {
                 self.last_sent = Some(self.latest_send(began));
                 self.log_unknown("book", &why);
                 Continue(self.next_step().await)
@@ -148,10 +147,8 @@ impl Attempt<'_> {
             return Break(self.reject(&refusal).await);
         }
         match self.look_up_after_refusal().await {
-            Some(LookupResult::NotFound | LookupResult::Spent) | None => {
-                Break(self.reject(&refusal).await)
-            }
-            Some(LookupResult::Unknown(_)) => {
+            Some(Lookup::NotFound | Lookup::Spent) | None => Break(self.reject(&refusal).await),
+            Some(Lookup::Unknown(_)) => {
                 self.last_sent = Some(sent);
                 Continue(Step::Stop)
             }
@@ -166,36 +163,36 @@ impl Attempt<'_> {
         let result = self.send_confirmation(turn, details).await;
         let began = self.latest_send(began);
         match result {
-            SendResult::Done { result: booking, .. } => {
+            Sent::Done { result: booking, .. } => {
                 Break(self.store_booking(details.clone(), booking).await)
             }
-            SendResult::Unknown(why) => {
+            Sent::Unknown(why) => {
                 self.last_sent = Some(began);
                 self.log_unknown("confirm", &why);
                 Continue(self.next_step().await)
             }
-            SendResult::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
+            Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 match self.look_up_after_refusal().await {
-                    Some(LookupResult::Held) => self.cancel_hold(&refusal).await,
-                    Some(LookupResult::Unknown(_)) | None => {
+                    Some(Lookup::Held) => self.cancel_hold(&refusal).await,
+                    Some(Lookup::Unknown(_)) | None => {
                         self.last_sent = Some(began);
                         Continue(Step::Stop)
                     }
                     Some(found) => self.conclude(found, details, &before).await,
                 }
             }
-            SendResult::Spent => match self.look_up_after_refusal().await {
-                Some(LookupResult::NotFound | LookupResult::Spent) => {
+            Sent::Spent => match self.look_up_after_refusal().await {
+                Some(Lookup::NotFound | Lookup::Spent) => {
                     Continue(before.after_spent(self.trigger, self.timing()))
                 }
-                Some(LookupResult::Unknown(_) | LookupResult::Held) | None => {
+                Some(Lookup::Unknown(_) | Lookup::Held) | None => {
                     // This may be the response to a copy of our request.
                     self.last_sent = Some(began);
                     Continue(Step::Stop)
                 }
                 Some(found) => self.conclude(found, details, &before).await,
             },
-            SendResult::Refused(_) | SendResult::NoEffect(_) => Continue(self.next_step().await),
+            Sent::Refused(_) | Sent::NoEffect(_) => Continue(self.next_step().await),
         }
     }
 
@@ -204,7 +201,7 @@ impl Attempt<'_> {
     async fn cancel_hold(&mut self, refusal: &Refusal) -> ControlFlow<Outcome, Step> {
         let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
         match self.send_cancellation(turn).await {
-            SendResult::Done { .. } => Break(self.reject(refusal).await),
+            Sent::Done { .. } => Break(self.reject(refusal).await),
             _ => {
                 self.last_sent = Some(BootInstant::now());
                 Continue(Step::Stop)

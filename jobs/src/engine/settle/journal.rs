@@ -13,7 +13,8 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::booking::{LookupResult, NoEffect, SendResult, Unknown, unreadable};
+use crate::booking::adapter::{Fault, Lookup, Sent};
+use crate::booking::{NoEffect, Unknown};
 use crate::engine::settle::Outcome;
 use crate::engine::settle::counts::Counts;
 use crate::process::boot_clock::BootInstant;
@@ -137,46 +138,44 @@ impl CallEntry {
         Self { class, result: class.into(), status }
     }
 
-    fn unknown(why: &Unknown) -> Self {
-        match why {
-            Unknown::Status(status) => Self::new("unknown", Some(*status)),
-            Unknown::TimedOut
-            | Unknown::Disconnected
-            | Unknown::Unreadable
-            | Unknown::ContentCoding(_)
-            | Unknown::Undecided
-            | Unknown::NotShown => Self {
-                class: "unknown",
-                result: format!("unknown: {}", unreadable::explain(why)),
-                status: None,
-            },
+    /// The console and earlier releases read these words, so they are those of [`Unknown`].
+    fn unknown(why: &Fault) -> Self {
+        let words = match (why, Unknown::from(why.clone())) {
+            (_, Unknown::Status(status)) => return Self::new("unknown", Some(status)),
+            (Fault::Unreadable(_), _) => why.to_string(),
+            (_, released) => released.to_string(),
+        };
+        Self { class: "unknown", result: format!("unknown: {words}"), status: None }
+    }
+
+    fn no_effect(why: &Fault) -> Self {
+        match NoEffect::from(why.clone()) {
+            NoEffect::NoConnection => Self::new("no connection", None),
+            NoEffect::Misconfigured { status } => Self::new("not accepted", Some(status)),
+            NoEffect::Busy { .. } => Self::new("busy", Some(429)),
         }
     }
 }
 
-pub(super) fn send_entry<T>(result: &SendResult<T>) -> CallEntry {
+pub(super) fn send_entry<T>(result: &Sent<T>) -> CallEntry {
     match result {
-        SendResult::Done { status, .. } => CallEntry::new(DONE, Some(*status)),
-        SendResult::Refused(refusal) => CallEntry::new("refused", refusal.status),
-        SendResult::Spent => CallEntry::new("hold expired", None),
-        SendResult::NoEffect(NoEffect::NoConnection) => CallEntry::new("no connection", None),
-        SendResult::NoEffect(NoEffect::Misconfigured { status }) => {
-            CallEntry::new("not accepted", Some(*status))
-        }
-        SendResult::NoEffect(NoEffect::Busy { .. }) => CallEntry::new("busy", Some(429)),
-        SendResult::Unknown(why) => CallEntry::unknown(why),
+        Sent::Done { status, .. } => CallEntry::new(DONE, Some(*status)),
+        Sent::Refused(refusal) => CallEntry::new("refused", refusal.status),
+        Sent::Spent => CallEntry::new("hold expired", None),
+        Sent::NoEffect(why) => CallEntry::no_effect(why),
+        Sent::Unknown(why) => CallEntry::unknown(why),
     }
 }
 
-pub(super) fn lookup_entry(result: &LookupResult) -> CallEntry {
+pub(super) fn lookup_entry(result: &Lookup) -> CallEntry {
     match result {
-        LookupResult::Found(_) => CallEntry::new("found", Some(200)),
-        LookupResult::Held => CallEntry::new("on hold", None),
-        LookupResult::HoldCancelled => CallEntry::new("hold cancelled", None),
-        LookupResult::Spent => CallEntry::new("hold expired", None),
-        LookupResult::Refused(_) => CallEntry::new("refused", None),
-        LookupResult::NotFound => CallEntry::new("not found", Some(404)),
-        LookupResult::Unknown(why) => CallEntry::unknown(why),
+        Lookup::Found(_) => CallEntry::new("found", Some(200)),
+        Lookup::Held => CallEntry::new("on hold", None),
+        Lookup::HoldCancelled => CallEntry::new("hold cancelled", None),
+        Lookup::Spent => CallEntry::new("hold expired", None),
+        Lookup::Refused(_) => CallEntry::new("refused", None),
+        Lookup::NotFound => CallEntry::new("not found", Some(404)),
+        Lookup::Unknown(why) => CallEntry::unknown(why),
     }
 }
 

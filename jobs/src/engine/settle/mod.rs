@@ -32,6 +32,7 @@ use tokio_util::task::TaskTracker;
 use tracing::Instrument as _;
 use tracing::field::Empty;
 
+use crate::booking::adapter::{self, Adapter};
 use crate::booking::{BookingSystem, NoEffect, Reason, Refusal};
 use crate::engine::representation;
 use crate::gate::{Concurrency, Gate, GateSettings, Priority, Ticket};
@@ -92,7 +93,9 @@ pub struct Settler(Arc<Inner>);
 #[derive(Debug)]
 struct Inner {
     keys: Keys,
-    booking: Arc<dyn BookingSystem>,
+    booking: Arc<dyn Adapter>,
+    /// The same, for released signatures.
+    system: Arc<dyn BookingSystem>,
     gate: Gate,
     settings: SettleSettings,
     journal: Journal,
@@ -131,7 +134,8 @@ impl Settler {
         Self(Arc::new(Inner {
             health: Health::new(keys.clone()),
             keys,
-            booking,
+            booking: adapter::of(Arc::clone(&booking)),
+            system: booking,
             settings,
             journal,
             metrics: Metrics::with_gate(gate.clone()),
@@ -237,11 +241,11 @@ impl Settler {
     /// The adapter for calls without a lease. Each waits for its turn, for at most `ANSWER_WITHIN`.
     #[must_use]
     pub fn gated_booking(&self, priority: Priority) -> Arc<dyn BookingSystem> {
-        self.0.gate.before(Arc::clone(&self.0.booking), priority, self.0.settings.answer_within)
+        self.0.gate.before(Arc::clone(&self.0.system), priority, self.0.settings.answer_within)
     }
 
     /// Private, so that only a worker with a turn can call it.
-    fn booking(&self) -> &Arc<dyn BookingSystem> {
+    fn booking(&self) -> &Arc<dyn Adapter> {
         &self.0.booking
     }
 
@@ -253,7 +257,7 @@ impl Settler {
         operation: Operation,
         reservation_id: &str,
     ) -> Result<Option<String>, StoreError> {
-        match self.booking().holds_first() || operation != Operation::Create {
+        match self.booking().habits().holds || operation != Operation::Create {
             true => booking_reference::latest(self.keys().db(), reservation_id).await,
             false => Ok(None),
         }

@@ -121,11 +121,12 @@ impl Situation {
 
     /// How long the next change of the reservation has to wait: an earlier copy of this one may
     /// still arrive. Without deduplication it would undo the next one, and so it would in a booking
-    /// system that `holds_first`.
+    /// system that `repeats_changes`.
     #[must_use]
-    pub fn delays_next_change_ms(&self, timing: &Timing, holds_first: bool) -> Option<i64> {
-        let age =
-            self.unknown_send_age_ms.filter(|_| !self.capabilities.idempotent || holds_first)?;
+    pub fn delays_next_change_ms(&self, timing: &Timing, repeats_changes: bool) -> Option<i64> {
+        let age = self
+            .unknown_send_age_ms
+            .filter(|_| !self.capabilities.idempotent || repeats_changes)?;
         Some(timing.settles_after_ms() - age).filter(|ms| *ms > 0)
     }
 

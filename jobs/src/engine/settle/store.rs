@@ -13,7 +13,8 @@ use super::Outcome;
 use super::attempt::Attempt;
 use super::counts;
 use super::policy::{self, Situation};
-use crate::booking::{NoEffect, Refusal};
+use crate::booking::Refusal;
+use crate::booking::adapter::Fault;
 use crate::engine::representation;
 use crate::engine::retry::add_jitter_ms;
 use crate::process::boot_clock::{BootInstant, millis};
@@ -49,10 +50,11 @@ impl Attempt<'_> {
 
     /// The booking system did nothing, so the key is deleted. If the acknowledgement is lost, this
     /// looks like a lost lease.
-    pub(super) async fn unclaim(&mut self, no_effect: NoEffect) -> Outcome {
+    pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
+        self.unclaimed_for = Some(why.clone());
         ended(
             self.store(|| self.settler.keys().unclaim(&self.lease)).await,
-            Outcome::Unclaimed(no_effect),
+            Outcome::Unclaimed(why.into()),
         )
     }
 

@@ -10,8 +10,9 @@ use program::terminal::{print_error, show};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
-use crate::booking::{check, sample};
+use crate::booking::{adapter, sample};
 use crate::config::{self, BookingArgs, KeyArgs};
+use crate::operator::booking_check;
 
 #[derive(Debug, Subcommand)]
 pub enum BookingCommand {
@@ -74,8 +75,8 @@ pub async fn run(
         }
         None => {}
     }
-    if let Err(wrong) = check::run(
-        &*system,
+    if let Err(wrong) = booking_check::run(
+        &*adapter::of(system),
         &settings,
         &items,
         request.as_ref(),

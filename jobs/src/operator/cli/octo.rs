@@ -5,7 +5,8 @@ use std::error::Error;
 use clap::Subcommand;
 use program::terminal::print_error;
 
-use crate::booking::{BookingSystem as _, CheckError};
+use crate::booking::CheckError;
+use crate::booking::adapter::Adapter as _;
 use crate::config::{self, BookingArgs};
 
 #[derive(Debug, Subcommand)]

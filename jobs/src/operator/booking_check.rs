@@ -11,10 +11,8 @@ use entity::timestamp::Timestamp;
 use program::StopSignal;
 use program::terminal::show;
 
-use super::{
-    Booking, BookingSystem, Context, Created, LookupResult, NewBooking, NoEffect, Refusal,
-    SendResult, Unknown, transcript,
-};
+use crate::booking::adapter::{Adapter, Fault, Lookup, Sent};
+use crate::booking::{Booking, Context, Created, NewBooking, Refusal, transcript};
 use crate::engine::settle::SettleSettings;
 use crate::process::boot_clock::BootInstant;
 
@@ -27,7 +25,7 @@ const HOUR_US: i64 = 3_600_000_000;
 /// # Errors
 /// One line for each thing that is wrong, and for each booking that is left.
 pub(crate) async fn run(
-    system: &dyn BookingSystem,
+    system: &dyn Adapter,
     settings: &SettleSettings,
     items: &[Details],
     book: Option<&(Details, Extras)>,
@@ -75,7 +73,7 @@ pub(crate) async fn run(
 }
 
 struct Check<'a> {
-    system: &'a dyn BookingSystem,
+    system: &'a dyn Adapter,
     settings: &'a SettleSettings,
     /// A mapping lists the changes that the system can make, and sends no others.
     has_mapping: bool,
@@ -120,8 +118,8 @@ impl Trial {
         }
     }
 
-    fn note(&mut self, result: &SendResult<Booking>) {
-        if let SendResult::Done { result, .. } = result {
+    fn note(&mut self, result: &Sent<Booking>) {
+        if let Sent::Done { result, .. } = result {
             self.ids.insert(result.booking_id.clone());
         }
     }
@@ -156,9 +154,9 @@ impl Check<'_> {
             "Looking up an unused reference{}",
             details.map(|one| format!(" for {}", one.item_code)).unwrap_or_default()
         ));
-        match self.system.look_up_with(&Context { details, ..Context::new(&new_key()) }).await {
-            LookupResult::NotFound => Ok(()),
-            LookupResult::Unknown(why) => {
+        match self.system.look_up(&Context { details, ..Context::new(&new_key()) }).await {
+            Lookup::NotFound => Ok(()),
+            Lookup::Unknown(why) => {
                 Err(format!("a lookup does not tell that an unused reference is absent: {why}"))
             }
             _ => Err("a lookup finds a booking that was never made".into()),
@@ -170,11 +168,11 @@ impl Check<'_> {
         step(format_args!("Booking under the reference {}", self.system.form_of(&trial.reference)));
         trial.may_exist = true;
         let result = self.create(trial, false).await;
-        trial.may_exist = !matches!(result, SendResult::Refused(Refusal { status: None, .. }));
+        trial.may_exist = !matches!(result, Sent::Refused(Refusal { status: None, .. }));
         // A wrong rule may call a booking refused, so the lookup of the cleanup has to agree.
-        trial.was_declined = matches!(result, SendResult::Refused(_) | SendResult::NoEffect(_));
+        trial.was_declined = matches!(result, Sent::Refused(_) | Sent::NoEffect(_));
         trial.note(&result);
-        if !matches!(result, SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided)) {
+        if !matches!(result, Sent::Done { .. } | Sent::Unknown(Fault::Undecided)) {
             return Err(format!("the booking gave {}", said(&result)));
         }
         self.expect_booking(trial).await?;
@@ -185,7 +183,7 @@ impl Check<'_> {
             let result = self.create(trial, true).await;
             trial.note(&result);
             self.expect_booking(trial).await?;
-            if !self.settings.capabilities.lookup && !matches!(result, SendResult::Done { .. }) {
+            if !self.settings.capabilities.lookup && !matches!(result, Sent::Done { .. }) {
                 return Err(format!(
                     "without a lookup, a repeated request must return its booking, but it gave {}",
                     said(&result)
@@ -216,9 +214,9 @@ impl Check<'_> {
         trial.may_exist = true;
         let copy = async || {
             let result = self.create(trial, true).await;
-            let is_believed = matches!(result, SendResult::Refused(_))
+            let is_believed = matches!(result, Sent::Refused(_))
                 && (!self.settings.capabilities.lookup
-                    || self.look_up(trial).await == LookupResult::NotFound);
+                    || self.look_up(trial).await == Lookup::NotFound);
             (result, is_believed)
         };
         let ((one, one_is_believed), (other, other_is_believed)) = tokio::join!(copy(), copy());
@@ -238,7 +236,7 @@ impl Check<'_> {
         Ok(())
     }
 
-    async fn create(&self, trial: &Trial, used_before: bool) -> SendResult<Booking> {
+    async fn create(&self, trial: &Trial, used_before: bool) -> Sent<Booking> {
         let (reference, details) = (&*trial.reference, &trial.details);
         let new = NewBooking {
             reference,
@@ -247,17 +245,15 @@ impl Check<'_> {
             used_before,
             lease_lasts: &|| true,
         };
-        match self.system.create_with(&new, &trial.context()).await {
-            SendResult::Done { status, result: Created::Booked(result) } => {
-                SendResult::Done { status, result }
+        match self.system.create(&new, &trial.context()).await {
+            Sent::Done { status, result: Created::Booked(result) } => Sent::Done { status, result },
+            Sent::Done { result: Created::Held, .. } => {
+                self.system.confirm(&new, &trial.context()).await
             }
-            SendResult::Done { result: Created::Held, .. } => {
-                self.system.confirm_with(&new, &trial.context()).await
-            }
-            SendResult::Refused(refusal) => SendResult::Refused(refusal),
-            SendResult::Spent => SendResult::Spent,
-            SendResult::NoEffect(why) => SendResult::NoEffect(why),
-            SendResult::Unknown(why) => SendResult::Unknown(why),
+            Sent::Refused(refusal) => Sent::Refused(refusal),
+            Sent::Spent => Sent::Spent,
+            Sent::NoEffect(why) => Sent::NoEffect(why),
+            Sent::Unknown(why) => Sent::Unknown(why),
         }
     }
 
@@ -266,8 +262,8 @@ impl Check<'_> {
     }
 
     /// Asks once, and takes "not found" as it is: the check itself allows for lag.
-    async fn look_up(&self, trial: &Trial) -> LookupResult {
-        self.system.look_up_with(&Context { is_recent: false, ..trial.context() }).await
+    async fn look_up(&self, trial: &Trial) -> Lookup {
+        self.system.look_up(&Context { is_recent: false, ..trial.context() }).await
     }
 
     /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in
@@ -276,15 +272,15 @@ impl Check<'_> {
         &self,
         trial: &Trial,
         what: &str,
-        wanted: impl Fn(&LookupResult) -> bool,
-    ) -> LookupResult {
+        wanted: impl Fn(&Lookup) -> bool,
+    ) -> Lookup {
         let (began, mut pause_ms) = (BootInstant::now(), 250);
         loop {
             let left_ms = self.settings.timing.absent_after_ms - began.elapsed_ms();
             let found = self.look_up(trial).await;
             if wanted(&found)
                 || left_ms <= 0
-                || matches!(&found, LookupResult::Unknown(why) if *why != Unknown::Undecided)
+                || matches!(&found, Lookup::Unknown(why) if !matches!(why, Fault::Undecided | Fault::ListIncomplete))
             {
                 return found;
             }
@@ -308,12 +304,12 @@ impl Check<'_> {
                 .look_up_until(
                     trial,
                     "it is booked as sent",
-                    |found| matches!(found, LookupResult::Found(one) if is_final(one)),
+                    |found| matches!(found, Lookup::Found(one) if is_final(one)),
                 )
                 .await;
             let booking = match found {
-                LookupResult::Found(booking) => booking,
-                LookupResult::NotFound => {
+                Lookup::Found(booking) => booking,
+                Lookup::NotFound => {
                     let advice = self.of_mapping(
                         "; compare [find] with where [create] and [change] put the reference",
                     );
@@ -322,7 +318,7 @@ impl Check<'_> {
                          twice{advice}"
                     ));
                 }
-                LookupResult::Unknown(why) => {
+                Lookup::Unknown(why) => {
                     return Err(format!("the lookup of the booking gave {why}"));
                 }
                 _ => return Err("a lookup shows the booking as not confirmed".into()),
@@ -366,14 +362,14 @@ impl Check<'_> {
         }
         step(format_args!("Changing the {member}, twice"));
         let key = new_key();
-        match self.system.change_with(&trial.context(), &key, &after).await {
-            SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided) => {
-                let _ = self.system.change_with(&trial.context(), &key, &after).await;
+        match self.system.change(&trial.context(), &key, &after).await {
+            Sent::Done { .. } | Sent::Unknown(Fault::Undecided) => {
+                let _ = self.system.change(&trial.context(), &key, &after).await;
                 trial.details = after;
             }
-            refused @ SendResult::Refused(_) => {
+            refused @ Sent::Refused(_) => {
                 step(format_args!("    callers get {}", said(&refused)));
-                return Ok(!matches!(refused, SendResult::Refused(Refusal { status: None, .. })));
+                return Ok(!matches!(refused, Sent::Refused(Refusal { status: None, .. })));
             }
             other => return Err(format!("the change of the {member} gave {}", said(&other))),
         }
@@ -383,8 +379,8 @@ impl Check<'_> {
     async fn cancel_twice(&self, trial: &mut Trial) -> Result<(), String> {
         step("Cancelling, twice");
         let key = new_key();
-        let first = self.system.cancel_with(&trial.context(), &key).await;
-        if !matches!(first, SendResult::Done { .. } | SendResult::Unknown(Unknown::Undecided)) {
+        let first = self.system.cancel(&trial.context(), &key).await;
+        if !matches!(first, Sent::Done { .. } | Sent::Unknown(Fault::Undecided)) {
             return Err(format!("the cancellation gave {}", said(&first)));
         }
         if self.settings.capabilities.lookup
@@ -393,10 +389,10 @@ impl Check<'_> {
             return Err("a lookup does not show that the booking is cancelled".into());
         }
         trial.ids.clear();
-        match self.system.cancel_with(&trial.context(), &key).await {
-            SendResult::Done { .. } => Ok(()),
+        match self.system.cancel(&trial.context(), &key).await {
+            Sent::Done { .. } => Ok(()),
             // The engine then looks the booking up.
-            SendResult::Refused(_) if self.settings.capabilities.lookup => Ok(()),
+            Sent::Refused(_) if self.settings.capabilities.lookup => Ok(()),
             second => Err(format!("the second cancellation gave {}", said(&second))),
         }
     }
@@ -416,16 +412,14 @@ impl Check<'_> {
         }
         // A booking that no lookup shows any more, although nothing has cancelled it, gets no
         // cancellation either.
-        if has_lookup && trial.was_found && self.look_up(trial).await == LookupResult::NotFound {
+        if has_lookup && trial.was_found && self.look_up(trial).await == Lookup::NotFound {
             return false;
         }
         let mut is_cancelled = true;
         for booking_id in ids {
-            let result = self
-                .system
-                .cancel_with(&Context { booking_id, ..trial.context() }, &new_key())
-                .await;
-            is_cancelled &= matches!(result, SendResult::Done { .. });
+            let result =
+                self.system.cancel(&Context { booking_id, ..trial.context() }, &new_key()).await;
+            is_cancelled &= matches!(result, Sent::Done { .. });
         }
         if has_lookup {
             return has_ended(&self.look_up_until(trial, "it has ended", has_ended).await)
@@ -435,31 +429,21 @@ impl Check<'_> {
     }
 }
 
-const fn has_ended(found: &LookupResult) -> bool {
-    matches!(
-        found,
-        LookupResult::NotFound
-            | LookupResult::Refused(_)
-            | LookupResult::HoldCancelled
-            | LookupResult::Spent
-    )
+const fn has_ended(found: &Lookup) -> bool {
+    matches!(found, Lookup::NotFound | Lookup::Refused(_) | Lookup::HoldCancelled | Lookup::Spent)
 }
 
-fn said<T>(result: &SendResult<T>) -> String {
+fn said<T>(result: &Sent<T>) -> String {
     match result {
-        SendResult::Done { status, .. } => format!("status {status}"),
-        SendResult::Refused(refusal) => {
-            match refusal.detail.as_ref().or(refusal.reason_text.as_ref()) {
-                Some(text) => format!("a refusal: {text}"),
-                None => "a refusal".into(),
-            }
-        }
-        SendResult::Spent => "an expired hold".into(),
-        SendResult::NoEffect(NoEffect::NoConnection) => {
-            "no connection, or no answer to the lookup before it".into()
-        }
-        SendResult::NoEffect(NoEffect::Misconfigured { .. }) => "\"misconfigured\"".into(),
-        SendResult::NoEffect(NoEffect::Busy { .. }) => "\"busy\"".into(),
-        SendResult::Unknown(why) => format!("an unknown outcome ({why})"),
+        Sent::Done { status, .. } => format!("status {status}"),
+        Sent::Refused(refusal) => match refusal.detail.as_ref().or(refusal.reason_text.as_ref()) {
+            Some(text) => format!("a refusal: {text}"),
+            None => "a refusal".into(),
+        },
+        Sent::Spent => "an expired hold".into(),
+        Sent::NoEffect(why @ Fault::NotAccepted { .. }) => format!("\"misconfigured\" ({why})"),
+        Sent::NoEffect(Fault::Busy { .. }) => "\"busy\"".into(),
+        Sent::NoEffect(why) => format!("no effect ({why})"),
+        Sent::Unknown(why) => format!("an unknown outcome ({why})"),
     }
 }

@@ -1,0 +1,192 @@
+//! What an adapter does, and the classes of its results. `docs/adapters.md` shows how to write one.
+//!
+//! Every response and every failure falls into exactly one class (contract, section 5). The engine
+//! decides by the class alone. A [`Fault`] says why, for the gate, the log and the caller.
+
+use std::time::Duration;
+
+use async_trait::async_trait;
+use entity::tables::reservation::Details;
+
+use super::{Booking, CheckError, Context, Created, NewBooking, Refusal, Standing};
+pub use crate::released::adapter_of as of;
+
+/// One kind of booking system. An adapter keeps no state about bookings: every process must reach
+/// the same conclusions.
+#[async_trait]
+pub trait Adapter: std::fmt::Debug + Send + Sync {
+    fn habits(&self) -> Habits {
+        Habits::default()
+    }
+
+    /// Returns a reference as it stands in the booking system, if that accepts no UUID.
+    fn form_of(&self, reference: &str) -> String {
+        reference.to_owned()
+    }
+
+    /// Checks the settings against the booking system before the service starts.
+    async fn check(&self) -> Result<(), CheckError> {
+        Ok(())
+    }
+
+    /// Asks for a booking, or for a hold that [`Adapter::confirm`] turns into one.
+    async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created>;
+
+    /// Turns the hold into a booking. Only a system that [`Habits::holds`] needs it.
+    async fn confirm(&self, _held: &NewBooking<'_>, _context: &Context<'_>) -> Sent<Booking> {
+        Sent::Unknown(Fault::Unreadable(None))
+    }
+
+    /// Changes the booking to these values. The change has a `key` of its own, and repeating it has
+    /// no further effect. The `context` has the values before the change.
+    async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent;
+
+    /// Cancels the booking or the hold. The cancellation has a `key` of its own.
+    async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent;
+
+    /// Looks the booking up. This has no effect.
+    async fn look_up(&self, context: &Context<'_>) -> Lookup;
+
+    /// Looks up the booking of a confirmed reservation. Unlike [`Lookup`], the result tells a
+    /// cancellation from other ends.
+    async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault>;
+
+    /// Reads all that the booking of `reference` says about its reservation, for an operator.
+    /// `None` if it does not say enough.
+    async fn describe(&self, _reference: &str) -> Option<Details> {
+        None
+    }
+}
+
+/// What the engine has to allow for with this adapter.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct Habits {
+    /// The system first makes a hold. A hold can expire, so a booking may need a new reference.
+    pub holds: bool,
+    /// A login, a lookup or a question may come before the request that has an effect. That request
+    /// may then be sent long after the call began.
+    pub asks_first: bool,
+    /// The system does not recognise a repeated change, even if it recognises a repeated booking.
+    /// So a delayed copy may undo a later change.
+    pub repeats_changes: bool,
+}
+
+/// Result of a request that creates, changes or cancels a booking.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Sent<T = ()> {
+    Done {
+        status: u16,
+        result: T,
+    },
+    Refused(Refusal),
+    /// Nothing is booked under this reference, and nothing can be any more: its hold has expired.
+    Spent,
+    /// This call certainly did nothing.
+    NoEffect(Fault),
+    /// The request may have had an effect, or may still have one.
+    Unknown(Fault),
+}
+
+/// Result of a lookup by reference.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Lookup {
+    Found(Booking),
+    /// The booking system waits for our confirmation.
+    Held,
+    /// Somebody cancelled the hold before it was confirmed.
+    HoldCancelled,
+    /// The booking system rejected the booking, or it was cancelled there after its confirmation.
+    Refused(Refusal),
+    /// There is no such booking at this moment.
+    NotFound,
+    /// As [`Sent::Spent`].
+    Spent,
+    Unknown(Fault),
+}
+
+impl Lookup {
+    /// Never [`Standing::Ended`], because a lookup does not tell a cancellation from other ends.
+    pub(crate) fn standing(self) -> Result<Standing, Fault> {
+        match self {
+            Self::Found(booking) => Ok(Standing::Booked(booking)),
+            Self::NotFound => Ok(Standing::NotFound),
+            Self::Held
+            | Self::HoldCancelled
+            | Self::Refused(_)
+            | Self::Spent
+            | Self::Unknown(Fault::Undecided) => Ok(Standing::Other),
+            Self::Unknown(fault) => Err(fault),
+        }
+    }
+}
+
+/// Why a call gave no result. It does not say whether the call had an effect: a timeout of the
+/// lookup before a cancellation has none. No fault holds a value of a response, which may be a
+/// guest's data.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[non_exhaustive]
+pub enum Fault {
+    /// The connection was refused or never made. The text names the address and the cause.
+    #[error("no connection{}", after_colon(.0.as_deref()))]
+    NoConnection(Option<String>),
+    /// No response within `BOOKING_TIMEOUT`.
+    #[error("no response in time")]
+    TimedOut,
+    #[error("the connection broke")]
+    Disconnected,
+    /// 429, or what the protocol has in its place. `retry_after_s` is 1 if it did not say.
+    #[error("too many requests")]
+    Busy { retry_after_s: u64 },
+    /// Our token, our address or the password of our proxy is wrong.
+    #[error("status {status}")]
+    NotAccepted { status: u16 },
+    /// A status that says nothing about the booking, such as 503, with its `Retry-After`.
+    #[error("status {status}")]
+    Status { status: u16, retry_after: Option<Duration> },
+    /// A response that cannot be read, is too large, or names another booking.
+    #[error("an unreadable response{}", after_colon(*.0))]
+    Unreadable(Option<&'static str>),
+    #[error("a response with the unknown content coding {0}")]
+    ContentCoding(String),
+    /// The booking system has not decided yet.
+    #[error("no decision yet")]
+    Undecided,
+    /// The supplier still decides about an earlier change.
+    #[error("no decision yet about an earlier change")]
+    EarlierChangeUndecided,
+    /// The booking system accepted a change, but shows other values than we sent.
+    #[error("a change that the booking does not show")]
+    NotShown,
+    /// The booking is so new that a search may not show it yet.
+    #[error("the search does not show the new booking yet")]
+    NotListedYet,
+    /// The booking may be on another page of the list.
+    #[error("the list has more pages, and the first does not show the booking")]
+    ListIncomplete,
+    /// `OCTO_ITEMS` names the item, but the supplier does not. An operator can correct that.
+    #[error("the supplier does not list the item")]
+    NotInCatalogue,
+    /// An expression of the mapping failed before its request was sent.
+    #[error("an expression of BOOKING_MAPPING failed")]
+    Expression,
+    /// The request cannot be built, or the adapter lacks the values of the reservation.
+    #[error("the request cannot be built")]
+    NotBuilt,
+    /// Too little of the lease is left for another request.
+    #[error("the lease ends too soon")]
+    LeaseTooShort,
+    /// The call did not get through the gate in time.
+    #[error("no turn at the gate in time")]
+    NoTurn { retry_after_s: u64 },
+}
+
+impl Fault {
+    pub(super) const fn unreadable(cause: &'static str) -> Self {
+        Self::Unreadable(Some(cause))
+    }
+}
+
+fn after_colon(cause: Option<&str>) -> String {
+    cause.map(|cause| format!(": {cause}")).unwrap_or_default()
+}

@@ -1,0 +1,47 @@
+//! Parses the values that both settings and mapping files have.
+
+use std::time::Duration;
+
+use reqwest::Url;
+
+/// Parses a duration above zero, at most ten years.
+///
+/// # Errors
+/// One line for the user.
+pub fn duration(text: &str) -> Result<Duration, String> {
+    duration_or_zero(text)
+        .and_then(|d| if d.as_millis() == 0 { Err("must be at least 1ms".into()) } else { Ok(d) })
+}
+
+/// Parses a duration of at most ten years.
+///
+/// # Errors
+/// One line for the user.
+pub fn duration_or_zero(text: &str) -> Result<Duration, String> {
+    const TEN_YEARS: Duration = Duration::from_secs(10 * 366 * 86_400);
+    match humantime::parse_duration(text) {
+        Ok(duration) if duration <= TEN_YEARS => Ok(duration),
+        Ok(_) => Err("must be at most ten years".into()),
+        Err(_) => Err("not a duration such as 500ms, 30s or 24h".into()),
+    }
+}
+
+/// Parses an http or https address without query and fragment.
+pub(crate) fn base_address(text: &str) -> Result<Url, String> {
+    // The parser repairs these slips as a browser would.
+    let has_host = text.split_once("://").is_some_and(|(_, rest)| !rest.starts_with('/'));
+    if !has_host || text.contains(char::is_whitespace) {
+        return Err("must be an address such as https://booking.example/v1".into());
+    }
+    let url = Url::parse(text).map_err(|error| error.to_string())?;
+    if !matches!(url.scheme(), "http" | "https") || url.host_str().is_none_or(str::is_empty) {
+        return Err("must be an http or https address".into());
+    }
+    if !url.username().is_empty() || url.password().is_some() {
+        return Err("must hold neither user nor password".into());
+    }
+    if url.query().is_some() || url.fragment().is_some() {
+        return Err("must have neither a query nor a fragment".into());
+    }
+    Ok(url)
+}
