@@ -48,6 +48,7 @@ function gate(metrics) {
     Number.isNaN(limit) ? t("noLimit") : fill("limit", { n: limit }),
     fill("queue", { n: metric(metrics, "booking_gate_waiting"), seconds: waited.toFixed(1) }),
     ...(metric(metrics, "booking_gate_paused") === 1 ? [t("paused")] : []),
+    ...(metric(metrics, "booking_gate_too_narrow") === 1 ? [t("tooNarrow")] : []),
   ];
   return parts.join(" · ");
 }

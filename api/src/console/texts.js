@@ -47,7 +47,11 @@ export const TEXTS = {
   tokenInSearch: ["This looks like a token. It was not sent.", "トークンのようです。送信しませんでした。"], bookingSystem: ["Booking system", "予約システム"],
   database: ["Database", "データベース"], good: ["works", "正常"], noCalls: ["no calls in the last 3 min", "直近 3 分の呼び出しなし"],
   failing: ["{n} of {all} calls failed in the last 3 min", "直近 3 分の {all} 回のうち {n} 回が失敗"], stands: ["cannot store requests", "リクエストを保存できません"],
-  limit: ["at most {n} calls at once", "同時呼び出しは最大 {n} 件"], noLimit: ["no limit", "上限なし"], paused: ["paused after a 429", "429 を受けて一時停止中"],
+  limit: ["at most {n} calls at once", "同時呼び出しは最大 {n} 件"], noLimit: ["no limit", "上限なし"], paused: ["paused after a 429 or failures", "429 や障害を受けて一時停止中"],
+  tooNarrow: [
+    "calls wait although it shows no queue: if it takes more at once, set BOOKING_CONCURRENCY",
+    "予約システムは混雑していませんが、呼び出しが待機しています。余力があれば BOOKING_CONCURRENCY を設定してください",
+  ],
   queue: ["{n} waiting, last wait {seconds} s", "順番待ち {n} 件、直近の待ち時間 {seconds} 秒"],
   book: ["book", "予約"], "look up": ["look up", "照会"], confirm_call: ["confirm", "確定"], change: ["change", "変更"], cancel_call: ["cancel", "キャンセル"],
   attempt_end: ["attempt", "試行"], done: ["done", "成功"], refused: ["refused", "拒否"], "no connection": ["no connection", "接続できない"],

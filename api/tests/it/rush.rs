@@ -15,7 +15,10 @@ tests!(both [
     a_change_is_checked_again_after_its_wait,
 ] sqlite [
     the_queue_leaves_memory_for_replays,
-    a_429_holds_all_calls_back_until_a_probe_succeeds,
+    the_429s_of_two_items_hold_all_calls_back_until_a_probe_succeeds,
+    a_429_of_one_item_leaves_the_others_alone,
+    an_outage_holds_the_queue_back,
+    a_gate_that_is_too_narrow_says_so,
     the_429_of_a_lookup_holds_calls_back_too,
     a_probe_that_gets_429_undoes_no_202,
     a_duplicate_of_a_waiting_request_is_never_told_that_nothing_was_booked,
@@ -264,12 +267,13 @@ async fn the_queue_leaves_memory_for_replays(case: &Case) {
     .await;
 }
 
-async fn a_429_holds_all_calls_back_until_a_probe_succeeds(case: &Case) {
+async fn the_429s_of_two_items_hold_all_calls_back_until_a_probe_succeeds(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("BOOKING_TIMEOUT", "8s").start().await;
-    let limited = case.body();
-    upstream.on_post(&limited, [vec![Busy(429, "86400")]]);
-    service.post(&case.key(), &limited).await.expect_problem(503, "booking-system-busy");
+    for limited in [case.body(), case.body()] {
+        upstream.on_post(&limited, [vec![Busy(429, "86400")]]);
+        service.post(&case.key(), &limited).await.expect_problem(503, "booking-system-busy");
+    }
     assert_eq!(gate_metric(&service, "paused").await, 1);
     let body = case.body();
     upstream.on_post(&body, [vec![Gate("go on"), Answer], vec![Answer]]);
@@ -280,7 +284,45 @@ async fn a_429_holds_all_calls_back_until_a_probe_succeeds(case: &Case) {
     for reply in together(waiting).await {
         reply.unwrap().expect_created();
     }
-    assert_eq!(gate_metric(&service, "paused").await, 0);
+}
+
+async fn a_429_of_one_item_leaves_the_others_alone(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = one_at_a_time(case, &upstream).start().await;
+    let hot = case.body();
+    upstream.on_post(&hot, [vec![Busy(429, "3600")]]);
+    service.post(&case.key(), &hot).await.expect_problem(503, "booking-system-busy");
+    let _held = tokio::spawn(service.post(&case.key(), &hot).attempt());
+    until_waiting(&service, 1).await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    assert_eq!(upstream.posts(&hot).len(), 1);
+}
+
+async fn an_outage_holds_the_queue_back(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = one_at_a_time(case, &upstream).start().await;
+    let (key, first, other) = (case.key(), case.body(), case.body());
+    upstream.on_post(&first, [vec![Busy(503, "3600")]]);
+    assert!(!service.post(&key, &first).await.is_final());
+    assert_eq!(service.key_state(&key).await.as_deref(), Some("outcome_unknown"));
+    let _held = tokio::spawn(service.post(&case.key(), &other).attempt());
+    until_waiting(&service, 1).await;
+    assert_eq!((upstream.request_count(), gate_metric(&service, "running").await), (1, 0));
+}
+
+async fn a_gate_that_is_too_narrow_says_so(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "12s").set("ANSWER_WITHIN", "60s");
+    let service = setup.start().await;
+    let body = case.body();
+    upstream.on_post(&body, [vec![Delay(4000), Answer]]);
+    let _callers: Vec<_> =
+        (0..80).map(|_| tokio::spawn(service.post(&case.key(), &body).attempt())).collect();
+    eventually("the gate is too narrow", async || {
+        (gate_metric(&service, "too_narrow").await == 1).then_some(())
+    })
+    .await;
+    assert!(service.log().contains("set BOOKING_CONCURRENCY"));
 }
 
 async fn the_429_of_a_lookup_holds_calls_back_too(case: &Case) {

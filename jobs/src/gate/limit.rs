@@ -1,47 +1,36 @@
 //! Finds how many calls the booking system can serve at once. It uses no clock and no network.
 //!
-//! A system that has spare workers answers as fast as ever. A full one queues our calls, so they
-//! take longer. The limit is judged once per *round*, about one call per turn, by the time within
-//! which three quarters of the round ended:
-//!
-//! | the round | the limit |
-//! |---|---|
-//! | took about as long as usual, and used every turn | grows |
-//! | took longer | stays, but tries more now and then |
-//! | came close to the timeout, or more than a tenth of it failed | shrinks |
-//!
-//! Processes that share a system have the same timeout, so they shrink together. If each shrank by
-//! its own usual time, the one with the shortest would starve, take the queue of the others for
-//! usual, and push them down in turn, until all calls time out.
+//! A system that has spare workers books as fast as ever. A full one queues our calls, so they take
+//! longer. The limit is judged once per *round*: a sample of the bookings that began while more
+//! than half of the turns were in use. `docs/rush.md` tells the rule. Its numbers come from
+//! `population.rs`, so judge a change there and not by one system.
 
 use std::time::Duration;
 
-use super::{Kind, Signal};
+use super::signal::Ending;
 
-const FIRST: usize = 8;
-/// Failures take no more turns than these from a system that answers other calls quickly: it loses
-/// some calls, but has no queue.
-const FLOOR: usize = 4;
-const MOST: usize = 10_000;
-/// So few calls make no queue worth measuring: their duration is the usual one.
-const FEW: usize = 2;
+const FIRST: f64 = 8.0;
+const MOST: f64 = 10_000.0;
+/// The most by which one round multiplies or divides the limit.
+const STEP: f64 = 3.0;
+/// The most bookings in a round, and about as many make the usual time.
+const SAMPLE: f64 = 32.0;
 
 #[derive(Debug)]
 pub(super) struct Limit {
-    value: usize,
-    /// `BOOKING_TIMEOUT` in seconds. Delays that are small beside it are noise.
+    value: f64,
+    /// `BOOKING_TIMEOUT` in seconds.
     timeout: f64,
-    /// How long a round takes without a queue, for each [`Kind`].
-    usual: [Option<f64>; 2],
-    /// No queue was seen yet, so the limit grows fast, as in the slow start of TCP.
-    searching: bool,
-    /// The last call that was answered was so quick that `FLOOR` of them fit into half of the
-    /// timeout.
-    is_quick: bool,
-    /// For how many rounds calls have taken longer than usual.
-    held: u64,
-    /// The limit and the duration before the last trial.
-    before_trial: (usize, f64),
+    /// How long bookings take without a queue of ours.
+    usual: Times,
+    /// A little below the limit at which a queue showed or calls were lost. At `MOST`, that is
+    /// forgotten.
+    ceiling: f64,
+    /// The rounds without a queue since the last one with a queue. Chance may look like a queue, so
+    /// each lifts the ceiling further. `None` after lost calls, which are certain.
+    doubts: Option<i32>,
+    /// The limit and the mean time of the last round, if the limit fell because of it.
+    stepped_back_from: Option<(f64, f64)>,
     /// The first round after the last decrease. Earlier calls were the reason for it, and must not
     /// count again.
     shrunk_in: u64,
@@ -51,143 +40,173 @@ pub(super) struct Limit {
 #[derive(Debug, Default)]
 struct Round {
     number: u64,
-    /// The most calls at once.
-    peak: usize,
-    seconds: [Vec<f64>; 2],
-    failures: usize,
+    /// Calls of the sample that are under way. The round waits for them, or only the quick ones
+    /// would count.
+    open: u32,
+    times: Times,
+    slowest: f64,
+    /// Also calls outside the sample.
+    lost: u32,
 }
 
-#[expect(
-    clippy::cast_precision_loss,
-    clippy::cast_possible_truncation,
-    clippy::cast_sign_loss,
-    reason = "a limit is at most `MOST`"
-)]
+/// What the limit learns from a call.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Role {
+    round: u64,
+    is_usual: bool,
+    is_sample: bool,
+}
+
+/// A moving mean and variance of the logarithms of durations. With the durations themselves, one
+/// slow call would look like a queue.
+#[derive(Debug, Clone, Copy, Default)]
+struct Times {
+    count: f64,
+    mean: f64,
+    variance: f64,
+}
+
+impl Times {
+    fn add(&mut self, seconds: f64) {
+        self.merge(Self { count: 1.0, mean: seconds.ln(), variance: 0.0 });
+    }
+
+    fn merge(&mut self, other: Self) {
+        self.count = (self.count + other.count).min(SAMPLE);
+        let (weight, distance) = (other.count / self.count, other.mean - self.mean);
+        self.mean += weight * distance;
+        self.variance = (1.0 - weight) * (self.variance + weight * distance * distance)
+            + weight * other.variance;
+    }
+
+    fn seconds(self) -> f64 {
+        self.mean.exp()
+    }
+
+    /// How many times slower than `usual` these are at least: two standard errors may be chance.
+    fn slower_than(self, usual: Self) -> f64 {
+        let variance = (self.variance * self.count + usual.variance * usual.count)
+            / (self.count + usual.count - 2.0);
+        let error = (variance / self.count + variance / usual.count).sqrt();
+        (self.mean - usual.mean - 2.0 * error).exp()
+    }
+}
+
 impl Limit {
     pub(super) fn new(timeout: Duration) -> Self {
-        let timeout = timeout.as_secs_f64();
         Self {
             value: FIRST,
-            timeout,
-            usual: [None; 2],
-            searching: true,
-            is_quick: false,
-            held: 0,
-            before_trial: (FIRST, 0.0),
+            timeout: timeout.as_secs_f64(),
+            usual: Times::default(),
+            ceiling: MOST,
+            doubts: None,
+            stepped_back_from: None,
             shrunk_in: 0,
             round: Round::default(),
         }
     }
 
     pub(super) const fn value(&self) -> usize {
-        self.value
+        self.value.round() as usize
     }
 
-    /// Notes that `running` calls have their turn now. Returns the round of the newest one.
-    pub(super) fn began(&mut self, running: usize) -> u64 {
-        self.round.peak = self.round.peak.max(running);
-        self.round.number
+    /// Whether rounds were judged, and no queue or loss is remembered.
+    pub(super) fn sees_no_queue(&self) -> bool {
+        self.value > FIRST && self.ceiling >= MOST
     }
 
-    /// Learns from a call that began in `round`. `running` calls are still under way.
-    pub(super) fn ended(&mut self, round: u64, kind: Kind, signal: Signal, running: usize) {
-        match signal {
-            Signal::Answered(took) if round >= self.shrunk_in => {
-                self.round.seconds[kind as usize].push(took.as_secs_f64())
+    /// Notes that a call begins, which makes `running` calls. [`Limit::ended`] must follow.
+    pub(super) fn began(&mut self, running: usize, may_book: bool) -> Role {
+        let (running, limit, round) = (running as f64, self.value.round(), &mut self.round);
+        // The first round is the second half of the first calls, so it takes the time of one call.
+        let least = if round.number == 0 { 4.0 } else { (2.0 * self.value).clamp(4.0, 12.0) };
+        let has_room =
+            f64::from(round.open) + round.times.count < (self.value / 2.0).clamp(least, SAMPLE);
+        let is_sample = may_book && running * 2.0 > limit && has_room;
+        round.open += u32::from(is_sample);
+        Role { round: round.number, is_usual: running * 2.0 <= limit.min(FIRST), is_sample }
+    }
+
+    pub(super) fn ended(&mut self, role: Role, ending: Ending) {
+        let is_sample = role.is_sample && role.round == self.round.number;
+        self.round.open -= u32::from(is_sample);
+        match ending {
+            Ending::Booked(took) => {
+                // Delays that are tiny beside the timeout are no queue worth avoiding.
+                let seconds = took.as_secs_f64() + self.timeout / 200.0;
+                if role.is_usual {
+                    self.usual.add(seconds);
+                }
+                if is_sample {
+                    self.round.times.add(seconds);
+                    self.round.slowest = self.round.slowest.max(seconds);
+                }
             }
-            Signal::Failed | Signal::Busy(_) if round >= self.shrunk_in => self.round.failures += 1,
-            Signal::Answered(_) | Signal::Failed | Signal::Busy(_) | Signal::None => return,
-        }
-        if let Signal::Answered(took) = signal {
-            self.is_quick = took.as_secs_f64() * (2 * FLOOR) as f64 <= self.timeout;
-        }
-        let size = self.round.peak.min(self.value);
-        let [sends, lookups] = [self.round.seconds[0].len(), self.round.seconds[1].len()];
-        let factor = if self.round.failures * 10 > size {
-            (self.searching, self.held) = (true, 0);
-            let floor = if self.is_quick && signal == Signal::Failed { FLOOR } else { 1 };
-            (floor as f64 / self.value as f64).clamp(0.5, 1.0)
-        } else if sends + lookups >= size {
-            // A lookup may be much quicker than a booking, so each is compared with its own kind.
-            self.judge(if sends >= lookups { Kind::Send } else { Kind::Lookup })
-        } else {
-            return;
-        };
-        self.round = Round { number: self.round.number + 1, peak: running, ..Round::default() };
-        let scaled = self.value as f64 * factor;
-        if factor < 1.0 {
-            self.shrunk_in = self.round.number;
-        }
-        self.value =
-            (if factor < 1.0 { scaled.floor() } else { scaled.ceil() } as usize).clamp(1, MOST);
-    }
-
-    /// The factor by which the limit changes after a complete round.
-    fn judge(&mut self, kind: Kind) -> f64 {
-        let seconds = &mut self.round.seconds[kind as usize];
-        seconds.sort_by(f64::total_cmp);
-        let (quick, took, slowest) = (
-            seconds[seconds.len() / 4],
-            seconds[seconds.len() * 3 / 4],
-            seconds[seconds.len() - 1],
-        );
-        let made_no_queue =
-            self.round.peak <= FEW && (self.round.peak < self.value || self.value == 1);
-        let usual = match self.usual[kind as usize] {
-            Some(usual) if !made_no_queue && took > usual * 0.8 => usual,
-            // The first calls begin at once, so the later ones may have waited already.
-            None => took.min(quick * 1.5),
-            Some(_) => took,
-        };
-        self.usual[kind as usize] = Some(usual);
-        // Each process that joins a rush adds this margin to the queue, so it must not grow with
-        // the queue.
-        let no_queue = usual + (usual / 4.0).min(self.timeout / 25.0) + self.timeout / 100.0;
-        let ceiling = (usual * 1.25).max(self.timeout * 0.6);
-        if took > ceiling {
-            (self.searching, self.held) = (false, 0);
-            return (ceiling * 0.7 / took).max(1.0 / 3.0);
-        }
-        if self.round.peak < self.value {
-            return 1.0;
-        }
-        if took > no_queue {
-            // The last step of the search went too far.
-            let step_back =
-                (usual / took).max(1.0 / 3.0).max(FIRST as f64 / self.value as f64).min(1.0);
-            return if std::mem::take(&mut self.searching) {
-                step_back
-            } else {
-                self.hold(kind, took)
-            };
-        }
-        self.held = 0;
-        // If the system is full already, calls take longer by the same factor, and must still end
-        // in time. Calls that all take about equally long show no queue, so they may grow a little
-        // in any case.
-        let in_time =
-            (0.8 * self.timeout / slowest).max(if slowest <= quick * 1.5 { 1.25 } else { 1.0 });
-        (if self.searching { 3.0 } else { no_queue / took }).min(3.0).min(in_time)
-    }
-
-    /// Calls take longer than usual: there is a queue, or the system has become slower. A trial
-    /// every ten rounds tells which, because only a queue grows with the limit.
-    fn hold(&mut self, kind: Kind, took: f64) -> f64 {
-        self.held += 1;
-        match self.held % 10 {
-            // The queue may be that of other processes, and then our part of it is too small to
-            // see. So trials end far below the timeout.
-            2 if took > self.timeout / 4.0 => self.held = 0,
-            2 => {
-                self.before_trial = (self.value, took);
-                return 1.5;
+            Ending::Lost | Ending::Busy(_) | Ending::Unavailable(_)
+                if role.round >= self.shrunk_in =>
+            {
+                self.round.lost += 1;
             }
-            4 if took < self.before_trial.1 * 1.1 => {
-                (self.usual[kind as usize], self.held) = (Some(took), 0)
-            }
-            4 => return self.before_trial.0 as f64 / self.value as f64,
             _ => {}
         }
-        1.0
+        // One call may hang for a reason of its own, unless the system was full before.
+        let is_chance = self.round.lost < 2 && self.ceiling >= MOST;
+        if f64::from(self.round.lost) * 10.0 > self.value.round() && !is_chance {
+            (self.ceiling, self.doubts) = ((self.value * 0.6).max(1.0), None);
+            self.step_back(self.value / 2.0, f64::INFINITY);
+        } else if is_sample && self.round.open == 0 && self.round.times.count >= 4.0 {
+            self.judge(self.round.times);
+        }
+    }
+
+    fn judge(&mut self, times: Times) {
+        // The usual time rises only where our queue cannot be the cause. A plain moving average
+        // would follow the queue, and several processes would push each other into the timeout.
+        if let Some((limit, seconds)) = self.stepped_back_from.take() {
+            if self.value <= FIRST {
+                self.usual = times;
+            } else if self.value <= limit * 0.8 && times.seconds() >= seconds * 0.9 {
+                // Fewer calls would have shortened a queue.
+                (self.usual, self.ceiling) = (times, limit);
+            }
+        }
+        if self.usual.count == 0.0 {
+            self.usual = times;
+        }
+        if times.seconds() > (STEP + 1.0) * self.usual.seconds() {
+            // No step of ours explains that. The system has changed, so what we know is void.
+            (self.usual, self.ceiling) = (Times::default(), MOST);
+            self.next_round(self.value.min(FIRST));
+        } else if times.slower_than(self.usual) > 1.1 {
+            // By Little's law, so many calls keep the workers as busy without a queue.
+            let factor = (self.usual.seconds() / times.seconds()).max(1.0 / STEP);
+            self.step_back((self.value * factor).max(self.value.min(FIRST)), times.seconds());
+            (self.ceiling, self.doubts) = (self.ceiling.min(self.value), Some(0));
+        } else {
+            if times.mean < self.usual.mean || self.ceiling >= MOST {
+                self.usual.merge(times);
+            }
+            let least = 1.0 + 0.02 * 1.5_f64.powi(self.doubts.unwrap_or(0));
+            let rise = (self.timeout / 3.0 / times.seconds()).max(least).min(1.5);
+            self.ceiling = (self.ceiling * rise).min(MOST);
+            self.doubts = self.doubts.map(|doubts| doubts.saturating_add(1));
+            // If the system is full already, calls take longer by the same factor, and should still
+            // end in time. Only a risk can show that a slow system has more workers.
+            let factor = (0.7 * self.timeout / self.round.slowest).clamp(1.6, STEP);
+            self.next_round((self.value * factor).min(self.ceiling));
+        }
+    }
+
+    fn step_back(&mut self, to: f64, seconds: f64) {
+        self.stepped_back_from = Some((self.value, seconds));
+        self.next_round(to);
+    }
+
+    fn next_round(&mut self, value: f64) {
+        self.round = Round { number: self.round.number + 1, ..Round::default() };
+        if value < self.value {
+            self.shrunk_in = self.round.number;
+        }
+        self.value = value.clamp(1.0, MOST);
     }
 }

@@ -4,14 +4,17 @@
 //! A call that waits here has no effect, and its caller can be told so. A call that waits in the
 //! booking system's queue may time out, and then nobody knows whether it booked.
 //!
-//! `queue` says who goes next, `limit` how many go at once, and `pace` when. All three are pure;
-//! this file adds the clock and the waiting.
+//! `queue` says who goes next, `limit` how many go at once, `pace` how often, and `pause` who must
+//! wait because calls fail. All are pure; this file adds the clock and the waiting.
 //! No crate fits: those that adapt a limit are layers around a call, but a worker needs its turn
 //! *before* it claims a key and checks its lease.
 
 mod gated;
 mod limit;
 mod pace;
+mod pause;
+#[cfg(test)]
+mod population;
 mod queue;
 mod schedule;
 mod settings;
@@ -32,16 +35,19 @@ use tokio::time::Instant;
 pub use settings::{Concurrency, GateSettings, Rate, RateOrOff};
 pub use signal::{CallResult, Kind, Signal};
 
-use crate::process::metrics::{Seconds, gauge};
-use queue::Place;
-use schedule::{Call, Grant, Schedule};
+use crate::process::metrics::{Seconds, Source, gauge};
+use queue::TicketId;
+use schedule::{Call, Schedule};
+use signal::Ending;
 
 /// The longest `Retry-After` that the gate asks for.
 const RETRY_WITHIN_S: u64 = 60;
 
+const WARN_EVERY: Duration = Duration::from_secs(60);
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Priority {
-    /// Finishes what was sent before: lookups, confirmations, repetitions.
+    /// Finishes what was sent before: lookups, confirmations, repetitions, cancellations.
     Settling,
     /// The first call for a request.
     New,
@@ -74,6 +80,8 @@ pub struct Gate(Arc<Inner>);
 struct Inner {
     started: Instant,
     waited: Histogram,
+    /// A quarter of `BOOKING_TIMEOUT`.
+    long_wait: Duration,
     state: Mutex<State>,
 }
 
@@ -83,11 +91,15 @@ struct State {
     /// When a timer gives turns next.
     wakes_at: Option<Duration>,
     is_closed: bool,
+    /// How long the last ticket waited for its turn.
+    last_wait: Duration,
+    warns_at: Duration,
 }
 
 #[derive(Debug)]
 struct Waiter {
-    sender: oneshot::Sender<Grant>,
+    sender: oneshot::Sender<()>,
+    since: Instant,
     /// See [`Ticket::keep_through_stop`].
     is_kept: bool,
 }
@@ -99,8 +111,11 @@ impl Gate {
             schedule: Schedule::new(settings),
             wakes_at: None,
             is_closed: false,
+            last_wait: Duration::ZERO,
+            warns_at: Duration::ZERO,
         });
-        Self(Arc::new(Inner { started: Instant::now(), waited: Seconds.new_metric(), state }))
+        let (waited, long_wait) = (Seconds.new_metric(), settings.timeout / 4);
+        Self(Arc::new(Inner { started: Instant::now(), waited, long_wait, state }))
     }
 
     /// Joins the queue. The ticket may have its turn at once.
@@ -114,17 +129,10 @@ impl Gate {
     #[must_use]
     pub fn line_up_since(&self, lane: Lane, priority: Priority, arrived: Instant) -> Ticket {
         let (sender, receiver) = oneshot::channel();
-        let waiter = Waiter { sender, is_kept: false };
-        let place =
-            self.change(|state, _| state.schedule.queue.insert(lane, priority, arrived, waiter));
-        Ticket {
-            gate: self.clone(),
-            place,
-            since: Instant::now(),
-            receiver,
-            grant: None,
-            call: None,
-        }
+        let since = Instant::now();
+        let waiter = Waiter { sender, since, is_kept: false };
+        let id = self.change(|state, _| state.schedule.queue.push(lane, priority, arrived, waiter));
+        Ticket { gate: self.clone(), id, since, receiver, waited: None, call: None }
     }
 
     /// Waits for a turn. `None`: there was none in time, or the process stops.
@@ -133,7 +141,7 @@ impl Gate {
     }
 
     /// The process stops: from now on only calls that settle something wait for their turn, and
-    /// they do not wait for the end of a pause.
+    /// they do not wait for the end of a pause. Kept tickets wait on.
     pub fn close(&self) {
         self.change(|state, _| state.is_closed = true);
     }
@@ -150,9 +158,62 @@ impl Gate {
         )
     }
 
-    pub(crate) fn register(&self, registry: &mut Registry) {
+    fn lock(&self) -> MutexGuard<'_, State> {
+        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Changes the state, and gives all turns that have become possible.
+    fn change<T>(&self, change: impl FnOnce(&mut State, Duration) -> T) -> T {
+        let mut state = self.lock();
+        let now = self.0.started.elapsed();
+        let result = change(&mut state, now);
+        self.give_turns(&mut state, now);
+        result
+    }
+
+    fn give_turns(&self, state: &mut State, now: Duration) {
+        while let Some((waiter, _)) = state.schedule.next(now) {
+            state.last_wait = waiter.since.elapsed();
+            // A ticket leaves the queue before it drops its receiver.
+            let _ = waiter.sender.send(());
+        }
+        if self.is_too_narrow(state) && now >= state.warns_at {
+            state.warns_at = now + WARN_EVERY;
+            tracing::warn!(
+                limit = state.schedule.limit(),
+                waiting = state.schedule.queue.waiting(),
+                "calls wait although the booking system shows no queue; the limit grows, \
+                 but if the system takes more calls at once, set BOOKING_CONCURRENCY"
+            );
+        }
+        if state.is_closed {
+            let Schedule { queue, pauses, .. } = &mut state.schedule;
+            queue.dismiss(|lane, priority, waiter| {
+                waiter.is_kept || (priority == Priority::Settling && !pauses.holds(lane, now))
+            });
+        }
+        if state.schedule.queue.waiting() > 0
+            && let Some(opens_at) = state.schedule.opens_at(now)
+            && state.wakes_at.is_none_or(|at| at <= now || opens_at < at)
+        {
+            state.wakes_at = Some(opens_at);
+            let gate = self.clone();
+            tokio::spawn(async move {
+                tokio::time::sleep_until(gate.0.started + opens_at).await;
+                gate.change(|_, _| ());
+            });
+        }
+    }
+
+    fn is_too_narrow(&self, state: &State) -> bool {
+        state.last_wait >= self.0.long_wait && state.schedule.is_too_narrow()
+    }
+}
+
+impl Source for Gate {
+    fn register(&self, registry: &mut Registry) {
         let state = self.lock();
-        let Schedule { queue, pace, .. } = &state.schedule;
+        let Schedule { queue, pauses, .. } = &state.schedule;
         for (name, help, value) in [
             (
                 "limit",
@@ -167,8 +228,13 @@ impl Gate {
             ),
             (
                 "paused",
-                "1 while a 429 holds calls back",
-                Some(pace.is_paused(self.0.started.elapsed()).into()),
+                "1 while a 429 or failures hold calls back",
+                Some(pauses.next_probe(self.0.started.elapsed()).is_some().into()),
+            ),
+            (
+                "too_narrow",
+                "1 while calls wait long although the booking system shows no queue",
+                Some(self.is_too_narrow(&state).into()),
             ),
         ] {
             if let Some(value) = value {
@@ -186,73 +252,35 @@ impl Gate {
             self.0.waited.clone(),
         );
     }
-
-    fn lock(&self) -> MutexGuard<'_, State> {
-        self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Changes the state, and gives all turns that have become possible.
-    fn change<T>(&self, change: impl FnOnce(&mut State, Duration) -> T) -> T {
-        let mut state = self.lock();
-        let now = self.0.started.elapsed();
-        let result = change(&mut state, now);
-        self.give_turns(&mut state, now);
-        result
-    }
-
-    fn give_turns(&self, state: &mut State, now: Duration) {
-        while let Some((waiter, grant)) = state.schedule.next(now) {
-            // A ticket leaves the queue before it drops its receiver.
-            let _ = waiter.sender.send(grant);
-        }
-        if state.is_closed {
-            state.schedule.queue.dismiss(Priority::New, |waiter| waiter.is_kept);
-            state.schedule.queue.dismiss(Priority::Background, |waiter| waiter.is_kept);
-            if state.schedule.pace.is_paused(now) {
-                state.schedule.queue.dismiss(Priority::Settling, |waiter| waiter.is_kept);
-            }
-        }
-        let opens_at = state.schedule.pace.opens_at();
-        if state.schedule.queue.waiting() > 0
-            && now < opens_at
-            && state.wakes_at.is_none_or(|at| at <= now || opens_at < at)
-        {
-            state.wakes_at = Some(opens_at);
-            let gate = self.clone();
-            tokio::spawn(async move {
-                tokio::time::sleep_until(gate.0.started + opens_at).await;
-                gate.change(|_, _| ());
-            });
-        }
-    }
 }
 
 /// A place in the queue. Dropping it gives up the place, or the turn.
 #[derive(Debug)]
 pub struct Ticket {
     gate: Gate,
-    place: Place,
+    id: TicketId,
     since: Instant,
-    receiver: oneshot::Receiver<Grant>,
-    /// With the time waited for it.
-    grant: Option<(Grant, Duration)>,
+    receiver: oneshot::Receiver<()>,
+    /// `Some` once it has its turn.
+    waited: Option<Duration>,
     call: Option<Call>,
 }
 
 impl Ticket {
     pub fn has_turn(&mut self) -> bool {
-        self.grant =
-            self.grant.or_else(|| Some((self.receiver.try_recv().ok()?, self.since.elapsed())));
-        self.grant.is_some()
+        if self.receiver.try_recv().is_ok() {
+            self.waited = Some(self.since.elapsed());
+        }
+        self.waited.is_some()
     }
 
     /// Waits for the turn, and returns false if the process stops first. A caller that stops
     /// waiting keeps the place.
     pub async fn wait(&mut self) -> bool {
         if !self.has_turn() && !self.receiver.is_terminated() {
-            self.grant = (&mut self.receiver).await.ok().map(|grant| (grant, self.since.elapsed()));
+            self.waited = (&mut self.receiver).await.ok().map(|()| self.since.elapsed());
         }
-        self.grant.is_some()
+        self.waited.is_some()
     }
 
     /// Keeps the place although the process stops, also during a pause. A ticket that the stop has
@@ -260,16 +288,11 @@ impl Ticket {
     #[doc(hidden)]
     pub fn keep_through_stop(&mut self) {
         self.gate.clone().change(|state, _| {
+            // Turns are given under this lock, so none is on its way.
             if !self.has_turn() {
-                let Place { lane, priority, arrived, .. } = self.place;
                 let (sender, receiver) = oneshot::channel();
-                state.schedule.queue.remove(self.place);
-                self.place = state.schedule.queue.insert(
-                    lane,
-                    priority,
-                    arrived,
-                    Waiter { sender, is_kept: true },
-                );
+                let waiter = Waiter { sender, since: self.since, is_kept: true };
+                state.schedule.queue.put(self.id, waiter);
                 self.receiver = receiver;
             }
         });
@@ -283,14 +306,7 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        self.gate.clone().change(|state, now| {
-            // Turns are given under this lock, so the ticket either has one or gets none.
-            self.has_turn();
-            match self.grant {
-                Some((grant, _)) => state.schedule.ended(grant, self.call, now),
-                None => drop(state.schedule.queue.remove(self.place)),
-            }
-        });
+        self.gate.change(|state, now| state.schedule.ended(self.id, self.call, now));
     }
 }
 
@@ -299,23 +315,23 @@ impl Drop for Ticket {
 pub struct Turn(Ticket);
 
 impl Turn {
-    /// Whether this call goes through a pause, so that it will probably get 429.
+    /// Whether this call goes through a pause, so that it will probably fail.
     #[must_use]
     pub fn is_probe(&self) -> bool {
-        self.0.grant.is_some_and(|(grant, _)| grant.is_probe)
+        self.0.gate.lock().schedule.is_probe(self.0.id)
     }
 
     /// Makes the call, and learns from its result and its duration.
     pub async fn call<R: CallResult>(mut self, call: impl Future<Output = R>) -> R {
         let ticket = &mut self.0;
-        ticket.gate.0.waited.observe(ticket.grant.map_or(0.0, |(_, waited)| waited.as_secs_f64()));
+        ticket.gate.0.waited.observe(ticket.waited.unwrap_or_default().as_secs_f64());
         // A call that is dropped half-way has used its turn too.
-        ticket.call = Some(Call { kind: R::KIND, signal: Signal::None, requests: 1 });
+        ticket.call = Some(Call { ending: Ending::Silent, requests: 1 });
         let began = Instant::now();
         let (result, traffic) = crate::booking::traffic::of(call).await;
-        let signal =
-            traffic.retry_after.map_or_else(|| result.signal(began.elapsed()), Signal::Busy);
-        ticket.call = Some(Call { kind: R::KIND, signal, requests: traffic.requests });
+        let ending =
+            traffic.retry_after.map_or_else(|| Ending::of(&result, began.elapsed()), Ending::Busy);
+        ticket.call = Some(Call { ending, requests: traffic.requests });
         result
     }
 }

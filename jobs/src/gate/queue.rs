@@ -4,33 +4,26 @@
 //! under way goes first, and within it the lane with the fewest. So a rush takes only the turns
 //! that nobody else wants.
 
-use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap};
 
 use tokio::time::Instant;
 
-use super::{Lane, Priority, Signal};
+use super::{Lane, Priority};
 
 /// After so many turns for settling, one goes to a new request.
 const SETTLING_IN_A_ROW: u32 = 3;
-
-/// How many failing lanes are remembered while they are not in use.
-const REMEMBERED: usize = 64;
 
 /// `W` stands for one who waits.
 #[derive(Debug)]
 pub(super) struct Queue<W> {
     lanes: HashMap<Lane, LaneState<W>>,
     accounts: HashMap<u64, Account>,
-    /// Lanes that are not in use and whose last call failed, oldest first.
-    failed: VecDeque<Lane>,
     /// Orders arrivals and turns.
     counter: u64,
     waiting: usize,
     running: usize,
     /// Lanes with a call under way.
     running_lanes: usize,
-    /// Calls under way that began in a failing lane.
-    suspects: usize,
     settling_in_a_row: u32,
 }
 
@@ -52,17 +45,15 @@ struct LaneState<W> {
     share: Share,
     /// By [`Priority`], in the order of arrival.
     waiting: [BTreeMap<(Instant, u64), W>; 3],
-    /// Its last call failed.
-    is_failing: bool,
 }
 
-/// Names one who waits.
+/// Names a ticket, while it waits and during its turn.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Place {
+pub(super) struct TicketId {
     pub(super) lane: Lane,
     pub(super) priority: Priority,
-    pub(super) arrived: Instant,
-    number: u64,
+    arrived: Instant,
+    pub(super) number: u64,
 }
 
 /// How many calls may be under way.
@@ -77,16 +68,13 @@ pub(super) enum Room {
 
 impl<W> Queue<W> {
     pub(super) fn new() -> Self {
-        let (lanes, accounts, failed) = Default::default();
         Self {
-            lanes,
-            accounts,
-            failed,
+            lanes: HashMap::new(),
+            accounts: HashMap::new(),
             counter: 0,
             waiting: 0,
             running: 0,
             running_lanes: 0,
-            suspects: 0,
             settling_in_a_row: 0,
         }
     }
@@ -99,58 +87,58 @@ impl<W> Queue<W> {
         self.running
     }
 
-    #[cfg(test)]
-    pub(super) fn push(&mut self, lane: Lane, priority: Priority, waiter: W) -> Place {
-        self.insert(lane, priority, Instant::now(), waiter)
-    }
-
-    pub(super) fn insert(
+    pub(super) fn push(
         &mut self,
         lane: Lane,
         priority: Priority,
         arrived: Instant,
         waiter: W,
-    ) -> Place {
+    ) -> TicketId {
         self.counter += 1;
-        self.waiting += 1;
+        let id = TicketId { lane, priority, arrived, number: self.counter };
+        self.put(id, waiter);
+        id
+    }
+
+    /// Replaces the waiter of a ticket that has had no turn, also if it was dismissed.
+    pub(super) fn put(&mut self, id: TicketId, waiter: W) {
         let share = Share { running: 0, since: self.counter };
-        let state = self.lanes.entry(lane).or_insert_with(|| {
-            self.accounts.entry(lane.account).or_insert(Account { share, lanes: 0 }).lanes += 1;
-            let failed = self
-                .failed
-                .iter()
-                .position(|failed| *failed == lane)
-                .and_then(|at| self.failed.remove(at));
-            LaneState { share, waiting: Default::default(), is_failing: failed.is_some() }
+        let state = self.lanes.entry(id.lane).or_insert_with(|| {
+            self.accounts.entry(id.lane.account).or_insert(Account { share, lanes: 0 }).lanes += 1;
+            LaneState { share, waiting: Default::default() }
         });
-        state.waiting[priority as usize].insert((arrived, self.counter), waiter);
-        Place { lane, priority, arrived, number: self.counter }
+        let replaced = state.waiting[id.priority as usize].insert((id.arrived, id.number), waiter);
+        self.waiting += usize::from(replaced.is_none());
     }
 
-    /// `None` if it does not wait any more.
-    pub(super) fn remove(&mut self, place: Place) -> Option<W> {
-        let waiter = self.lanes.get_mut(&place.lane)?.waiting[place.priority as usize]
-            .remove(&(place.arrived, place.number))?;
-        self.waiting -= 1;
-        self.forget_if_idle(place.lane);
-        Some(waiter)
+    /// Does nothing if it does not wait any more.
+    pub(super) fn remove(&mut self, id: TicketId) {
+        let Some(state) = self.lanes.get_mut(&id.lane) else { return };
+        let removed = state.waiting[id.priority as usize].remove(&(id.arrived, id.number));
+        self.waiting -= usize::from(removed.is_some());
+        self.forget_if_idle(id.lane);
     }
 
-    /// Removes all who wait with this priority, unless they are kept.
-    pub(super) fn dismiss(&mut self, priority: Priority, is_kept: impl Fn(&W) -> bool) {
+    /// Removes all who may not stay.
+    pub(super) fn dismiss(&mut self, may_stay: impl Fn(Lane, Priority, &W) -> bool) {
+        for (lane, state) in &mut self.lanes {
+            for priority in [Priority::Settling, Priority::New, Priority::Background] {
+                self.waiting -= state.waiting[priority as usize]
+                    .extract_if(.., |_, waiter| !may_stay(*lane, priority, waiter))
+                    .count();
+            }
+        }
         for lane in self.lanes.keys().copied().collect::<Vec<_>>() {
-            self.waiting -= self.lanes.get_mut(&lane).map_or(0, |state| {
-                state.waiting[priority as usize]
-                    .extract_if(.., |_, waiter| !is_kept(waiter))
-                    .count()
-            });
             self.forget_if_idle(lane);
         }
     }
 
-    /// Gives the next turn, if there is room. Returns its owner, its lane, and whether that lane is
-    /// failing.
-    pub(super) fn pop(&mut self, room: Room) -> Option<(W, Lane, bool)> {
+    /// Gives the next turn to a lane that is not held, if there is room.
+    pub(super) fn pop(
+        &mut self,
+        room: Room,
+        is_held: impl Fn(Lane) -> bool,
+    ) -> Option<(W, TicketId)> {
         let (limit, has_spare) = match room {
             Room::Unlimited => (usize::MAX, false),
             Room::Exactly(limit) => (limit, false),
@@ -160,18 +148,12 @@ impl<W> Queue<W> {
         if is_full && !has_spare {
             return None;
         }
-        // A failing lane gets one turn at a time, and all of them together half of the turns.
-        let may_go = |state: &LaneState<W>| match state.is_failing {
-            true if limit < usize::MAX => {
-                !is_full && state.share.running == 0 && self.suspects < (limit / 2).max(1)
-            }
-            _ => !is_full || state.share.running == 0,
-        };
         let first_of = |priority: Priority| {
-            let candidates = self
-                .lanes
-                .iter()
-                .filter(|(_, state)| !state.waiting[priority as usize].is_empty() && may_go(state));
+            let candidates = self.lanes.iter().filter(|(lane, state)| {
+                !state.waiting[priority as usize].is_empty()
+                    && (!is_full || state.share.running == 0)
+                    && !is_held(**lane)
+            });
             let first = candidates.min_by_key(|(lane, state)| {
                 (self.accounts.get(&lane.account).map(|account| account.share), state.share)
             });
@@ -187,8 +169,7 @@ impl<W> Queue<W> {
         let (lane, priority) = order.into_iter().chain(last).find_map(first_of)?;
 
         let (state, account) = (self.lanes.get_mut(&lane)?, self.accounts.get_mut(&lane.account)?);
-        let (_, waiter) = state.waiting[priority as usize].pop_first()?;
-        let is_suspect = state.is_failing;
+        let ((arrived, number), waiter) = state.waiting[priority as usize].pop_first()?;
         self.settling_in_a_row = if priority == Priority::Settling {
             self.settling_in_a_row.saturating_add(1)
         } else {
@@ -198,30 +179,23 @@ impl<W> Queue<W> {
         self.waiting -= 1;
         self.running += 1;
         self.running_lanes += usize::from(state.share.running == 0);
-        self.suspects += usize::from(is_suspect);
         for share in [&mut state.share, &mut account.share] {
             *share = Share { running: share.running + 1, since: self.counter };
         }
-        Some((waiter, lane, is_suspect))
+        Some((waiter, TicketId { lane, priority, arrived, number }))
     }
 
     /// Ends a turn that [`Queue::pop`] gave.
-    pub(super) fn ended(&mut self, lane: Lane, was_suspect: bool, signal: Signal) {
+    pub(super) fn ended(&mut self, lane: Lane) {
         let (Some(state), Some(account)) =
             (self.lanes.get_mut(&lane), self.accounts.get_mut(&lane.account))
         else {
             return;
         };
-        match signal {
-            Signal::Answered(_) => state.is_failing = false,
-            Signal::Failed => state.is_failing = true,
-            Signal::Busy(_) | Signal::None => {}
-        }
         state.share.running -= 1;
         account.share.running -= 1;
         self.running -= 1;
         self.running_lanes -= usize::from(state.share.running == 0);
-        self.suspects -= usize::from(was_suspect);
         self.forget_if_idle(lane);
     }
 
@@ -230,10 +204,7 @@ impl<W> Queue<W> {
         if self.lanes.get(&lane).is_some_and(|state| {
             state.share.running == 0 && state.waiting.iter().all(BTreeMap::is_empty)
         }) {
-            if self.lanes.remove(&lane).is_some_and(|state| state.is_failing) {
-                self.failed.push_back(lane);
-                self.failed.drain(..self.failed.len().saturating_sub(REMEMBERED));
-            }
+            self.lanes.remove(&lane);
             if let Some(account) = self.accounts.get_mut(&lane.account) {
                 account.lanes -= 1;
                 if account.lanes == 0 {
@@ -247,6 +218,6 @@ impl<W> Queue<W> {
     pub(super) fn is_empty(&self) -> bool {
         self.lanes.is_empty()
             && self.accounts.is_empty()
-            && self.waiting + self.running + self.running_lanes + self.suspects == 0
+            && self.waiting + self.running + self.running_lanes == 0
     }
 }

@@ -1,37 +1,34 @@
-//! Gives turns by the queue, the limit and the pace together. It uses no clock, so the tests run
-//! minutes of a rush in a moment.
+//! Gives turns by the queue, the limit, the pace and the pauses together. It uses no clock, so the
+//! tests run minutes of a rush in a moment.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
-use super::limit::Limit;
+use super::limit::{Limit, Role};
 use super::pace::Pace;
-use super::queue::{Queue, Room};
-use super::{Concurrency, GateSettings, Kind, Lane, Signal};
+use super::pause::Pauses;
+use super::queue::{Queue, Room, TicketId};
+use super::signal::Ending;
+use super::{Concurrency, GateSettings, Kind, Priority};
 
 #[derive(Debug)]
 pub(super) struct Schedule<W> {
     pub(super) queue: Queue<W>,
-    pub(super) pace: Pace,
+    pub(super) pauses: Pauses,
+    pace: Pace,
     concurrency: Concurrency,
     limit: Limit,
+    /// The turns under way, by the numbers of their tickets. A probe has no role: it meets the
+    /// cause of its pause, which says nothing about the capacity.
+    turns: HashMap<u64, Option<Role>>,
     /// A moving average of answered calls.
     call_takes: Duration,
-}
-
-/// The right to make one call.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Grant {
-    lane: Lane,
-    round: u64,
-    pub(super) is_probe: bool,
-    is_suspect: bool,
 }
 
 /// What a turn was used for.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Call {
-    pub(super) kind: Kind,
-    pub(super) signal: Signal,
+    pub(super) ending: Ending,
     /// HTTP requests, if the adapter uses our client.
     pub(super) requests: u32,
 }
@@ -40,9 +37,11 @@ impl<W> Schedule<W> {
     pub(super) fn new(settings: &GateSettings) -> Self {
         Self {
             queue: Queue::new(),
-            pace: Pace::new(settings.rate, settings.timeout / 2),
+            pauses: Pauses::new(settings.timeout),
+            pace: Pace::new(settings.rate),
             concurrency: settings.concurrency,
             limit: Limit::new(settings.timeout),
+            turns: HashMap::new(),
             call_takes: settings.timeout / 10,
         }
     }
@@ -63,51 +62,63 @@ impl<W> Schedule<W> {
         }
     }
 
+    /// Whether calls wait only because the limit has not grown far enough yet.
+    pub(super) fn is_too_narrow(&self) -> bool {
+        self.concurrency == Concurrency::Auto
+            && self.limit.sees_no_queue()
+            && self.queue.waiting() > 0
+            && self.queue.running() >= self.limit.value()
+    }
+
     /// Gives the next turn, if anybody may have one now.
-    pub(super) fn next(&mut self, now: Duration) -> Option<(W, Grant)> {
+    pub(super) fn next(&mut self, now: Duration) -> Option<(W, TicketId)> {
         if self.queue.waiting() == 0 || now < self.pace.opens_at() {
             return None;
         }
-        let (waiter, lane, is_suspect) = self.queue.pop(self.room())?;
-        Some((
-            waiter,
-            Grant {
-                lane,
-                round: self.limit.began(self.queue.running()),
-                is_probe: self.pace.began(now),
-                is_suspect,
-            },
-        ))
+        let (waiter, id) = self.queue.pop(self.room(), |lane| self.pauses.holds(lane, now))?;
+        self.pace.count(1, now);
+        let is_probe = self.pauses.began(id.lane, now);
+        let may_book = id.lane.kind == Kind::Send;
+        let role = (!is_probe).then(|| self.limit.began(self.queue.running(), may_book));
+        self.turns.insert(id.number, role);
+        Some((waiter, id))
     }
 
-    /// Ends a turn. `None`: it made no call.
-    pub(super) fn ended(&mut self, grant: Grant, call: Option<Call>, now: Duration) {
-        let Some(Call { kind, signal, requests }) = call else {
-            self.queue.ended(grant.lane, grant.is_suspect, Signal::None);
-            return self.pace.unused(grant.is_probe, now);
+    pub(super) fn is_probe(&self, id: TicketId) -> bool {
+        matches!(self.turns.get(&id.number), Some(None))
+    }
+
+    /// Ends the wait or the turn of a ticket. `None`: it made no call.
+    pub(super) fn ended(&mut self, id: TicketId, call: Option<Call>, now: Duration) {
+        let Some(role) = self.turns.remove(&id.number) else { return self.queue.remove(id) };
+        self.queue.ended(id.lane);
+        match call {
+            None => self.pace.unused(),
+            Some(Call { requests: requests @ 2.., .. }) => self.pace.count(requests - 1, now),
+            Some(_) => {}
+        }
+        // A repetition may fail for a reason that lies in its one request.
+        let is_repetition = id.priority == Priority::Settling && id.lane.kind == Kind::Send;
+        let is_off = self.concurrency == Concurrency::Off;
+        let ending = match call.map_or(Ending::Silent, |call| call.ending) {
+            Ending::Lost | Ending::Failed if is_repetition || is_off => Ending::Uncounted,
+            ending => ending,
         };
-        self.queue.ended(grant.lane, grant.is_suspect, signal);
-        if requests > 1 {
-            self.pace.count(requests - 1, now);
+        if let Ending::Booked(took) | Ending::Answered(took) = ending {
+            self.call_takes = (self.call_takes * 7 + took) / 8;
         }
-        match signal {
-            Signal::Answered(took) => {
-                self.call_takes = (self.call_takes * 7 + took) / 8;
-                if grant.is_probe {
-                    self.pace.probe_succeeded();
-                }
-            }
-            Signal::Busy(retry_after) => self.pace.busy(retry_after, now),
-            Signal::Failed | Signal::None => {}
-        }
-        // One item that keeps failing says nothing about the capacity for the others.
-        if self.concurrency == Concurrency::Auto && !(grant.is_suspect && signal == Signal::Failed)
-        {
-            self.limit.ended(grant.round, kind, signal, self.queue.running());
+        self.pauses.ended(id.lane, role.is_none(), ending, now);
+        if let Some(role) = role {
+            self.limit.ended(role, ending);
         }
     }
 
-    /// How long nobody gets a turn, and how long those who wait now need after that.
+    /// When time alone may give a turn next.
+    pub(super) fn opens_at(&self, now: Duration) -> Option<Duration> {
+        Some(self.pace.opens_at()).filter(|at| now < *at).or_else(|| self.pauses.next_probe(now))
+    }
+
+    /// How long the pace or a pause holds calls back, and how long those who wait need after that.
     pub(super) fn backlog(&self, now: Duration) -> (Duration, Duration) {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let per_call = self
@@ -115,7 +126,7 @@ impl<W> Schedule<W> {
             .map_or(Duration::ZERO, |limit| self.call_takes / count(limit))
             .max(self.pace.interval());
         (
-            self.pace.opens_at().saturating_sub(now),
+            self.opens_at(now).unwrap_or(now).saturating_sub(now),
             per_call.saturating_mul(count(self.queue.waiting())),
         )
     }

@@ -30,6 +30,54 @@ pub trait CallResult {
     const KIND: Kind;
 
     fn signal(&self, took: Duration) -> Signal;
+
+    /// Why the call failed, if it did.
+    #[doc(hidden)]
+    fn fault(&self) -> Option<&Fault> {
+        None
+    }
+
+    #[doc(hidden)]
+    fn has_booked(&self) -> bool {
+        Self::KIND == Kind::Send
+    }
+}
+
+/// A [`Signal`] with the differences that the limit and the pauses need.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Ending {
+    Booked(Duration),
+    /// A refusal or a lookup. It may be far quicker than a booking, so its time says nothing.
+    Answered(Duration),
+    /// No response in time, or 502, 503 or 504: the system may be full.
+    Lost,
+    /// Another 5xx, or a broken connection.
+    Failed,
+    /// One of these two, but it must not hold other calls back.
+    Uncounted,
+    /// 429, with its `Retry-After`.
+    Busy(Duration),
+    /// 503 with a `Retry-After`.
+    Unavailable(Duration),
+    Unreachable,
+    Silent,
+}
+
+impl Ending {
+    pub(super) fn of(result: &impl CallResult, took: Duration) -> Self {
+        match (result.signal(took), result.fault()) {
+            (Signal::Answered(took), _) if result.has_booked() => Self::Booked(took),
+            (Signal::Answered(took), _) => Self::Answered(took),
+            (Signal::Busy(retry_after), _) => Self::Busy(retry_after),
+            (_, Some(Fault::Status { status: 503, retry_after: Some(retry_after) })) => {
+                Self::Unavailable(*retry_after)
+            }
+            (Signal::Failed, _) => Self::Lost,
+            (_, Some(Fault::NoConnection(_))) => Self::Unreachable,
+            (_, Some(Fault::Disconnected | Fault::Status { status: 500.., .. })) => Self::Failed,
+            (Signal::None, _) => Self::Silent,
+        }
+    }
 }
 
 impl<T> CallResult for Sent<T> {
@@ -47,13 +95,25 @@ impl<T> CallResult for Sent<T> {
             Self::Unknown(why) => inconclusive(why),
         }
     }
+
+    fn fault(&self) -> Option<&Fault> {
+        if let Self::NoEffect(why) | Self::Unknown(why) = self { Some(why) } else { None }
+    }
+
+    fn has_booked(&self) -> bool {
+        matches!(self, Self::Done { .. })
+    }
 }
 
 impl CallResult for Lookup {
     const KIND: Kind = Kind::Lookup;
 
     fn signal(&self, took: Duration) -> Signal {
-        if let Self::Unknown(why) = self { inconclusive(why) } else { Signal::Answered(took) }
+        self.fault().map_or(Signal::Answered(took), inconclusive)
+    }
+
+    fn fault(&self) -> Option<&Fault> {
+        if let Self::Unknown(why) = self { Some(why) } else { None }
     }
 }
 
@@ -61,7 +121,11 @@ impl CallResult for Result<Standing, Fault> {
     const KIND: Kind = Kind::Lookup;
 
     fn signal(&self, took: Duration) -> Signal {
-        if let Err(why) = self { inconclusive(why) } else { Signal::Answered(took) }
+        self.fault().map_or(Signal::Answered(took), inconclusive)
+    }
+
+    fn fault(&self) -> Option<&Fault> {
+        self.as_ref().err()
     }
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::hash::{BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
-use super::schedule::{Call, Grant, Schedule};
 use super::*;
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -25,8 +24,35 @@ fn lane(item: &str) -> Lane {
     Lane::new("shop", item, Kind::Send)
 }
 
-const fn send(signal: Signal) -> Option<Call> {
-    Some(Call { kind: Kind::Send, signal, requests: 1 })
+const fn send(ending: Ending) -> Option<Call> {
+    Some(Call { ending, requests: 1 })
+}
+
+const BOOKED: Ending = Ending::Booked(ms(1));
+
+impl<W> Schedule<W> {
+    fn push(&mut self, lane: Lane, priority: Priority, waiter: W) {
+        self.queue.push(lane, priority, Instant::now(), waiter);
+    }
+
+    /// Gives all turns that are possible.
+    fn all(&mut self, now: Duration) -> Vec<(W, TicketId)> {
+        std::iter::from_fn(|| self.next(now)).collect()
+    }
+}
+
+impl Schedule<()> {
+    /// Makes a call that ends at once. Returns false if it gets no turn.
+    fn call(&mut self, lane: Lane, priority: Priority, ending: Ending, now: Duration) -> bool {
+        let id = self.queue.push(lane, priority, Instant::now(), ());
+        let has_turn = self.next(now).is_some();
+        self.ended(id, send(ending), now);
+        has_turn
+    }
+
+    fn book(&mut self, item: &str, ending: Ending, now: Duration) -> bool {
+        self.call(lane(item), Priority::New, ending, now)
+    }
 }
 
 /// Processes whose queues never empty, and a system that serves its queue even if the sender has
@@ -35,7 +61,7 @@ struct Rush {
     processes: Vec<Schedule<()>>,
     /// When each worker is free.
     workers: Vec<Duration>,
-    under_way: BTreeMap<(Duration, u64), (usize, Grant, Signal)>,
+    under_way: BTreeMap<(Duration, u64), (usize, TicketId, Ending)>,
     now: Duration,
     calls: u64,
 }
@@ -62,7 +88,7 @@ impl Rush {
 
     fn join(&mut self) {
         let mut process = Schedule::new(&settings("auto", "off"));
-        process.queue.push(lane("seat"), Priority::New, ());
+        process.push(lane("seat"), Priority::New, ());
         self.processes.push(process);
     }
 
@@ -71,27 +97,26 @@ impl Rush {
         let (end, mut seen) = (self.now + Duration::from_secs(seconds), Seen::default());
         loop {
             for (index, process) in self.processes.iter_mut().enumerate() {
-                while let Some(((), grant)) = process.next(self.now) {
-                    process.queue.push(lane("seat"), Priority::New, ());
+                while let Some(((), id)) = process.next(self.now) {
+                    process.push(lane("seat"), Priority::New, ());
                     self.calls += 1;
                     let worker = self.workers.iter_mut().min().unwrap();
                     *worker = self.now.max(*worker) + takes(self.calls);
                     let took = *worker - self.now;
-                    let signal =
-                        if took > TIMEOUT { Signal::Failed } else { Signal::Answered(took) };
+                    let ending = if took > TIMEOUT { Ending::Lost } else { Ending::Booked(took) };
                     self.under_way
-                        .insert((self.now + took.min(TIMEOUT), self.calls), (index, grant, signal));
+                        .insert((self.now + took.min(TIMEOUT), self.calls), (index, id, ending));
                 }
             }
             let Some(next) = self.under_way.first_entry().filter(|next| next.key().0 <= end) else {
                 self.now = end;
                 return seen;
             };
-            let ((at, _), (index, grant, signal)) = next.remove_entry();
+            let ((at, _), (index, id, ending)) = next.remove_entry();
             self.now = at;
-            self.processes[index].ended(grant, send(signal), at);
-            match signal {
-                Signal::Answered(took) => {
+            self.processes[index].ended(id, send(ending), at);
+            match ending {
+                Ending::Booked(took) => {
                     (seen.answered, seen.slowest) = (seen.answered + 1, seen.slowest.max(took))
                 }
                 _ => seen.timed_out += 1,
@@ -164,9 +189,9 @@ fn a_system_that_becomes_slower_but_wider_is_used_in_full() {
 #[test]
 fn one_quick_call_before_the_rush_does_not_keep_the_limit_low() {
     let mut rush = Rush::new(1, 300);
-    let ((), grant) = rush.processes[0].next(ms(0)).unwrap();
-    rush.processes[0].queue.push(lane("seat"), Priority::New, ());
-    rush.processes[0].ended(grant, send(Signal::Answered(ms(300))), ms(0));
+    let ((), id) = rush.processes[0].next(ms(0)).unwrap();
+    rush.processes[0].push(lane("seat"), Priority::New, ());
+    rush.processes[0].ended(id, send(Ending::Booked(ms(300))), ms(0));
     rush.run(40, varying(1000));
     let seen = rush.run(10, varying(1000));
     assert!(seen.answered >= 2700, "{seen:?}");
@@ -189,35 +214,33 @@ fn the_full_rate_returns_after_a_slow_minute_and_after_a_hang() {
 }
 
 #[test]
-fn failures_halve_the_limit_once_and_only_a_used_limit_grows() {
+fn lost_calls_halve_the_limit_once_and_only_a_used_limit_grows() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
     for _ in 0..100 {
-        schedule.queue.push(lane("seat"), Priority::New, ());
-        let ((), grant) = schedule.next(ms(0)).unwrap();
-        schedule.ended(grant, send(Signal::Answered(ms(1))), ms(0));
+        schedule.book("seat", BOOKED, ms(0));
     }
-    assert_eq!(schedule.limit(), Some(8));
-    for item in 0..9 {
-        schedule.queue.push(lane(&item.to_string()), Priority::New, ());
-    }
-    let grants: Vec<_> = std::iter::from_fn(|| schedule.next(ms(0))).collect();
-    assert_eq!(grants.len(), 8);
-    grants.into_iter().for_each(|((), grant)| schedule.ended(grant, send(Signal::Failed), ms(0)));
+    schedule.book("seat", Ending::Lost, ms(0));
+    assert_eq!(schedule.limit(), Some(8), "one lost call may be chance");
+    (0..9).for_each(|item| schedule.push(lane(&item.to_string()), Priority::New, ()));
+    let turns = schedule.all(ms(0));
+    assert_eq!(turns.len(), 8);
+    turns.into_iter().for_each(|((), id)| schedule.ended(id, send(Ending::Lost), ms(0)));
     assert_eq!(schedule.limit(), Some(4));
 }
 
 #[test]
-fn failures_leave_four_turns_to_a_system_that_answers_other_calls_quickly() {
-    for (answered_in, limit) in [(ms(100), 4), (ms(3000), 1)] {
+fn only_bookings_raise_the_limit() {
+    for (call, limit) in [(send(BOOKED), 24), (send(Ending::Answered(ms(1))), 8), (None, 8)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        for (item, signal) in
-            [Signal::Answered(answered_in)].into_iter().chain([Signal::Failed; 5]).enumerate()
-        {
-            schedule.queue.push(lane(&item.to_string()), Priority::New, ());
-            let ((), grant) = schedule.next(ms(0)).unwrap();
-            schedule.ended(grant, send(signal), ms(0));
-        }
+        (0..20).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
+        schedule.all(ms(0)).into_iter().for_each(|((), id)| schedule.ended(id, call, ms(1)));
         assert_eq!(schedule.limit(), Some(limit));
+        // The calls that taught nothing have left room in the round.
+        schedule
+            .all(ms(1))
+            .into_iter()
+            .for_each(|((), id)| schedule.ended(id, send(BOOKED), ms(2)));
+        assert_eq!(schedule.limit(), Some(24));
     }
 }
 
@@ -225,13 +248,13 @@ fn failures_leave_four_turns_to_a_system_that_answers_other_calls_quickly() {
 fn order(waiting: &[(&'static str, &'static str, Priority)]) -> String {
     let mut schedule = Schedule::new(&settings("1", "off"));
     for (account, item, priority) in waiting {
-        schedule.queue.push(Lane::new(account, item, Kind::Send), *priority, *item);
+        schedule.push(Lane::new(account, item, Kind::Send), *priority, *item);
     }
     let mut order = String::new();
-    while let Some((item, grant)) = schedule.next(ms(0)) {
+    while let Some((item, id)) = schedule.next(ms(0)) {
         assert!(schedule.next(ms(0)).is_none(), "a number is a hard limit");
         order += item;
-        schedule.ended(grant, send(Signal::Answered(ms(1))), ms(0));
+        schedule.ended(id, send(BOOKED), ms(0));
     }
     assert!(schedule.queue.is_empty());
     order
@@ -254,12 +277,12 @@ fn background_calls_get_only_the_turns_that_nobody_else_wants() {
 
     let mut schedule = Schedule::new(&settings("auto", "off"));
     for _ in 0..schedule.limit().unwrap() {
-        schedule.queue.push(lane("hangs"), Priority::New, "hangs");
+        schedule.push(lane("hangs"), Priority::New, "hangs");
         schedule.next(ms(0)).unwrap();
     }
-    schedule.queue.push(lane("refresh"), Priority::Background, "refresh");
+    schedule.push(lane("refresh"), Priority::Background, "refresh");
     assert!(schedule.next(ms(0)).is_none(), "none beyond the limit");
-    schedule.queue.push(lane("other"), Priority::New, "other");
+    schedule.push(lane("other"), Priority::New, "other");
     assert_eq!(schedule.next(ms(0)).unwrap().0, "other");
 }
 
@@ -277,75 +300,26 @@ fn accounts_share_the_turns_and_so_do_the_items_of_an_account() {
 fn an_item_that_hangs_leaves_turns_to_the_others() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
     for _ in 0..50 {
-        schedule.queue.push(lane("hangs"), Priority::New, "hangs");
+        schedule.push(lane("hangs"), Priority::New, "hangs");
     }
-    let hanging: Vec<_> = std::iter::from_fn(|| schedule.next(ms(0))).collect();
-    assert_eq!(hanging.len(), 8);
-    schedule.queue.push(lane("other"), Priority::New, "other");
-    let (item, grant) = schedule.next(ms(0)).unwrap();
+    assert_eq!(schedule.all(ms(0)).len(), 8);
+    schedule.push(lane("other"), Priority::New, "other");
+    let (item, id) = schedule.next(ms(0)).unwrap();
     assert_eq!(item, "other", "before anything has timed out");
-    schedule.ended(grant, send(Signal::Answered(ms(1))), ms(0));
-
-    hanging.into_iter().for_each(|(_, grant)| schedule.ended(grant, send(Signal::Failed), TIMEOUT));
-    (0..2).for_each(|_| {
-        _ = schedule.queue.push(
-            Lane::new("shop", "hangs", Kind::Lookup),
-            Priority::Settling,
-            "lookup",
-        )
-    });
-    for (item, grant) in [schedule.next(TIMEOUT).unwrap(), schedule.next(TIMEOUT).unwrap()] {
-        assert_eq!(item, "lookup");
-        schedule.ended(
-            grant,
-            Some(Call { kind: Kind::Lookup, signal: Signal::Answered(ms(1)), requests: 1 }),
-            TIMEOUT,
-        );
-    }
-    for call in [send(Signal::Failed), send(Signal::Failed), send(Signal::Answered(ms(1)))] {
-        let (_, grant) = schedule.next(TIMEOUT).unwrap();
-        assert!(schedule.next(TIMEOUT).is_none(), "one call at a time, until a send succeeds");
-        assert_eq!(schedule.limit(), Some(4));
-        schedule.ended(grant, call, TIMEOUT);
-    }
-    assert_eq!(std::iter::from_fn(|| schedule.next(TIMEOUT)).count(), 4);
+    schedule.ended(id, send(BOOKED), ms(0));
 }
 
 #[test]
 fn several_items_that_hang_leave_a_turn_too() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
     for item in ["a", "b", "c"].repeat(10) {
-        schedule.queue.push(lane(item), Priority::New, item);
+        schedule.push(lane(item), Priority::New, item);
     }
-    assert_eq!(std::iter::from_fn(|| schedule.next(ms(0))).count(), 8);
+    assert_eq!(schedule.all(ms(0)).len(), 8);
     for item in ["x", "y", "z"] {
-        schedule.queue.push(lane(item), Priority::New, item);
+        schedule.push(lane(item), Priority::New, item);
     }
-    assert_eq!(
-        std::iter::from_fn(|| schedule.next(ms(0))).map(|(item, _)| item).collect::<String>(),
-        "xy"
-    );
-}
-
-#[test]
-fn a_failing_item_is_remembered_while_nobody_asks_for_it() {
-    let mut schedule = Schedule::new(&settings("4", "off"));
-    schedule.queue.push(lane("hangs"), Priority::New, ());
-    let ((), grant) = schedule.next(ms(0)).unwrap();
-    schedule.ended(grant, send(Signal::Failed), ms(0));
-    (0..4).for_each(|_| _ = schedule.queue.push(lane("hangs"), Priority::New, ()));
-    assert_eq!(std::iter::from_fn(|| schedule.next(ms(0))).count(), 1);
-}
-
-#[test]
-fn all_failing_items_together_get_half_of_the_turns() {
-    let mut schedule = Schedule::new(&settings("4", "off"));
-    for item in ["a", "b", "c", "d"].repeat(2) {
-        schedule.queue.push(lane(item), Priority::New, ());
-    }
-    let grants: Vec<_> = std::iter::from_fn(|| schedule.next(ms(0))).collect();
-    grants.into_iter().for_each(|((), grant)| schedule.ended(grant, send(Signal::Failed), ms(0)));
-    assert_eq!(std::iter::from_fn(|| schedule.next(ms(0))).count(), 2);
+    assert_eq!(schedule.all(ms(0)).into_iter().map(|(item, _)| item).collect::<String>(), "xy");
 }
 
 /// When calls begin in the first `seconds`, if somebody always waits. `respond` gets that time.
@@ -354,13 +328,13 @@ fn beginnings(
     seconds: u64,
     respond: impl Fn(Duration) -> Option<Call>,
 ) -> Vec<Duration> {
-    let mut schedule = Schedule::new(&settings("off", rate));
+    let mut schedule = Schedule::new(&settings("1", rate));
     let mut began = Vec::new();
-    schedule.queue.push(lane("seat"), Priority::New, ());
+    schedule.push(lane("seat"), Priority::New, ());
     for now in (0..seconds * 1000).step_by(10).map(ms) {
-        if let Some(((), grant)) = schedule.next(now) {
-            schedule.queue.push(lane("seat"), Priority::New, ());
-            schedule.ended(grant, respond(now), now);
+        if let Some(((), id)) = schedule.next(now) {
+            schedule.push(lane("seat"), Priority::New, ());
+            schedule.ended(id, respond(now), now);
             began.push(now);
         }
     }
@@ -372,9 +346,7 @@ fn no_period_has_more_requests_than_the_rate() {
     for (rate, count, period_s, requests) in
         [("120/m", 120, 60, 1), ("120/m", 120, 60, 2), ("2/s", 2, 1, 1), ("1/m", 1, 60, 1)]
     {
-        let began = beginnings(rate, period_s * 10, |_| {
-            Some(Call { kind: Kind::Send, signal: Signal::Answered(ms(1)), requests })
-        });
+        let began = beginnings(rate, period_s * 10, |_| Some(Call { ending: BOOKED, requests }));
         let (calls, period) = (count / requests as usize, Duration::from_secs(period_s));
         assert!(
             began.windows(calls + 1).all(|window| window[calls] - window[0] > period),
@@ -389,8 +361,8 @@ fn no_period_has_more_requests_than_the_rate() {
 fn a_429_holds_calls_back_until_its_time_or_until_a_probe_succeeds() {
     let seconds = |retry_after_s: u64, busy_until_s: u64| {
         let respond = |now: Duration| match now.as_secs() < busy_until_s {
-            true => send(Signal::Busy(Duration::from_secs(retry_after_s))),
-            false => send(Signal::Answered(ms(1))),
+            true => send(Ending::Busy(Duration::from_secs(retry_after_s))),
+            false => send(BOOKED),
         };
         beginnings("off", 60, respond).iter().take(6).map(Duration::as_secs).collect::<Vec<_>>()
     };
@@ -400,12 +372,78 @@ fn a_429_holds_calls_back_until_its_time_or_until_a_probe_succeeds() {
 }
 
 #[test]
+fn a_429_pauses_its_item_and_that_of_a_second_item_pauses_all() {
+    let (mut schedule, busy) = (Schedule::new(&settings("auto", "off")), Ending::Busy(ms(30_000)));
+    assert!(schedule.book("hot", busy, ms(0)));
+    assert!(!schedule.book("hot", BOOKED, ms(1)) && schedule.book("other", BOOKED, ms(1)));
+    assert!(schedule.book("hot", busy, ms(5000)), "a probe");
+    assert!(schedule.book("other", busy, ms(5001)) && !schedule.book("third", BOOKED, ms(5002)));
+    assert!(schedule.book("third", BOOKED, ms(10_001)), "a probe");
+    assert!(
+        schedule.book("third", BOOKED, ms(10_002)) && !schedule.book("hot", BOOKED, ms(10_002))
+    );
+}
+
+#[test]
+fn an_outage_gets_single_probes_until_a_send_is_answered() {
+    for (ending, wait) in [(Ending::Unavailable(ms(3000)), 3000), (Ending::Unreachable, 250)] {
+        let mut schedule = Schedule::new(&settings("off", "off"));
+        schedule.book("seat", ending, ms(0));
+        (0..10).for_each(|_| schedule.push(lane("other"), Priority::New, ()));
+        assert!(schedule.all(ms(wait - 1)).is_empty());
+        let lookup = Lane::new("shop", "other", Kind::Lookup);
+        assert!(schedule.call(lookup, Priority::Settling, Ending::Answered(ms(1)), ms(wait)));
+        for (call, now) in [(None, wait), (send(ending), wait), (send(BOOKED), wait * 2)] {
+            let [((), probe)] = schedule.all(ms(now))[..] else { panic!("{ending:?} {call:?}") };
+            assert!(schedule.is_probe(probe));
+            schedule.ended(probe, call, ms(now));
+        }
+        assert_eq!(schedule.all(ms(wait * 2)).len(), 7);
+    }
+}
+
+#[test]
+fn five_failures_in_a_row_pause_their_item_and_those_of_five_items_pause_all() {
+    for ending in [Ending::Lost, Ending::Failed] {
+        let mut off = Schedule::new(&settings("off", "off"));
+        assert!((0..10).all(|_| off.book("broken", ending, ms(0))));
+        let mut schedule = Schedule::new(&settings("4", "off"));
+        for ending in [[ending; 4].as_slice(), &[BOOKED], &[ending; 5]].concat() {
+            assert!(schedule.book("broken", ending, ms(0)));
+        }
+        assert!(!schedule.book("broken", BOOKED, ms(0)) && schedule.book("other", BOOKED, ms(0)));
+        assert!(["a", "b", "c", "d", "e"].iter().all(|item| schedule.book(item, ending, ms(0))));
+        assert!(!schedule.book("other", BOOKED, ms(0)));
+    }
+    let began = beginnings("off", 40, |_| send(Ending::Lost));
+    assert_eq!(began[5..].iter().map(Duration::as_secs).collect::<Vec<_>>(), [1, 3, 7, 15, 25, 35]);
+}
+
+#[test]
+fn one_request_that_hangs_again_and_again_holds_nobody_back() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    schedule.book("seat", Ending::Lost, ms(0));
+    assert!((0..20).all(|_| schedule.call(lane("seat"), Priority::Settling, Ending::Lost, ms(0))));
+    (0..9).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
+    assert_eq!(schedule.all(ms(0)).len(), 8);
+}
+
+#[test]
+fn a_gate_is_too_narrow_only_if_the_system_shows_no_queue() {
+    for (workers, is_too_narrow) in [(1000, true), (4, false)] {
+        let mut rush = Rush::new(1, workers);
+        rush.run(13, |_| ms(4000));
+        assert_eq!(rush.processes[0].is_too_narrow(), is_too_narrow);
+    }
+}
+
+#[test]
 fn a_call_from_before_the_429_does_not_end_the_pause() {
     let mut schedule = Schedule::new(&settings("off", "off"));
-    (0..3).for_each(|_| _ = schedule.queue.push(lane("seat"), Priority::New, ()));
+    (0..3).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
     let (first, second) = (schedule.next(ms(0)).unwrap().1, schedule.next(ms(0)).unwrap().1);
-    schedule.ended(first, send(Signal::Busy(ms(3000))), ms(1));
-    schedule.ended(second, send(Signal::Answered(ms(2))), ms(2));
+    schedule.ended(first, send(Ending::Busy(ms(3000))), ms(1));
+    schedule.ended(second, send(Ending::Booked(ms(2))), ms(2));
     assert!(schedule.next(ms(2000)).is_none());
 }
 

@@ -18,7 +18,6 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::metrics::info::Info;
 use prometheus_client::registry::{Registry, Unit};
 
-use crate::gate::Gate;
 use crate::process::boot_clock::BootInstant;
 use crate::process::recent_calls::RecentCalls;
 use crate::process::{resources, telemetry};
@@ -57,6 +56,11 @@ impl MetricConstructor<Histogram> for Seconds {
     }
 }
 
+/// A part of the process that has metrics of its own. Each scrape asks it.
+pub(crate) trait Source: std::fmt::Debug + Send + Sync {
+    fn register(&self, registry: &mut Registry);
+}
+
 /// What the workers of this process have done. Clones share their values.
 #[derive(Debug, Clone)]
 pub struct Metrics {
@@ -66,7 +70,7 @@ pub struct Metrics {
     recent_calls: RecentCalls,
     final_checks: Family<Label, Counter>,
     webhook_calls: Family<Label, Counter>,
-    gate: Option<Gate>,
+    gate: Option<Arc<dyn Source>>,
 }
 
 impl Default for Metrics {
@@ -103,8 +107,8 @@ impl Default for Metrics {
 }
 
 impl Metrics {
-    pub(crate) fn with_gate(gate: Gate) -> Self {
-        Self { gate: Some(gate), ..Self::default() }
+    pub(crate) fn with_gate(gate: impl Source + 'static) -> Self {
+        Self { gate: Some(Arc::new(gate)), ..Self::default() }
     }
 
     pub fn attempt_ended(

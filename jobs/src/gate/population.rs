@@ -1,0 +1,243 @@
+//! Judges the rule for the limit on many booking systems, in simulated time.
+//!
+//! A system has workers and one queue, which it serves even if the sender has gone. The yardstick
+//! is the best fixed limit, which knows the number of workers. `--nocapture` shows the figures.
+
+#![expect(clippy::print_stdout, reason = "the tests print their figures")]
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BinaryHeap, VecDeque};
+use std::time::Duration;
+
+use rand::rngs::Xoshiro256PlusPlus as Dice;
+use rand::{RngExt as _, SeedableRng as _};
+
+use super::limit::Limit;
+use super::signal::Ending;
+use Load::{Burst, Steady, TwoSales};
+use Takes::{About, Between, Refusal, Skewed};
+
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// More workers than any load needs.
+const WIDE: usize = 1_000_000;
+
+/// The seconds that a worker needs for a call.
+#[derive(Debug, Clone, Copy)]
+enum Takes {
+    About(f64),
+    Between(f64, f64),
+    /// Log-normal, with this median.
+    Skewed(f64),
+    Refusal,
+}
+
+impl Takes {
+    fn draw(self, dice: &mut Dice) -> f64 {
+        match self {
+            About(seconds) => seconds * dice.random_range(0.95..1.05),
+            Between(least, most) => dice.random_range(least..most),
+            Skewed(median) => {
+                let normal = (0..12).map(|_| dice.random::<f64>()).sum::<f64>() - 6.0;
+                (median * (0.7 * normal).exp()).min(9.5)
+            }
+            Refusal => 0.001,
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy)]
+enum Load {
+    Burst(usize),
+    /// 1,500 calls at once, and 200 more after 30 s.
+    TwoSales,
+    /// Calls per second, and for how many seconds.
+    Steady(f64, f64),
+}
+
+#[derive(Debug, Clone, Copy)]
+struct System {
+    workers: usize,
+    takes: Takes,
+    /// From this second on, calls take another time.
+    later: Option<(u64, Takes)>,
+    /// The share of calls that it refuses at once.
+    refuses: f64,
+    load: Load,
+    processes: usize,
+}
+
+const fn system(workers: usize, takes: Takes, load: Load) -> System {
+    System { workers, takes, later: None, refuses: 0.0, load, processes: 1 }
+}
+
+#[derive(Debug)]
+struct Seen {
+    seconds: f64,
+    median_wait: f64,
+    lost_share: f64,
+}
+
+impl System {
+    fn run(&self, seed: u64, fixed: Option<usize>) -> Seen {
+        let mut arrivals: VecDeque<_> = match self.load {
+            Burst(calls) => vec![0.0; calls],
+            TwoSales => [vec![0.0; 1500], vec![30.0; 200]].concat(),
+            Steady(rate, end) => (0..(rate * end) as usize).map(|n| n as f64 / rate).collect(),
+        }
+        .into_iter()
+        .map(Duration::from_secs_f64)
+        .collect();
+        let mut dice = Dice::seed_from_u64(seed);
+        let mut gates: Vec<_> =
+            (0..self.processes).map(|_| (Limit::new(TIMEOUT), VecDeque::new(), 0)).collect();
+        let (mut busy_until, mut under_way) = (BinaryHeap::new(), BTreeMap::new());
+        let (mut now, mut waits, mut lost) = (Duration::ZERO, Vec::new(), 0);
+        loop {
+            let next_end = under_way.first_key_value().map_or(Duration::MAX, |((at, _), _)| *at);
+            let process;
+            if let Some(at) = arrivals.pop_front_if(|at| *at <= next_end) {
+                (now, process) = (at, arrivals.len() % self.processes);
+                gates[process].1.push_back(now);
+            } else if let Some(((at, _), (index, role, ending))) = under_way.pop_first() {
+                (now, process) = (at, index);
+                let (limit, _, running) = &mut gates[process];
+                limit.ended(role, ending);
+                *running -= 1;
+            } else {
+                break;
+            }
+            let (limit, waiting, running) = &mut gates[process];
+            while *running < fixed.unwrap_or(limit.value())
+                && let Some(arrived) = waiting.pop_front()
+            {
+                waits.push(now.abs_diff(arrived));
+                *running += 1;
+                let takes = match self.later {
+                    _ if dice.random_bool(self.refuses) => Refusal,
+                    Some((from, takes)) if now.as_secs() >= from => takes,
+                    _ => self.takes,
+                };
+                let free = (busy_until.len() == self.workers).then(|| busy_until.pop()).flatten();
+                let start = free.map_or(now, |Reverse(free)| now.max(free));
+                let end = start + Duration::from_secs_f64(takes.draw(&mut dice));
+                if self.workers < WIDE {
+                    busy_until.push(Reverse(end));
+                }
+                let ending = match (end.abs_diff(now), takes) {
+                    (took, _) if took > TIMEOUT => Ending::Lost,
+                    (took, Refusal) => Ending::Answered(took),
+                    (took, _) => Ending::Booked(took),
+                };
+                lost += usize::from(ending == Ending::Lost);
+                let call = (process, limit.began(*running, true), ending);
+                under_way.insert((end.min(now + TIMEOUT), waits.len()), call);
+            }
+        }
+        waits.sort();
+        Seen {
+            seconds: now.as_secs_f64(),
+            median_wait: waits[waits.len() / 2].as_secs_f64(),
+            lost_share: lost as f64 / waits.len() as f64,
+        }
+    }
+
+    /// Whether the rule was quick enough, and the share of calls that it lost.
+    fn judge(&self, seed: u64) -> (bool, f64) {
+        let seen = self.run(seed, None);
+        let best = self.run(seed, Some(self.workers.div_ceil(self.processes)));
+        let ratio = seen.seconds / best.seconds;
+        let is_quick = match (self.workers, self.load) {
+            (WIDE, Steady(..)) => ratio <= 1.1 && seen.median_wait < 10.0,
+            // The first burst must wait for the search, so the ratio counts its rounds.
+            (WIDE, _) => ratio <= 8.0,
+            _ => ratio <= 1.2,
+        };
+        if !is_quick || seen.lost_share >= 0.02 {
+            println!("seed {seed}: {ratio:.2} {seen:.3?} {self:.2?}");
+        }
+        (is_quick, seen.lost_share)
+    }
+
+    /// Draws a system that can serve the first calls of all processes within the timeout.
+    fn draw(seed: u64, is_wide: bool) -> Self {
+        let dice = &mut Dice::seed_from_u64(!seed);
+        let scale =
+            |dice: &mut Dice, least: f64, most: f64| dice.random_range(least.ln()..most.ln()).exp();
+        loop {
+            let mean = scale(dice, if is_wide { 0.2 } else { 0.05 }, 8.0);
+            let spread = dice.random_range(0.2..0.8) * mean;
+            let (takes, slowest) = [
+                (About(mean), mean * 1.05),
+                (Between(mean - spread, mean + spread), mean + spread),
+                (Skewed(mean / 1.28), mean * 3.0),
+            ][dice.random_range(0..3)];
+            let refuses = if dice.random_bool(0.25) { dice.random_range(0.0..0.5) } else { 0.0 };
+            let processes: usize = if dice.random() { 1 } else { dice.random_range(2..=5) };
+            let workers = if is_wide { WIDE } else { scale(dice, 1.0, 65.0) as usize };
+            let load = match is_wide {
+                true => Steady(scale(dice, 2.0, 30.0), 120.0),
+                false => Burst(((workers as f64 / mean * 120.0) as usize).clamp(200, 3000)),
+            };
+            let first_queue = (8 * processes).saturating_sub(workers) as f64 / workers as f64;
+            if first_queue * mean + slowest <= 9.5 {
+                return Self { refuses, processes, ..system(workers, takes, load) };
+            }
+        }
+    }
+}
+
+#[test]
+fn typical_systems_are_used_in_full_and_lose_few_calls() {
+    let (quick, half) = (About(0.2), Between(0.4, 0.6));
+    let steady = |takes, rate| system(WIDE, takes, Steady(rate, 120.0));
+    let slows = |from, to, rate| System {
+        later: Some((20, to)),
+        ..system(WIDE, from, Steady(rate, 180.0))
+    };
+    let usual = [
+        system(4, quick, Burst(600)),
+        System { processes: 3, ..system(4, quick, Burst(600)) },
+        System { processes: 8, ..system(4, quick, Burst(6000)) },
+        system(1, half, Burst(200)),
+        system(16, Skewed(1.0), Burst(1500)),
+        system(16, Between(1.0, 5.0), Burst(600)),
+        System { refuses: 0.5, ..system(2, half, Burst(600)) },
+        System { later: Some((20, half)), ..system(2, Refusal, TwoSales) },
+        System { later: Some((10, Between(0.9, 1.1))), ..system(4, quick, Burst(800)) },
+        system(WIDE, Between(0.04, 0.06), Burst(6000)),
+        system(WIDE, About(2.0), Burst(200)),
+        system(WIDE, Between(5.9, 6.1), Burst(200)),
+        steady(Between(1.0, 5.0), 10.0),
+        steady(Between(2.0, 9.0), 10.0),
+        steady(Between(7.0, 9.0), 4.0),
+        steady(Skewed(2.0), 20.0),
+        System { refuses: 0.2, ..steady(Between(2.9, 3.1), 10.0) },
+        slows(quick, Between(6.9, 7.1), 10.0),
+        slows(Between(1.5, 2.5), Between(4.0, 6.0), 20.0),
+    ];
+    // The first eight calls come close to the timeout, as on a slow system with spare workers. Only
+    // lost calls tell the two apart.
+    let deceptive =
+        [system(2, Between(1.0, 3.0), Burst(200)), system(8, Between(5.9, 6.1), Burst(200))];
+    for (systems, may_lose) in [(&usual[..], 0.02), (&deceptive[..], 0.07)] {
+        for system in systems {
+            let runs: Vec<_> = (1000..1010).map(|seed| system.judge(seed)).collect();
+            // Chance may look like a queue, or hide one.
+            let good = runs.iter().filter(|(is_quick, lost)| *is_quick && *lost < may_lose).count();
+            assert!(good >= 7, "{good} of 10: {system:?}");
+        }
+    }
+}
+
+#[test]
+fn nearly_all_systems_drawn_at_random_meet_the_goals() {
+    for (is_wide, may_be_slow, may_lose) in [(true, 4, 0), (false, 10, 16)] {
+        let runs: Vec<_> =
+            (1000..1200).map(|seed| System::draw(seed, is_wide).judge(seed)).collect();
+        let slow = runs.iter().filter(|(is_quick, _)| !is_quick).count();
+        let losing = runs.iter().filter(|(_, lost)| *lost >= 0.02).count();
+        let mean_loss = runs.iter().map(|(_, lost)| lost).sum::<f64>() / 200.0;
+        println!("wide: {is_wide}; of 200, {slow} slow and {losing} losing; {mean_loss:.4} lost");
+        assert!(slow <= may_be_slow && losing <= may_lose && mean_loss < 0.005);
+    }
+}
