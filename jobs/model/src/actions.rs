@@ -5,6 +5,7 @@ use entity::key::KeyState;
 use crate::mutations::Mutation;
 use crate::settings::Settings;
 use crate::state::{Kind, Stage, State};
+use crate::{closing, unsent};
 
 /// The booking system's response to a send, as its worker sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,6 +38,8 @@ pub enum Action {
     ReadForOtherBody,
     /// That request deletes the key. Its claim is a [`Action::Request`] like any other.
     GiveWay,
+    Unsent(unsent::Step),
+    Closing(closing::Step),
     /// The release job takes over a lapsed key.
     TakeOver,
     /// The release job asks again about an unknown key.
@@ -106,6 +109,12 @@ pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     if settings.order {
         steps_of_order(settings, state, actions);
     }
+    if settings.marks {
+        unsent::possible(settings, state, actions);
+    }
+    if settings.closes {
+        closing::possible(settings, state, actions);
+    }
     if settings.operator && state.key.is_some_and(|k| k.state == KeyState::OutcomeUnknown) {
         actions.push(Action::Resolve);
     }
@@ -165,7 +174,11 @@ fn new_workers(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
         },
     };
     let is_outranked = settings.order && state.has_reservation() && !state.found_no_reservation;
-    if may_request && !is_outranked && state.budget.requests > 0 {
+    // A closed order stops claims, but no takeover.
+    let is_closed = state.order.is_closed()
+        && !state.found_open
+        && state.key.is_none_or(|key| key.state == KeyState::Released);
+    if may_request && !is_outranked && !is_closed && state.budget.requests > 0 {
         actions.push(Action::Request);
     }
     let Some(key) = &state.key else { return };
@@ -191,8 +204,10 @@ fn steps_of_worker(settings: &Settings, state: &State, worker: usize, actions: &
         return;
     }
     let faults = state.budget.faults > 0;
-    // Only the worker of a request tries again by itself, until `ANSWER_WITHIN`.
-    let retries: &[bool] = if w.kind == Kind::Request { &[true, false] } else { &[false] };
+    // Only the worker of a request tries again by itself, until `ANSWER_WITHIN`. One that keeps
+    // the promise of a 202 lines up again.
+    let retries: &[bool] =
+        if w.kind == Kind::Request || w.is_untouched { &[true, false] } else { &[false] };
     let has_sent = matches!(w.stage, Stage::Sent { .. });
     match w.stage {
         Stage::LookingUp { .. } => actions.push(Action::ReadBooking { worker }),
@@ -203,6 +218,7 @@ fn steps_of_worker(settings: &Settings, state: &State, worker: usize, actions: &
                     .extend(retries.iter().map(|&retries| Action::LookupFails { worker, retries }));
             }
         }
+        Stage::ReadyToSend if unsent::must_commit(settings, &w) => {}
         Stage::ReadyToSend => actions.push(Action::CheckLease { worker }),
         Stage::LeaseChecked { .. } => actions.push(Action::Send { worker }),
         Stage::Sent { .. } => {

@@ -5,6 +5,7 @@
 
 mod actions;
 mod booking;
+mod closing;
 mod holds;
 mod mutations;
 mod properties;
@@ -13,6 +14,7 @@ mod settings;
 mod state;
 mod store;
 mod trace;
+mod unsent;
 mod worker;
 
 use entity::key::Event;
@@ -21,7 +23,7 @@ use stateright::{Model, Property};
 
 use actions::{Action, possible};
 use settings::Settings;
-use state::{Stage, State};
+use state::{Kind, Stage, State};
 use store::{SeenEvents, Store};
 
 /// One run of the model checker.
@@ -62,8 +64,16 @@ impl Check {
                 store.give_way(state);
                 true
             }
-            Action::TakeOver => store.take_for_job(state, Event::TakeOver, Origin::TakeOver),
-            Action::Recheck => store.take_for_job(state, Event::Recheck, Origin::Recheck),
+            Action::Unsent(step) => {
+                store.unsent_step(state, step);
+                true
+            }
+            Action::Closing(step) => {
+                store.closing_step(state, step);
+                true
+            }
+            Action::TakeOver => store.take(state, Event::TakeOver, Origin::TakeOver, Kind::Job),
+            Action::Recheck => store.take(state, Event::Recheck, Origin::Recheck, Kind::Job),
             Action::FinalCheck => store.take_final_check(state),
             Action::Resolve => store.resolve(state),
             Action::Crash { worker, takes_effect } => {

@@ -40,6 +40,26 @@ pub enum Mutation {
     GivesWayBeforeFinalCheck,
     /// The statement that deletes the key of an order for another body compares only the state.
     GivesWayWithoutAttempt,
+    /// A worker sends while its key is still marked.
+    SendingNotCommitted,
+    /// "Sending" does not compare the lease token.
+    SendingWithoutToken,
+    /// A delayed statement can write the mark after "sending".
+    MarkWithoutVersion,
+    /// The mark still counts after a takeover by 0.4.0.
+    MarkOutlivesItsAttempt,
+    /// A worker writes the mark after a send with an unknown outcome.
+    MarkAfterUnknownSend,
+    /// The release job treats a marked key as `ON_ABSENT` says.
+    MarkedKeyReleased,
+    /// `DELETE` stores a refusal for any key in progress.
+    WithdrawWithoutMark,
+    /// A request checks that its order is open before its claim, and not under a lock.
+    ClosingCheckedBeforeClaim,
+    /// A closed order counts as settled although its released key awaits the final check.
+    CancelledBeforeFinalCheck,
+    /// The reservations of a closed order are cancelled before its key is read.
+    ReservationsReadBeforeKey,
 }
 
 /// The rules of one run.

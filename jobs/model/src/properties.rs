@@ -10,10 +10,11 @@ use std::sync::{Mutex, PoisonError};
 use entity::key::KeyState;
 use stateright::Property;
 
-use crate::Check;
 use crate::actions::{Action, Reply, possible};
+use crate::closing::Order;
 use crate::settings::{Budget, LEASE};
 use crate::state::{Stage, State};
+use crate::{Check, closing, unsent};
 
 /// Promise 1.
 pub const ONE_BOOKING: &str = "at most one booking";
@@ -23,6 +24,8 @@ pub const ONE_RESPONSE: &str = "one final response";
 pub const NOT_STUCK: &str = "no key stays stuck";
 /// Promise 4.
 pub const NO_ORPHAN: &str = "no booking is orphaned";
+pub const ACCEPTED_IS_BOOKED: &str = "a request that was accepted and not sent is booked";
+pub const CANCELLED_FOR_GOOD: &str = "no booking of a cancelled order stands";
 
 /// The duration of two runs of the release job, in ticks.
 const TWO_RUNS: u32 = 2;
@@ -45,6 +48,13 @@ pub fn all() -> Vec<Property<Check>> {
         Property::always(ONE_RESPONSE, |_, state: &State| !state.contradicted),
         Property::always(NOT_STUCK, |check: &Check, state: &State| check.verdict(state).not_stuck),
         Property::always(NO_ORPHAN, |check: &Check, state: &State| check.verdict(state).no_orphan),
+        Property::always(ACCEPTED_IS_BOOKED, |check: &Check, state: &State| {
+            check.verdict(state).accepted_is_booked
+        }),
+        Property::always(CANCELLED_FOR_GOOD, |_, state: &State| {
+            state.order != Order::Cancelled
+                || state.references.iter().all(|r| r.bookings <= u8::from(r.cancelled))
+        }),
     ]
 }
 
@@ -53,6 +63,11 @@ pub fn all() -> Vec<Property<Check>> {
 pub struct Verdict {
     pub not_stuck: bool,
     pub no_orphan: bool,
+    pub accepted_is_booked: bool,
+}
+
+impl Verdict {
+    const GOOD: Self = Self { not_stuck: true, no_orphan: true, accepted_is_booked: true };
 }
 
 /// The verdicts by state without workers. Many states differ only in their workers, so this saves
@@ -98,6 +113,7 @@ impl Future {
             }
             Action::ReadBooking { .. }
             | Action::LookupReturns { .. }
+            | Action::Unsent(unsent::Step::Sending { .. })
             | Action::CheckLease { .. }
             | Action::Send { .. }
             | Action::StoreOutcome { .. } => true,
@@ -117,7 +133,7 @@ impl Check {
         for future in Future::ALL {
             let mut steps = Vec::new();
             let verdict = self.run_on(start.clone(), future, Some(&mut steps));
-            if !verdict.not_stuck || !verdict.no_orphan {
+            if verdict != Verdict::GOOD {
                 return steps;
             }
         }
@@ -136,6 +152,7 @@ impl Check {
         start.budget = Budget { requests: u8::MAX, crashes: 0, faults: u8::MAX };
         start.final_response = None;
         start.other_body = None;
+        start.late_mark = false;
         start.sort();
         start
     }
@@ -147,12 +164,13 @@ impl Check {
         {
             return *verdict;
         }
-        let mut verdict = Verdict { not_stuck: true, no_orphan: true };
+        let mut verdict = Verdict::GOOD;
         for future in Future::ALL {
             let one = self.run_on(start.clone(), future, None);
             verdict = Verdict {
                 not_stuck: verdict.not_stuck && one.not_stuck,
                 no_orphan: verdict.no_orphan && one.no_orphan,
+                accepted_is_booked: verdict.accepted_is_booked && one.accepted_is_booked,
             };
         }
         self.verdicts.lock().unwrap_or_else(PoisonError::into_inner).insert(start, verdict);
@@ -161,10 +179,12 @@ impl Check {
 
     /// Continues from a state without workers until nothing changes any more.
     fn run_on(&self, mut state: State, future: Future, mut steps: Steps<'_>) -> Verdict {
-        let mut verdict = Verdict { not_stuck: true, no_orphan: true };
+        let mut verdict = Verdict::GOOD;
         if !future.takes_effect {
             state.under_way.clear();
         }
+        let accepted =
+            state.key.filter(|key| key.is_marked && future.accepts && !state.order.is_closed());
         let deadline = u32::from(LEASE.unsigned_abs()) + TWO_RUNS;
         for tick in 0..MAX_TICKS {
             while let Some(send) = state.under_way.iter().position(|s| s.left <= 1) {
@@ -180,7 +200,10 @@ impl Check {
             }
             self.one_step(&mut state, Action::Tick, &mut steps);
         }
-        verdict.not_stuck &= is_settled(&state) || self.needs_operator(&state);
+        let is_pending = matches!(state.order, Order::Closed | Order::HalfChecked);
+        verdict.not_stuck &= (is_settled(&state) && !is_pending) || self.needs_operator(&state);
+        verdict.accepted_is_booked =
+            accepted.is_none_or(|key| state.references[usize::from(key.reference)].confirmed);
         verdict.no_orphan = state.references.iter().enumerate().all(|(i, reference)| {
             let waits_for_operator = state.key.is_some_and(|k| usize::from(k.reference) == i)
                 && self.needs_operator(&state);
@@ -211,6 +234,9 @@ impl Check {
             let starts_worker = |action: &&Action| match action {
                 Action::Request => retry && state.key.is_some(),
                 Action::TakeOver | Action::Recheck | Action::FinalCheck => true,
+                Action::Closing(step) => {
+                    matches!(step, closing::Step::SettleKey | closing::Step::CancelReservations)
+                }
                 _ => false,
             };
             let Some(action) =

@@ -10,7 +10,7 @@ use entity::key::Event;
 use stateright::{Checker, HasDiscoveries, Model};
 
 use crate::mutations::Mutation;
-use crate::properties::{NO_ORPHAN, ONE_BOOKING};
+use crate::properties::{ACCEPTED_IS_BOOKED, CANCELLED_FOR_GOOD, NO_ORPHAN, ONE_BOOKING};
 use crate::settings::{ABSENT_AFTER, Budget, LEASE, Settings, TIMEOUT};
 use crate::{Check, trace};
 
@@ -43,7 +43,7 @@ fn assert_promises_hold(settings: Settings) -> Vec<Event> {
         .spawn_bfs()
         .join();
     println!(
-        "{:<34} {:>9} states, {:>10} steps, depth {:>3}, {:>5.1} s",
+        "{:<42} {:>9} states, {:>10} steps, depth {:>3}, {:>5.1} s",
         settings.name(),
         checker.unique_state_count(),
         checker.state_count(),
@@ -69,7 +69,7 @@ fn assert_promise_breaks(settings: Settings, reason: &str, promise: &'static str
     let checker = Check::new(settings).checker().threads(1).finish_when(stop).spawn_bfs().join();
     let path = checker.assert_any_discovery(promise);
     let states = checker.unique_state_count();
-    let continuation = if promise == NO_ORPHAN {
+    let continuation = if [NO_ORPHAN, ACCEPTED_IS_BOOKED].contains(&promise) {
         checker.model().path_to_breach(path.last_state())
     } else {
         Vec::new()
@@ -142,6 +142,50 @@ fn every_broken_rule_of_an_order_breaks_a_promise() {
     assert_mutation_breaks(Mutation::ReservationCheckedBeforeClaim, order, ONE_BOOKING);
     assert_mutation_breaks(Mutation::GivesWayBeforeFinalCheck, order, ONE_BOOKING);
     assert_mutation_breaks(Mutation::GivesWayWithoutAttempt, order, NO_ORPHAN);
+}
+
+#[test]
+fn a_request_that_got_202_is_booked_once_also_beside_the_version_before() {
+    for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
+        assert_promises_hold(Settings { marks: true, operator: true, ..settings });
+    }
+}
+
+#[test]
+fn every_broken_rule_of_the_mark_breaks_a_promise() {
+    for (mutation, settings, promise) in [
+        (Mutation::SendingNotCommitted, NEITHER, ONE_BOOKING),
+        (Mutation::SendingWithoutToken, NEITHER, NO_ORPHAN),
+        (Mutation::MarkWithoutVersion, NEITHER, ONE_BOOKING),
+        (Mutation::MarkOutlivesItsAttempt, NEITHER, ONE_BOOKING),
+        (Mutation::MarkAfterUnknownSend, DEDUPLICATION, NO_ORPHAN),
+        (Mutation::MarkedKeyReleased, BOTH, ACCEPTED_IS_BOOKED),
+        (Mutation::WithdrawWithoutMark, BOTH, NO_ORPHAN),
+    ] {
+        assert_mutation_breaks(mutation, Settings { marks: true, ..settings }, promise);
+    }
+}
+
+const fn cancelled(settings: Settings) -> Settings {
+    Settings { order: true, closes: true, marks: true, ..settings }
+}
+
+#[test]
+fn no_booking_of_a_cancelled_order_stands() {
+    for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
+        assert_promises_hold(Settings { operator: true, ..cancelled(settings) });
+    }
+}
+
+#[test]
+fn every_broken_rule_of_a_cancelled_order_breaks_its_promise() {
+    for mutation in [
+        Mutation::ClosingCheckedBeforeClaim,
+        Mutation::CancelledBeforeFinalCheck,
+        Mutation::ReservationsReadBeforeKey,
+    ] {
+        assert_mutation_breaks(mutation, cancelled(BOTH), CANCELLED_FOR_GOOD);
+    }
 }
 
 #[test]

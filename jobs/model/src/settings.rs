@@ -50,6 +50,10 @@ pub struct Settings {
     pub operator: bool,
     /// The key is that of an order (`POST /reservations/ensure`).
     pub order: bool,
+    /// The order may be cancelled at any moment (`closing.rs`).
+    pub closes: bool,
+    /// Requests may get a 202 before they are sent (`unsent.rs`).
+    pub marks: bool,
     /// Number of workers at once, of all kinds and in all processes.
     pub workers: usize,
     /// Number of references. Each belongs to one life of the key.
@@ -75,6 +79,8 @@ impl Settings {
             booking_key_retention: None,
             operator: false,
             order: false,
+            closes: false,
+            marks: false,
             workers: 2,
             references: 2,
             budget: Budget { requests: 2, crashes: 1, faults: 1 },
@@ -84,6 +90,10 @@ impl Settings {
             hidden_copies: false,
             mutation: None,
         }
+    }
+
+    pub fn breaks(&self, mutation: Mutation) -> bool {
+        self.mutation == Some(mutation)
     }
 
     /// The durations in the form that the production rules expect.
@@ -111,12 +121,13 @@ impl Settings {
         if let Some(ticks) = self.booking_key_retention {
             name.push_str(&format!(", forgets after {ticks}"));
         }
-        if self.order {
-            name.push_str(", order");
-        }
-        if self.operator {
-            name.push_str(", operator");
-        }
+        let parts = [
+            (self.order, ", order"),
+            (self.closes, ", cancelled"),
+            (self.marks, ", 202"),
+            (self.operator, ", operator"),
+        ];
+        name.extend(parts.into_iter().filter_map(|(is_set, part)| is_set.then_some(part)));
         name
     }
 }

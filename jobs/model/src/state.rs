@@ -5,6 +5,7 @@
 
 use entity::key::KeyState;
 
+use crate::closing::Order;
 use crate::settings::{Budget, MAX_AGE, MAX_RECHECK_COUNT};
 
 /// Index of a reference in [`State::references`].
@@ -38,6 +39,8 @@ pub struct Key {
     /// because the service treats it like no key.
     pub expires: Option<i8>,
     pub response: Option<FinalResponse>,
+    /// The key is in progress, and `unsent_attempt` is its attempt.
+    pub is_marked: bool,
 }
 
 /// What happened under one reference.
@@ -47,6 +50,8 @@ pub struct Reference {
     pub bookings: u8,
     /// Whether a confirmed reservation is stored.
     pub confirmed: bool,
+    /// Whether it was cancelled with its order.
+    pub cancelled: bool,
     /// Ticks since the claim created it. Stays 0 if the booking system never forgets a key.
     pub age: i8,
 }
@@ -94,6 +99,11 @@ pub struct Worker {
     pub maybe_sent: Option<MaybeSent>,
     /// `Attempt::absent`: a lookup found no booking, and that result is certain.
     pub absent: bool,
+    /// The worker may write the mark: it claimed a new key or took over a marked one, and none of
+    /// its sends can have had an effect.
+    pub is_untouched: bool,
+    /// The worker has written the mark or taken it over, and has not committed "sending" since.
+    pub may_be_marked: bool,
     pub stage: Stage,
 }
 
@@ -171,6 +181,11 @@ pub struct State {
     /// Only with a mutation: a request has found no reservation for the order, and has not claimed
     /// its key yet.
     pub found_no_reservation: bool,
+    /// The same for a request that has found its order open.
+    pub found_open: bool,
+    pub order: Order,
+    /// A statement that writes the mark is on its way, and would still change the key.
+    pub late_mark: bool,
     /// What may still go wrong.
     pub budget: Budget,
 }
@@ -188,6 +203,9 @@ impl State {
             contradicted: false,
             other_body: None,
             found_no_reservation: false,
+            found_open: false,
+            order: Order::Open,
+            late_mark: false,
             budget,
         }
     }

@@ -43,14 +43,17 @@ pub struct Store<'a> {
 impl Store<'_> {
     /// Applies the event to the key. Returns false if the event is not possible in the key's state:
     /// the statement would change no row.
-    fn transition(&self, state: &mut State, event: Event) -> bool {
+    pub fn transition(&self, state: &mut State, event: Event) -> bool {
         let from = state.key.map(|k| k.state);
         let Ok(to) = next(from, event) else { return false };
         self.seen.add(event);
+        // The mark is written only under a lease that has not been ended.
+        state.late_mark &= event == Event::Renew;
         match to {
             Some(to) => {
                 if let Some(key) = &mut state.key {
                     key.state = to;
+                    key.is_marked &= to == KeyState::InProgress;
                 }
             }
             None => {
@@ -68,7 +71,8 @@ impl Store<'_> {
                 if !self.claim_new_key(state) {
                     return false;
                 }
-                let worker = self.leased(state, Kind::Request);
+                let is_untouched = self.settings.marks;
+                let worker = Worker { is_untouched, ..self.leased(state, Kind::Request) };
                 state.workers.push(begin(self.settings, worker, Origin::First, state));
                 return true;
             }
@@ -105,28 +109,30 @@ impl Store<'_> {
             expires: (self.settings.mutation == Some(Mutation::RetentionFromClaim))
                 .then_some(RETENTION),
             response: None,
+            is_marked: false,
         });
         true
     }
 
-    /// The release job takes over a lapsed key or rechecks an unknown one (`lease.rs`).
-    pub fn take_for_job(&self, state: &mut State, event: Event, origin: Origin) -> bool {
+    /// A worker takes over a lapsed key or rechecks an unknown one (`lease.rs`).
+    pub fn take(&self, state: &mut State, event: Event, origin: Origin, kind: Kind) -> bool {
         if !self.transition(state, event) {
             return false;
         }
         self.new_attempt(state);
-        let worker = self.leased(state, Kind::Job);
+        let worker = self.leased(state, kind);
         state.workers.push(begin(self.settings, worker, origin, state));
         true
     }
 
     /// Like `NEW_ATTEMPT` in `lease.rs`: a worker that vanished may have sent until its lease was
-    /// over, so it counts as having done so.
+    /// over, so it counts as having done so, unless the key is marked. The mark is carried over.
     fn new_attempt(&self, state: &mut State) {
         invalidate_tokens(state);
         let Some(key) = &mut state.key else { return };
         if let Some(left) = key.lease
             && !key.ended_by_worker
+            && !key.is_marked
             && self.settings.mutation != Some(Mutation::VanishedWorkerNotCounted)
         {
             let lapsed_for = left.saturating_neg().max(0);
@@ -148,6 +154,8 @@ impl Store<'_> {
             recheck_count: if kind == Kind::Job { key.recheck_count } else { 0 },
             maybe_sent: key.maybe_sent.map(|age| MaybeSent { age, own: false }),
             absent: false,
+            is_untouched: key.is_marked,
+            may_be_marked: key.is_marked,
             stage: Stage::ReadyToSend,
         }
     }
@@ -165,6 +173,8 @@ impl Store<'_> {
             recheck_count: key.recheck_count,
             maybe_sent: None,
             absent: false,
+            is_untouched: false,
+            may_be_marked: false,
             // A final check ignores `if_not_found`: only the lookup itself counts.
             stage: Stage::LookingUp {
                 if_not_found: IfNotFound { certain: true, then: Then::Stop },
@@ -286,7 +296,7 @@ impl Store<'_> {
 
     /// Stores the final response together with the reservation (`finalize.rs`). Every caller gets
     /// this response from now on.
-    fn complete(&self, state: &mut State, event: Event, response: FinalResponse) {
+    pub fn complete(&self, state: &mut State, event: Event, response: FinalResponse) {
         if !self.transition(state, event) {
             return;
         }
@@ -389,7 +399,8 @@ fn later_of(a: Option<i8>, b: Option<i8>) -> Option<i8> {
     }
 }
 
-fn invalidate_tokens(state: &mut State) {
+pub fn invalidate_tokens(state: &mut State) {
+    state.late_mark = false;
     state.other_body = state.other_body.map(|_| false);
     for worker in &mut state.workers {
         worker.has_token = false;

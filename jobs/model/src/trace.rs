@@ -4,6 +4,7 @@ use entity::key::KeyState;
 
 use crate::actions::{Action, Reply};
 use crate::state::{Key, Kind, Outcome, Stage, State, Worker};
+use crate::{closing, unsent};
 
 /// Writes one line per step, with the state of the key after it.
 pub fn of_path(path: Vec<(State, Option<Action>)>) -> String {
@@ -24,6 +25,7 @@ fn key(state: &State) -> String {
         Some(Key { state, response: Some(response), .. }) => {
             format!("{state}: {}", if response.booked { "booked" } else { "rejected" })
         }
+        Some(Key { state, is_marked: true, .. }) => format!("{state}: not sent"),
         Some(Key { state, .. }) => state.to_string(),
     };
     format!(
@@ -56,6 +58,21 @@ fn step(state: &State, action: Action) -> String {
         Action::FindNoReservation => String::from("a request finds no reservation for its order"),
         Action::ReadForOtherBody => String::from("a request with another body reads the key"),
         Action::GiveWay => String::from("the request with another body tries to delete the key"),
+        Action::Unsent(step) => match step {
+            unsent::Step::Mark { worker, is_late: false } => by(worker, "writes the mark"),
+            unsent::Step::Mark { worker, .. } => by(worker, "writes the mark; that is delayed"),
+            unsent::Step::LateMark => String::from("the delayed mark arrives"),
+            unsent::Step::Sending { worker } => by(worker, r#"tries to commit "sending""#),
+            unsent::Step::Stop { worker } => by(worker, "stops with its process"),
+            unsent::Step::Withdraw => String::from("a DELETE stores a refusal"),
+            unsent::Step::OldTakeOver(_) => String::from("a worker of 0.4.0 takes over the key"),
+        },
+        Action::Closing(step) => String::from(match step {
+            closing::Step::Close => "the order is closed",
+            closing::Step::SettleKey => "the key of the closed order is found settled, or refused",
+            closing::Step::CancelReservations => "the reservations of the order are cancelled",
+            closing::Step::FindOpen => "a request finds its order open",
+        }),
         Action::TakeOver => String::from("the release job takes over the key"),
         Action::Recheck => String::from("the release job rechecks the key"),
         Action::FinalCheck => String::from("the release job starts a final check"),

@@ -8,7 +8,7 @@ use jobs::engine::settle::policy::{Leave, Situation, Step, Trigger, backoff_ms};
 
 use crate::actions::Reply;
 use crate::booking;
-use crate::mutations::Rules;
+use crate::mutations::{Mutation, Rules};
 use crate::settings::{CONNECT, Settings, TICK_MS};
 use crate::state::{IfNotFound, Kind, MaybeSent, Outcome, Stage, State, Then, Worker, older};
 
@@ -26,7 +26,10 @@ fn ticks(ms: i64) -> i16 {
 fn trigger(settings: &Settings, worker: &Worker) -> Trigger {
     match worker.kind {
         Kind::Request => Trigger::Request,
-        Kind::Job | Kind::FinalCheck => Trigger::Recovery { rebook: settings.rebook },
+        Kind::Job | Kind::FinalCheck => {
+            let is_promised = worker.is_untouched && !settings.breaks(Mutation::MarkedKeyReleased);
+            Trigger::Recovery { rebook: settings.rebook || is_promised }
+        }
     }
 }
 
@@ -78,6 +81,9 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
 
 /// Like `Attempt::stop`.
 fn stop(settings: &Settings, worker: &Worker, state: &State) -> Outcome {
+    if worker.may_be_marked {
+        return Outcome::EndLease;
+    }
     let situation = situation(settings, worker, state);
     match situation.leave(
         trigger(settings, worker),
@@ -185,6 +191,9 @@ pub fn send_returns(
     retries: bool,
 ) -> Worker {
     let Stage::Sent { left, believes_refusal, may_unclaim } = worker.stage else { return worker };
+    let is_untouched = worker.is_untouched
+        && (reply == Reply::NoEffect || settings.breaks(Mutation::MarkAfterUnknownSend));
+    let worker = Worker { is_untouched, ..worker };
     let end = |outcome| Worker { stage: Stage::Ending(outcome), ..worker };
     let age = (settings.takes_effect_within - left).min(crate::settings::MAX_AGE);
     let maybe_sent = Some(MaybeSent { age, own: true });
@@ -204,6 +213,9 @@ pub fn send_returns(
             look_up_after_refusal(Worker { maybe_sent, ..worker })
         }
         Reply::Refused { .. } if believes_refusal => end(Outcome::Rejected),
+        Reply::NoEffect if is_untouched && retries => {
+            Worker { stage: Stage::ReadyToSend, ..worker }
+        }
         Reply::NoEffect if may_unclaim => end(Outcome::Unclaim),
         Reply::Refused { .. } | Reply::NoEffect => {
             after_inconclusive(settings, worker, state, retries)

@@ -1,0 +1,122 @@
+//! The mark *not sent*, which keeps the promise of a 202 when its worker vanishes.
+//!
+//! The model does not know which callers have a 202. Any worker that may write the mark may do so
+//! before each send, or not.
+
+use entity::key::{Event, KeyState};
+use entity::lifecycle::Origin;
+
+use crate::actions::Action;
+use crate::mutations::Mutation;
+use crate::settings::Settings;
+use crate::state::{FinalResponse, Kind, Outcome, Stage, State, Worker};
+use crate::store::{Store, invalidate_tokens};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Step {
+    /// The worker writes the mark. `is_late`: its statement arrives later, or never.
+    Mark { worker: usize, is_late: bool },
+    /// That statement arrives.
+    LateMark,
+    /// The worker commits "sending", which clears the mark.
+    Sending { worker: usize },
+    /// The process stops, and its worker ends the lease.
+    Stop { worker: usize },
+    /// A `DELETE` of the reservation stores a refusal.
+    Withdraw,
+    /// A process of 0.4.0 takes the key over. It knows nothing of the mark.
+    OldTakeOver(Kind),
+}
+
+/// Whether the worker must commit "sending" before it checks its lease.
+pub fn must_commit(settings: &Settings, worker: &Worker) -> bool {
+    worker.may_be_marked && !settings.breaks(Mutation::SendingNotCommitted)
+}
+
+pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
+    let mut push = |step| actions.push(Action::Unsent(step));
+    for (worker, w) in state.workers.iter().enumerate() {
+        if w.stage != Stage::ReadyToSend {
+            continue;
+        }
+        if w.may_be_marked {
+            push(Step::Sending { worker });
+            push(Step::Stop { worker });
+        } else if w.is_untouched && w.has_token {
+            push(Step::Mark { worker, is_late: false });
+            push(Step::Mark { worker, is_late: true });
+        }
+    }
+    if state.late_mark {
+        push(Step::LateMark);
+    }
+    let Some(key) = state.key.filter(|key| key.state == KeyState::InProgress) else { return };
+    if key.is_marked || settings.breaks(Mutation::WithdrawWithoutMark) {
+        push(Step::Withdraw);
+    }
+    let has_lapsed = key.lease.is_some_and(|left| left <= 0);
+    // It would also claim a closed order, which the contract says.
+    if key.is_marked && has_lapsed && !settings.closes && state.workers.len() < settings.workers {
+        push(Step::OldTakeOver(Kind::Job));
+        if state.budget.requests > 0 {
+            push(Step::OldTakeOver(Kind::Request));
+        }
+    }
+}
+
+impl Store<'_> {
+    pub fn unsent_step(&self, state: &mut State, step: Step) {
+        let breaks = |mutation| self.settings.breaks(mutation);
+        match step {
+            Step::Mark { worker, is_late } => {
+                state.workers[worker].may_be_marked = true;
+                if is_late {
+                    state.late_mark = true;
+                } else {
+                    write_mark(state, true);
+                }
+            }
+            Step::LateMark => {
+                state.late_mark = false;
+                write_mark(state, true);
+            }
+            Step::Sending { worker } => {
+                let has_token = state.workers[worker].has_token;
+                if !has_token && !breaks(Mutation::SendingWithoutToken) {
+                    state.workers.remove(worker);
+                } else if state.order.is_closed() {
+                    state.workers[worker].stage = Stage::Ending(Outcome::Rejected);
+                } else {
+                    state.workers[worker].may_be_marked = false;
+                    write_mark(state, false);
+                    // Its version is higher than that of the statement which is still on its way.
+                    state.late_mark &= breaks(Mutation::MarkWithoutVersion);
+                }
+            }
+            Step::Stop { worker } => state.workers[worker].stage = Stage::Ending(Outcome::EndLease),
+            Step::Withdraw => self.refuse(state),
+            Step::OldTakeOver(kind) => {
+                state.budget.requests -= u8::from(kind == Kind::Request);
+                write_mark(state, false);
+                self.take(state, Event::TakeOver, Origin::TakeOver, kind);
+                write_mark(state, breaks(Mutation::MarkOutlivesItsAttempt));
+            }
+        }
+    }
+
+    /// Completes the key with a refusal, without a lease.
+    pub fn refuse(&self, state: &mut State) {
+        let Some(key) = state.key else { return };
+        invalidate_tokens(state);
+        let response = FinalResponse { reference: key.reference, booked: false };
+        self.complete(state, Event::Finalize, response);
+    }
+}
+
+fn write_mark(state: &mut State, is_marked: bool) {
+    if let Some(key) = &mut state.key
+        && key.state == KeyState::InProgress
+    {
+        key.is_marked = is_marked;
+    }
+}
