@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use crate::arguments::Arguments;
-use crate::booking::Booking;
+use crate::common::booking_system::System;
 use crate::live::{self, Live};
 use crate::process::Setup;
 use crate::store::Store;
@@ -20,8 +20,8 @@ pub const HEAD: &str = "| database | expired keys | deleted in s | per second | 
      |\n|---|---:|---:|---:|---:|---:|---:|---|---|---:|---:|";
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
-    let booking = Booking::start().await;
-    let setup = Setup::new(folder, store, &booking, arguments);
+    let (_, url) = System::start(crate::CALL_TIME);
+    let setup = Setup::new(folder, store, url, arguments);
 
     let api = setup.api(&[("SCHEDULER", "off")]).await;
     store.add_expired(arguments.expired).await;

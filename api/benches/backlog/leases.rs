@@ -5,7 +5,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use crate::arguments::Arguments;
-use crate::booking::Booking;
+use crate::common::booking_system::System;
 use crate::common::wire::Wire;
 use crate::live::{self, Live};
 use crate::process::{Process, Setup};
@@ -22,8 +22,8 @@ pub const HEAD: &str = "| database | lapsed leases | cleared in s | per second |
      |\n|---|---:|---:|---:|---|---|---|---|---:|---:|";
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
-    let booking = Booking::start().await;
-    let setup = Setup::new(folder, store, &booking, arguments);
+    let (booking, url) = System::start(crate::CALL_TIME);
+    let setup = Setup::new(folder, store, url, arguments);
 
     let (api, jobs) = start_both(&setup).await;
     let before = live::run(api.port, arguments.rate, arguments.quiet).await;
@@ -35,7 +35,6 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let until_ms = store.newest_ms().await;
     let leases = store.unsettled(until_ms).await;
     booking.set_down(false);
-    booking.reset_peak();
 
     let (api, jobs) = start_both(&setup).await;
     let live = Live::start(api.port, arguments.rate);
@@ -54,7 +53,7 @@ pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
         store.of_state("completed", until_ms).await - others,
         store.of_state("released", until_ms).await,
     ];
-    let (peak, allowed) = (booking.peak(), 2 * recovery_calls(arguments));
+    let (peak, allowed) = (booking.counts().most_lookups_at_once, 2 * recovery_calls(arguments));
     let quiet = before.and(live::run(api.port, arguments.rate, arguments.quiet).await);
     println!(
         "| {} | {leases} | {took:.1} | {:.0} | {}, {} | {peak} ({allowed}) | {:.1}, {:.1} | {:.1}, \
@@ -87,7 +86,7 @@ async fn start_both(setup: &Setup<'_>) -> (Process, Process) {
 
 /// Sends requests while the booking system is down and then kills the server. This leaves keys with
 /// an unknown outcome.
-async fn create_backlog(setup: &Setup<'_>, booking: &Booking, leases: usize) {
+async fn create_backlog(setup: &Setup<'_>, booking: &System, leases: usize) {
     booking.set_down(true);
     let short = [
         ("SCHEDULER", "off"),

@@ -11,7 +11,6 @@
 )]
 
 mod arguments;
-mod booking;
 #[path = "../../tests/common/mod.rs"]
 mod common;
 mod expired;
@@ -20,10 +19,15 @@ mod live;
 mod process;
 mod store;
 
+use std::time::Duration;
+
 use arguments::Arguments;
 use clap::Parser as _;
 use store::Store;
 use tempfile::TempDir;
+
+/// The duration of one call to the booking system.
+const CALL_TIME: Duration = Duration::from_millis(20);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Part {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use crate::arguments::Arguments;
-use crate::booking::Booking;
 use crate::common::ports::free_port;
 use crate::common::process::{self, Program};
 use crate::store::Store;
@@ -21,11 +20,14 @@ pub struct Setup<'a> {
 }
 
 impl<'a> Setup<'a> {
-    pub fn new(folder: &'a Path, store: &Store, booking: &Booking, arguments: &Arguments) -> Self {
-        let addresses = [
-            ("DATABASE_URL".to_owned(), store.url(None)),
-            ("BOOKING_URL".to_owned(), booking.url.clone()),
-        ];
+    pub fn new(
+        folder: &'a Path,
+        store: &Store,
+        booking_url: String,
+        arguments: &Arguments,
+    ) -> Self {
+        let addresses =
+            [("DATABASE_URL".to_owned(), store.url(None)), ("BOOKING_URL".to_owned(), booking_url)];
         Self {
             folder,
             settings: addresses.into_iter().chain(arguments.settings.iter().cloned()).collect(),

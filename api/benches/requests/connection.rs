@@ -5,14 +5,10 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
 
 use crate::Outcome;
+use crate::common::booking_system::{HELD_ITEM, SLOW_ITEM};
 use crate::http::{header, message_length};
 use crate::workload::Expected;
 
-/// The booking system of this benchmark never answers for this item, so a key that books it stays
-/// in progress.
-pub const HELD_ITEM: &str = "HELD-101";
-/// The booking system takes a second for this item.
-pub const SLOW_ITEM: &str = "SLOW-101";
 const ITEM: &str = "ROOM-101";
 
 /// The key as it is sent.

@@ -12,7 +12,6 @@
 )]
 
 mod arguments;
-mod booking;
 #[path = "../../tests/common/mod.rs"]
 mod common;
 mod connection;
@@ -40,10 +39,12 @@ use std::error::Error;
 use std::process::ExitCode;
 
 use arguments::{Arguments, Role};
+use common::booking_system::{self, Kind, Limits, System};
 use mimalloc::MiMalloc;
 use program::StopSignal;
 use server::Servers;
 use tokio::runtime::Builder;
+use tokio::time::Instant;
 
 /// As in `api`, so that the empty route differs from it in nothing but its work.
 #[global_allocator]
@@ -75,7 +76,10 @@ fn run(arguments: &Arguments) -> Outcome<()> {
     };
     runtime.enable_all().build()?.block_on(async {
         if let Some(Role::BookingSystem) = arguments.role {
-            return booking::serve().await;
+            let listener = booking_system::listen()?;
+            announce(listener.local_addr()?);
+            let system = System::new(Kind::Stateless, Limits::default(), Instant::now());
+            return Err(system.serve(listener).await.into());
         }
         if arguments.rush.is_some() {
             return rush::run(arguments).await;

@@ -8,7 +8,7 @@ use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 
 use crate::Outcome;
-use crate::booking::SLOW_TAKES;
+use crate::common::booking_system::SLOW_TAKES;
 use crate::connection::Connection;
 use crate::server::{Server, Servers};
 use crate::workload::{Expected, new_key};

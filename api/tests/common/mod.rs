@@ -3,6 +3,7 @@
 #![expect(dead_code, reason = "each of these programs uses another part")]
 
 pub mod backlog;
+pub mod booking_system;
 pub mod clock;
 pub mod database;
 pub mod dice;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use clap::ValueEnum;
 
-use super::system::{Kind, Limits, Quota, Trouble};
+use crate::common::booking_system::{Kind, Limits, Quota, Trouble};
 
 /// Unless a case says otherwise, 600 callers meet 4 workers that take 200 ms per call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]

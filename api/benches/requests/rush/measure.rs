@@ -10,9 +10,9 @@ use tokio::time::{Instant, MissedTickBehavior};
 
 use super::callers::{self, Callers, exchange};
 use super::case::Case;
-use super::system::{self, Kind, System};
 use crate::Outcome;
 use crate::arguments::Arguments;
+use crate::common::booking_system::{self as system, Kind, System};
 use crate::common::database::Database;
 use crate::common::process::Program;
 use crate::process::{Process, program};

@@ -7,7 +7,6 @@ mod callers;
 mod case;
 mod measure;
 mod report;
-mod system;
 
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A booking system with limits. It serves its queue in order, even if the sender has gone.
+//! The booking system of all benchmarks. It serves its queue in order, even if the sender has gone.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::ops::Range;
@@ -9,7 +9,13 @@ use serde_json::{Value, json};
 use tokio::net::{TcpListener, TcpSocket};
 use tokio::time::Instant;
 
-use crate::common::wire::{Message, Unframed, Wire, response};
+use super::wire::{Message, Unframed, Wire, response};
+
+/// With [`Kind::Stateless`], a call for this item gets no response.
+pub const HELD_ITEM: &str = "HELD-101";
+/// With [`Kind::Stateless`], a call for this item takes [`SLOW_TAKES`].
+pub const SLOW_ITEM: &str = "SLOW-101";
+pub const SLOW_TAKES: Duration = Duration::from_secs(1);
 
 /// What the booking system promises.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -18,6 +24,8 @@ pub enum Kind {
     Both,
     Lookup,
     Neither,
+    /// It confirms at once and remembers nothing, so that its own work is not what is measured.
+    Stateless,
 }
 
 #[derive(Clone, Copy)]
@@ -36,7 +44,7 @@ pub struct Quota {
 }
 
 /// Times count from the start of the rush.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Limits {
     /// `None`: it serves any number of calls at once.
     pub workers: Option<usize>,
@@ -105,6 +113,8 @@ pub struct Counts {
     pub refused_with_429: usize,
     /// Calls that a worker has, or that wait for one.
     pub under_way: usize,
+    pub lookups_under_way: usize,
+    pub most_lookups_at_once: usize,
     pub booked_at: Vec<Duration>,
     /// Bookings for a guest who had one already. Each key has a guest of its own.
     pub booked_twice: usize,
@@ -117,6 +127,7 @@ struct State {
     /// The id of each booking, by its reference.
     bookings: HashMap<String, usize>,
     guests: HashSet<String>,
+    is_down: bool,
 }
 
 pub struct System {
@@ -143,23 +154,41 @@ impl System {
         self.state().counts.clone()
     }
 
+    /// Starts a system whose calls take this long, however many there are. Returns it and its URL.
+    pub fn start(takes: Duration) -> (Arc<Self>, String) {
+        let system = Self::new(Kind::Both, Limits { takes, ..Limits::default() }, Instant::now());
+        let (serving, listener) = (Arc::clone(&system), listen().expect("a port"));
+        let url = format!("http://{}", listener.local_addr().expect("an address"));
+        tokio::spawn(async move { serving.serve(listener).await });
+        (system, url)
+    }
+
+    /// While it is down, it responds to everything with 503, but still makes every second booking.
+    pub fn set_down(&self, is_down: bool) {
+        let mut state = self.state();
+        (state.is_down, state.counts.most_lookups_at_once) = (is_down, 0);
+    }
+
     /// Serves until it cannot accept a connection.
     pub async fn serve(self: &Arc<Self>, listener: TcpListener) -> std::io::Error {
         loop {
-            let mut wire = match listener.accept().await {
-                Ok((stream, _)) => Wire::new(stream),
+            match listener.accept().await {
+                Ok((stream, _)) => tokio::spawn(Arc::clone(self).serve_one(Wire::new(stream))),
                 Err(error) => return error,
             };
-            let system = Arc::clone(self);
-            tokio::spawn(async move {
-                // Nothing reads from the connection during a call, so the call goes on if its
-                // sender hangs up.
-                while let Ok(request) = wire.read(Unframed::Empty).await {
-                    if wire.write(&system.answer(&request).await).await.is_err() {
-                        break;
-                    }
-                }
-            });
+        }
+    }
+
+    /// Nothing reads from the connection during a call, so the call goes on if its sender hangs up.
+    pub async fn serve_one(self: Arc<Self>, mut wire: Wire) {
+        while let Ok(request) = wire.read(Unframed::Empty).await {
+            let answer = match self.kind {
+                Kind::Stateless => stateless_answer(&request).await,
+                _ => self.answer(&request).await,
+            };
+            if wire.write(&answer).await.is_err() {
+                break;
+            }
         }
     }
 
@@ -168,6 +197,15 @@ impl System {
             .start_line
             .strip_prefix("GET /bookings/")
             .and_then(|rest| rest.split(' ').next());
+        let new = serde_json::from_slice(&request.body).unwrap_or_default();
+        if self.state().is_down {
+            let mut state = self.state();
+            state.counts.sends += usize::from(looked_up.is_none());
+            if looked_up.is_none() && state.counts.sends.is_multiple_of(2) {
+                self.book(&mut state, &new);
+            }
+            return response(503, "application/json", &[], b"{}");
+        }
         match self.arrive(looked_up.is_some()) {
             Ok(end) => tokio::time::sleep_until(self.began + end).await,
             Err(wait) => {
@@ -181,11 +219,9 @@ impl System {
         }
         let mut state = self.state();
         state.counts.under_way -= 1;
+        state.counts.lookups_under_way -= usize::from(looked_up.is_some());
         let (status, body) = match looked_up {
-            None => (
-                201,
-                self.book(&mut state, &serde_json::from_slice(&request.body).unwrap_or_default()),
-            ),
+            None => (201, self.book(&mut state, &new)),
             Some(reference) => {
                 match state.bookings.get(reference).filter(|_| self.kind != Kind::Neither) {
                     Some(id) => (200, booking(*id, reference)),
@@ -201,6 +237,8 @@ impl System {
         *(if is_lookup { &mut counts.lookups } else { &mut counts.sends }) += 1;
         let accepted = schedule.accept(&self.limits, self.began.elapsed());
         *(if accepted.is_ok() { &mut counts.under_way } else { &mut counts.refused_with_429 }) += 1;
+        counts.lookups_under_way += usize::from(is_lookup && accepted.is_ok());
+        counts.most_lookups_at_once = counts.most_lookups_at_once.max(counts.lookups_under_way);
         accepted
     }
 
@@ -221,6 +259,22 @@ impl System {
 
     fn state(&self) -> MutexGuard<'_, State> {
         self.state.lock().unwrap()
+    }
+}
+
+async fn stateless_answer(request: &Message) -> Vec<u8> {
+    let is_for = |item: &str| request.body.windows(item.len()).any(|text| text == item.as_bytes());
+    if is_for(HELD_ITEM) {
+        return Vec::new();
+    }
+    if is_for(SLOW_ITEM) {
+        tokio::time::sleep(SLOW_TAKES).await;
+    }
+    match request.start_line.starts_with("GET ") {
+        true => response(404, "application/json", &[], b"{}"),
+        false => {
+            response(201, "application/json", &[], br#"{"booking_id":"BK-8e03978e40d543e8bc"}"#)
+        }
     }
 }
 
