@@ -24,7 +24,7 @@ CARGO_DEB_VERSION := 3.8.0
 CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
 
-.PHONY: package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
+.PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -97,6 +97,9 @@ bench-short: build ## run both benchmarks for seconds and unoptimised, and count
 chaos: build ## break everything at random and compare (SECONDS=60 MAX_FAULTS=1000 SEED=7 DB=sqlite FAULTS=kill,pause PROGRAMS=../old/target/debug)
 	CHAOS_SECONDS=$(or $(SECONDS),$(if $(MAX_FAULTS),600,60)) CHAOS_MAX_FAULTS=$(MAX_FAULTS) CHAOS_SEED=$(SEED) CHAOS_FAULTS=$(FAULTS) \
 		CHAOS_PROGRAMS=$(abspath $(PROGRAMS)) $(if $(filter sqlite,$(DB)),,.ci/with-postgres) cargo test -q -p api --test chaos -- --nocapture --test-threads=1 $(DB)
+
+accepted: build ## 1,000 requests with 202 through a deploy, a crash and two outages (six minutes; needs PostgreSQL's server programs)
+	cargo test -q -p api --test chaos accepted -- --ignored --nocapture
 
 package: ## build the Debian package (needs cargo-deb; it is installed)
 	cargo deb --version 2>/dev/null | grep -qx '$(CARGO_DEB_VERSION)' || \

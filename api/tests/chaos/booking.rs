@@ -227,6 +227,7 @@ impl BookingSystem {
                     process,
                     has_effect,
                     outcome_unknown,
+                    behaviour.reports_no_effect(),
                 ) {
                     self.0.ledger.violation(violation);
                 }

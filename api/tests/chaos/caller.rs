@@ -10,6 +10,7 @@ use super::common::reply::Reply;
 use super::common::wire::{Unframed, Wire};
 use super::ledger::{Intent, Last};
 use super::orders;
+use super::settings::LEASE_MS;
 use super::world::World;
 
 const ACCEPTS_WITHIN: Duration = Duration::from_secs(30);
@@ -47,8 +48,11 @@ async fn reserve(world: &World, dice: &mut Dice, name: &str) {
     let kinds =
         [(forgotten, "FORGOTTEN"), (65 - forgotten, "ITEM"), (5, "SOLD-OUT"), (30, "SCARCE")];
     let item = format!("{}-{name}", dice.weighted(&kinds));
-    if dice.percent(25) {
-        return orders::ensure(world, dice, &item).await;
+    if dice.percent(35) {
+        return match dice.percent(40) {
+            true => orders::cancel(world, dice, &item).await,
+            false => orders::ensure(world, dice, &item).await,
+        };
     }
     let create = Intent {
         method: "POST",
@@ -57,6 +61,9 @@ async fn reserve(world: &World, dice: &mut Dice, name: &str) {
         if_match: None,
         body: json!({"item_code": item, "quantity": 1, "reserved_by": "hanako"}).to_string(),
     };
+    if dice.percent(25) {
+        return accept_202(world, dice, &create).await;
+    }
     let End::Final(mut latest) = retry_until_final(world, dice, &create).await else { return };
     if latest.status != 201 {
         return;
@@ -97,6 +104,25 @@ async fn reserve(world: &World, dice: &mut Dice, name: &str) {
         }
     }
     world.ledger.record_last_state(id, last);
+}
+
+/// Asks for a 202 and stays away for a while, or deletes the pending reservation.
+async fn accept_202(world: &World, dice: &mut Dice, create: &Intent) {
+    world.ledger.record_intent(create);
+    let accepted = attempt_with(world, dice, create, "Prefer: respond-async\r\n").await;
+    if let Some(id) = accepted.filter(|reply| reply.status == 202).and_then(|r| text(&r, "id")) {
+        if dice.percent(50) {
+            let target = format!("/reservations/{id}");
+            let delete =
+                Intent { method: "DELETE", target, key: None, if_match: None, body: String::new() };
+            if attempt(world, dice, &delete).await.is_some_and(|reply| reply.status == 204) {
+                world.record_cancelled(&item_of(create), "deleted after their 202");
+            }
+        } else {
+            tokio::time::sleep(Duration::from_millis(dice.between(0, 3 * LEASE_MS))).await;
+        }
+    }
+    retry(world, dice, create, false).await;
 }
 
 /// Retries until the response is final.
@@ -203,14 +229,23 @@ pub async fn expect_new_reservation(world: &World, process: &str, port: u16) {
 }
 
 /// Sends the request to one of the servers. Returns `None` if the connection or the caller fails.
-async fn attempt(world: &World, dice: &mut Dice, intent: &Intent) -> Option<Reply> {
+pub async fn attempt(world: &World, dice: &mut Dice, intent: &Intent) -> Option<Reply> {
+    let prefer =
+        dice.weighted(&[(6, ""), (2, "Prefer: wait=1\r\n"), (1, "Prefer: respond-async\r\n")]);
+    attempt_with(world, dice, intent, prefer).await
+}
+
+async fn attempt_with(
+    world: &World,
+    dice: &mut Dice,
+    intent: &Intent,
+    prefer: &str,
+) -> Option<Reply> {
     let servers: Vec<_> = world.servers().collect();
     let (process, port) = *dice.one_of(&servers);
     // A caller that crashes returns later with the same key.
     let timeout_ms =
         if dice.percent(12) && !world.is_calm() { dice.between(1, 400) } else { 8_000 };
-    let prefer =
-        dice.weighted(&[(6, ""), (2, "Prefer: wait=1\r\n"), (1, "Prefer: respond-async\r\n")]);
     let number =
         (intent.method == "POST").then(|| world.ledger.record_request(process, &item_of(intent)));
     let reply =
@@ -268,6 +303,6 @@ pub fn text(reply: &Reply, member: &str) -> Option<String> {
         .map(str::to_owned)
 }
 
-fn new_key() -> String {
+pub fn new_key() -> String {
     uuid::Uuid::new_v4().to_string()
 }

@@ -165,6 +165,13 @@ impl Database {
         self.try_rows(sql).await.unwrap_or_default().iter().map(read).collect()
     }
 
+    /// Their numbers. An earlier version has no such table.
+    pub async fn closed_orders(&self) -> Vec<String> {
+        let rows = self.try_rows("SELECT client_reference FROM closed_order").await;
+        let number = |row: &QueryResult| row.try_get("", "client_reference").expect("a text");
+        rows.unwrap_or_default().iter().map(number).collect()
+    }
+
     pub async fn reservations(&self) -> Vec<Reservation> {
         let rows = self.rows("SELECT id, status, booking_id, quantity FROM reservation").await;
         let text = |row: &QueryResult, column| row.try_get("", column).expect("a text");

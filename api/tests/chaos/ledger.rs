@@ -30,6 +30,8 @@ struct Seen {
     intents: BTreeMap<String, (Intent, Option<Stored>)>,
     /// Requests that were told that nothing was sent, and that nobody repeats.
     given_up: Vec<Intent>,
+    /// Items whose cancellation got 204.
+    cancelled: Vec<String>,
     /// The expected final state of each reservation.
     last: BTreeMap<String, Last>,
     /// References whose worker lost its database connections just before it learned that it had
@@ -84,6 +86,14 @@ impl Ledger {
 
     pub fn given_up(&self) -> Vec<Intent> {
         self.seen().given_up.clone()
+    }
+
+    pub fn record_cancelled(&self, item: &str) {
+        self.seen().cancelled.push(item.to_owned());
+    }
+
+    pub fn cancelled(&self) -> Vec<String> {
+        self.seen().cancelled.clone()
     }
 
     /// Records a final response. It must equal the earlier ones for the same key.

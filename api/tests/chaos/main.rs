@@ -13,6 +13,7 @@
     reason = "a test that cannot continue reports why and stops"
 )]
 
+mod accepted;
 mod arguments;
 mod behaviour;
 mod booking;

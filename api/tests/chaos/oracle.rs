@@ -35,6 +35,7 @@ pub async fn check(world: &World) {
     check_final_responses(world);
     check_given_up(world);
     check_replays(world).await;
+    check_cancelled(world).await;
     for process in &world.processes {
         for line in process.process.log().lines().filter(|line| line.contains("panicked at")) {
             world.ledger.violation(format!("{}: {line}", process.name));
@@ -45,10 +46,32 @@ pub async fn check(world: &World) {
 /// Waits until the jobs have settled all keys. No caller sends requests any more.
 async fn wait_until_settled(world: &World) {
     while world.has_time() {
-        if !world.booking.has_pending_effects() && world.database.unsettled().await == 0 {
+        if left_to_cancel(world).await.is_empty()
+            && !world.booking.has_pending_effects()
+            && world.database.unsettled().await == 0
+        {
             return;
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
+    }
+}
+
+/// Closed orders whose booking stands, without those that only an operator can settle.
+async fn left_to_cancel(world: &World) -> Vec<String> {
+    let mut orders = world.database.closed_orders().await;
+    let unknown = world.database.unknown_keys().await;
+    let needs_operator =
+        |id: &str| world.needs_operator() && unknown.iter().any(|key| key.reference == id);
+    orders.retain(|item| world.standing(item).is_some_and(|id| !needs_operator(&id)));
+    orders
+}
+
+/// No booking stands after a 204, nor for a closed order whose caller has left.
+async fn check_cancelled(world: &World) {
+    for item in world.ledger.cancelled().into_iter().chain(left_to_cancel(world).await) {
+        if let Some(reference) = world.standing(&item) {
+            world.ledger.violation(format!("{item} was cancelled, but {reference} stands"));
+        }
     }
 }
 

@@ -5,28 +5,46 @@
 
 use std::time::Duration;
 
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::caller::{End, retry, retry_until_final, text};
+use super::caller::{End, attempt, retry, retry_until_final, text};
 use super::common::dice::Dice;
 use super::ledger::Intent;
 use super::world::World;
 
-const TARGET: &str = "/reservations/ensure";
+fn post(target: &str, body: &Value) -> Intent {
+    let (target, body) = (target.into(), body.to_string());
+    Intent { method: "POST", target, key: None, if_match: None, body }
+}
+
+fn order(number: &str, item_code: &str) -> Intent {
+    let mut body = json!({"item_code": item_code, "quantity": 1, "reserved_by": "hanako"});
+    body["client_reference"] = json!(number);
+    post("/reservations/ensure", &body)
+}
+
+/// Cancels an order before, during or after its `ensure`. The shop may leave before it has its 204:
+/// then the server must cancel the booking by itself.
+pub async fn cancel(world: &World, dice: &mut Dice, item: &str) {
+    let (ensure, cancel) =
+        (order(item, item), post("/reservations/cancel", &json!({"client_reference": item})));
+    let mut other = Dice::of(world.seed, &format!("cancel {item}"));
+    let cancelling = async {
+        let latest_ms = *other.one_of(&[1, 20, 200, 2000]);
+        tokio::time::sleep(Duration::from_millis(other.between(0, latest_ms))).await;
+        for _ in 0..other.between(1, 4) {
+            if attempt(world, &mut other, &cancel).await.is_some_and(|reply| reply.status == 204) {
+                return world.record_cancelled(item, "cancelled orders");
+            }
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    };
+    tokio::join!(cancelling, retry_until_final(world, dice, &ensure));
+    attempt(world, dice, &ensure).await;
+}
 
 pub async fn ensure(world: &World, dice: &mut Dice, item: &str) {
-    let intent = |item_code: &str| {
-        let body = json!(
-            {
-                "item_code": item_code,
-                "quantity": 1,
-                "reserved_by": "hanako",
-                "client_reference": item
-            }
-        )
-        .to_string();
-        Intent { method: "POST", target: TARGET.into(), key: None, if_match: None, body }
-    };
+    let intent = |item_code: &str| order(item, item_code);
     let mut item_code = item.to_owned();
     let End::Final(mut first) = retry_until_final(world, dice, &intent(&item_code)).await else {
         return;

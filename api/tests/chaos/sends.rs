@@ -22,7 +22,7 @@ struct Reference {
     sent: Vec<Sent>,
     /// The number of sends that have not taken effect yet.
     pending_effects: usize,
-    /// Since the last send, a lookup got 404 while no effect was pending.
+    /// Since the last send that counts, a lookup got 404 while no effect was pending.
     not_found: bool,
     /// The time of the last send whose outcome is unknown to its worker.
     unknown_since: Option<Instant>,
@@ -35,7 +35,8 @@ pub struct Sends(BTreeMap<String, Reference>);
 
 impl Sends {
     /// Records an arriving POST and returns the violated rule, if any. Without deduplication, a
-    /// repeated send must follow a conclusive lookup. Without lookup, it is never allowed.
+    /// repeated send must follow a conclusive lookup. Without lookup, it is never allowed. A send
+    /// that is turned away, as with 429, does not count, because a 202 then lines up again.
     pub fn record_send(
         &mut self,
         mode: Mode,
@@ -43,6 +44,7 @@ impl Sends {
         process: &str,
         has_effect: bool,
         outcome_unknown: bool,
+        is_turned_away: bool,
     ) -> Option<String> {
         let (reference, item) = (request.text("reference"), request.text("item_code"));
         let entry = self.0.entry(reference.clone()).or_default();
@@ -58,7 +60,7 @@ impl Sends {
         };
         let violation = violation
             .map(|rule| format!("{rule}: {reference} by {process}, before by {:?}", entry.sent));
-        entry.not_found = false;
+        entry.not_found = is_turned_away && violation.is_none();
         entry.pending_effects += usize::from(has_effect);
         if outcome_unknown {
             entry.unknown_since = Some(Instant::now());

@@ -7,6 +7,8 @@ use super::booking::Mode;
 
 /// The server that also runs the jobs.
 pub const WITH_EMBEDDED_JOBS: &str = "api-1";
+/// The server that makes one call at a time, so that many of its 202s are not sent yet.
+pub const WITH_A_QUEUE: &str = "api-2";
 pub const LEASE_MS: u64 = 1200;
 /// A pause lasts longer than a lease. Without deduplication, a process that is paused between its
 /// lease check and its send can book twice, if it sleeps until a 404 is believed.

@@ -204,6 +204,21 @@ impl World {
         !self.mode.deduplicates && !self.mode.looks_up
     }
 
+    /// A caller got 204 for this item, so no booking of it may stand, now or later.
+    pub fn record_cancelled(&self, item: &str, kind: &str) {
+        self.ledger.count("checks", kind);
+        self.ledger.record_cancelled(item);
+        if self.standing(item).is_some() {
+            self.ledger.violation(format!("{item} got 204 while its booking stood"));
+        }
+    }
+
+    /// The reference of this item's booking, unless it is cancelled.
+    pub fn standing(&self, item: &str) -> Option<String> {
+        let mut bookings = self.booking.bookings().into_iter();
+        bookings.find(|b| b.item_code == item && !b.cancelled).map(|booking| booking.reference)
+    }
+
     pub fn looks_up(&self) -> bool {
         self.mode.looks_up
     }
@@ -295,7 +310,7 @@ impl World {
     }
 }
 
-async fn is_ready(port: u16) -> bool {
+pub async fn is_ready(port: u16) -> bool {
     let ask = Intent {
         method: "GET",
         target: "/health/ready".into(),
@@ -328,6 +343,9 @@ async fn start(
     settings.insert("DATABASE_URL".into(), database.url(database_link.as_ref().map(Proxy::port)));
     if let Some(clock) = database.clock.as_ref().or(wall_clock) {
         settings.extend(clock.environment().map(|(name, value)| (name.to_owned(), value)));
+    }
+    if name == settings::WITH_A_QUEUE {
+        settings.insert("BOOKING_CONCURRENCY".into(), "1".into());
     }
     let port = (program == "api").then(free_port);
     if let Some(port) = port {
