@@ -147,7 +147,7 @@ def settings_are_checked(c: Case) -> None:
 
 @faults()
 def records_of_earlier_releases_are_read(c: Case) -> None:
-    """The folder `records` holds what each release stored: 0.1.0 in `mendable`, 0.2.0 in `correctable`, 0.3.0 in `numbered`."""
+    """The folder `records` holds what each release stored: 0.1.0 in `mendable`, 0.2.0 in `correctable`, 0.3.0 and 0.4.0 in `numbered`."""
     for folder in (Path(__file__).parent / "records").iterdir():
         shutil.copytree(folder, c.store, dirs_exist_ok=True)
         written = c.record("order-open")["created_at_ms"] / 1000

@@ -1,4 +1,4 @@
--- What SqliteStore of release 0.3.0 stored. PostgresStore has the same table.
+-- What SqliteStore of release 0.3.0 stored. PostgresStore has the same table, and so has 0.4.0.
 BEGIN TRANSACTION;
 CREATE TABLE reservation_intents (
         intent TEXT PRIMARY KEY,

@@ -6,6 +6,7 @@
 //! under each key below and was killed during the last one; `jobs keys release` released one key.
 //! Then `sqlite3 .dump` and `pg_dump --inserts` saved what was there. From 0.3.0 on, the account
 //! also got a webhook, and then booked with a `client_reference`. No job sent that event.
+//! From 0.4.0 on, there are two orders with `contact` and `metadata`: one booked, one unknown.
 
 use super::support::Engine;
 use super::support::prelude::*;
@@ -16,6 +17,7 @@ tests!(both [
     a_database_of_release_0_1_opens_whole,
     a_database_of_release_0_2_opens_whole,
     a_database_of_release_0_3_opens_whole,
+    a_database_of_release_0_4_opens_whole,
 ]);
 
 /// The token of the account `acme` in each of these databases.
@@ -41,6 +43,31 @@ async fn a_database_of_release_0_2_opens_whole(case: &Case) {
 
 async fn a_database_of_release_0_3_opens_whole(case: &Case) {
     let (upstream, service) = opens_whole(case, "0.3.0").await;
+    its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
+}
+
+async fn a_database_of_release_0_4_opens_whole(case: &Case) {
+    let (upstream, service) = opens_whole(case, "0.4.0").await;
+    let order = |item: &str, number: &str| {
+        json!({
+            "item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\"",
+            "client_reference": number, "metadata": {"席": "12A"},
+            "contact": {"email": "hanako@example.com", "phone": "+81 3 0000 0000"},
+        })
+    };
+    let ensure = |order: &Value| {
+        service.request("POST", "/reservations/ensure").header("Authorization", TOKEN).json(order)
+    };
+    let booked = order("ROOM-104", "order-booked");
+    let found = ensure(&booked).await;
+    assert_eq!((found.status, changed(&found.json(), booked)), (200, found.json()));
+    let unknown = ensure(&order("DROP", "order-unknown")).await;
+    assert_eq!(unknown.json()["code"], "outcome-unknown", "{unknown:?}");
+    assert_eq!(upstream.request_count(), 0);
+    its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
+}
+
+async fn its_webhook_gets_old_and_new_events(case: &Case, upstream: &Upstream, service: &Service) {
     let ordered = service
         .get("/reservations?client_reference=order-17")
         .header("Authorization", TOKEN)
@@ -58,7 +85,7 @@ async fn a_database_of_release_0_3_opens_whole(case: &Case) {
     case.database.execute(&format!("UPDATE webhook SET url = '{}'", receiver.url())).await;
     let body = changed(&case.body(), json!({"client_reference": "order-18"}));
     service.post(&case.key(), &body).header("Authorization", TOKEN).await.expect_created();
-    case.jobs(&upstream).arguments(["--once", "--job", "webhooks"]).run().await.expect_success();
+    case.jobs(upstream).arguments(["--once", "--job", "webhooks"]).run().await.expect_success();
     let events: Vec<_> =
         receiver.accepted().into_iter().map(|(_, event)| event.to_string()).collect();
     assert_eq!((events.len(), receiver.forged()), (2, 0), "{events:?}");
