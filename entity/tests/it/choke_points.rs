@@ -64,6 +64,45 @@ fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
     }
 }
 
+/// A module of `jobs` may use only those before it.
+const LAYERS: [&str; 10] = [
+    "process",
+    "booking",
+    "gate",
+    "engine",
+    "webhooks",
+    "config",
+    "scheduled",
+    "wiring",
+    "operator",
+    "command_line",
+];
+
+#[test]
+fn the_layers_of_jobs_point_one_way() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../jobs/src");
+    let layer = |name: &str| LAYERS.iter().position(|layer| *layer == name);
+    let mut upwards = Vec::new();
+    for path in sources(&root) {
+        let top = path.strip_prefix(&root).unwrap().iter().next().unwrap().to_string_lossy();
+        let top = top.trim_end_matches(".rs");
+        if ["bin", "lib", "main", "released"].contains(&top) {
+            continue;
+        }
+        let own = layer(top).unwrap_or_else(|| panic!("give {top} a place in LAYERS"));
+        let text = without_tests(&path);
+        // A comment may link to anything, and a released item is re-exported at its old path.
+        let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
+        for rest in code.flat_map(|line| line.split("crate::").skip(1)) {
+            let used = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap();
+            if used != "released" && layer(used).is_none_or(|used| used > own) {
+                upwards.push(format!("{} uses crate::{rest}", path.display()));
+            }
+        }
+    }
+    assert!(upwards.is_empty(), "{upwards:#?}");
+}
+
 /// A request copies its future several times, with those of all statements that it might send.
 #[tokio::test]
 async fn the_future_of_a_statement_is_small() {
