@@ -17,7 +17,7 @@ after(() => browser?.close());
 
 /** Opens the page and records faults that a user would not see: other origins, failed loads, errors in the console. */
 async function open(address, options = {}) {
-  const page = await browser.newPage({ viewport: { width: 1000, height: 990 }, ...options });
+  const page = await browser.newPage({ viewport: { width: 1280, height: 800 }, ...options });
   page.setDefaultTimeout(20_000);
   const faults = [];
   const { origin } = new URL(address);
@@ -58,7 +58,7 @@ async function setBody(page, change, operation = CREATE) {
 async function execute(page, operation = CREATE) {
   const clear = page.locator(`${operation} .btn-clear`);
   if (await clear.isVisible()) await clear.click(); // otherwise this would read the previous response
-  const responded = page.waitForResponse((response) => response.request().method() !== "GET");
+  const responded = page.waitForResponse((response) => new URL(response.url()).pathname.includes("/reservations"));
   await page.click(`${operation} .btn.execute`);
   const response = await responded;
   const shown = page.locator(`${operation} .live-responses-table`);
@@ -132,6 +132,28 @@ test("the steps suggested on the page work", async () => {
 
     assert.deepEqual(faults, []);
     await page.close();
+  } finally {
+    await service.stop();
+  }
+});
+
+test("the first screen shows the operations, and their errors are folded", async () => {
+  const service = await startService();
+  try {
+    for (const viewport of [{ width: 1280, height: 800 }, { width: 390, height: 844 }]) {
+      const { page } = await open(`${service.url}/docs`, { viewport });
+      const { y, height } = await page.locator(CREATE).boundingBox();
+      assert.ok(y + height <= viewport.height, `the fifth operation ends at ${y + height}`);
+      await authorize(page);
+      await tryItOut(page);
+      const documented = (status) => page.locator(`${CREATE} .response[data-code="${status}"]`).isVisible();
+      assert.deepEqual([await documented(201), await documented(503)], [true, false]);
+      await execute(page);
+      assert.equal(await documented(201), false);
+      await page.click(`${CREATE} .fold`);
+      assert.deepEqual([await documented(201), await documented(503)], [true, true]);
+      await page.close();
+    }
   } finally {
     await service.stop();
   }

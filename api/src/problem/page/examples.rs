@@ -53,7 +53,7 @@ fn command(code: Code) -> String {
         Code::ReferenceReused => format!(
             "for n in 1 2; do curl -i {SERVER}/reservations/ensure -H 'Content-Type: \
              application/json' \\\n  {}; done",
-            room.replace(":1,", r#":'$n',"client_reference":"order-17","#)
+            room.replace(":1,", r#":'$n',"client_reference":"order-reused","#)
         ),
         Code::BookingRejected => post("\"sold-out\"", &data("SOLD-OUT")),
         Code::BookingSystemBusy => post("\"busy\"", &data("BUSY")),
