@@ -56,6 +56,7 @@ pub fn document() -> Value {
     // An explicit empty list says that this operation needs no token on purpose.
     document["paths"]["/idempotency-policy"]["get"]["security"] = json!([]);
     super::responses::add_to(&mut document);
+    super::events::add_to(&mut document);
     allow_new_members(&mut document["components"]["schemas"]);
     add_links(&mut document["paths"]);
     tidy(&mut document);
@@ -89,6 +90,8 @@ fn add_order(document: &mut Value) {
     let schemas = &mut document["components"]["schemas"];
     let mut order = schemas["CreateReservation"].clone();
     order["title"] = json!("EnsureReservation");
+    // The example of a creation would use this order up.
+    order["example"]["client_reference"] = json!("order-18");
     order["description"] = json!(
         "The reservation of an order. An optional member may be absent or null; both mean the same."
     );

@@ -1,6 +1,7 @@
 //! The OpenAPI document, and Swagger UI that shows it.
 
 pub mod document;
+mod events;
 mod examples;
 pub mod operator;
 pub mod parameters;

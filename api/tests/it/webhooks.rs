@@ -1,6 +1,7 @@
 //! Webhooks: a receiver of our own fails, hangs and restarts, and the processes that send are
 //! killed.
 
+use super::support::document::schema_fault;
 use super::support::prelude::*;
 use super::support::receiver::{Receiver, Then};
 use super::support::service::{Exit, Setup};
@@ -151,7 +152,10 @@ async fn every_event_arrives_in_order_although_everything_fails(case: &Case) {
 
     let (mut seen, mut of_reservation, mut keys) =
         (BTreeSet::new(), BTreeMap::<_, Vec<String>>::new(), BTreeSet::new());
+    let document = service.get("/openapi.json").await.json();
     for (id, event) in receiver.accepted() {
+        let schema = &document["components"]["schemas"]["WebhookEvent"];
+        assert_eq!(schema_fault(&document, schema, &event, ""), None);
         if seen.insert(id) {
             let text = |value: &Value| value.as_str().unwrap().to_owned();
             of_reservation

@@ -16,7 +16,7 @@ fn command() -> Command {
     let profile = folder.file_name().filter(|name| *name != "debug").unwrap_or("dev".as_ref());
     let mut cargo = Command::new(env!("CARGO"));
     cargo.args(["build", "--quiet", "--workspace", "--profile"]).arg(profile);
-    // With a test among the targets, the libraries have the features that they were just built with.
+    // With a test among the targets, the libraries keep the features that they were built with.
     cargo.args([
         "--test=it",
         "--bin=jobs",
