@@ -29,10 +29,10 @@ BUILD = CLIENTS / ".build/sdk"
 TOKEN = "a-token-for-this-run-only-0123456789"
 
 
-def run(*command: str | Path, cwd: Path | None = None) -> str:
+def run(*command: str | Path, cwd: Path | None = None, may_warn: bool = False) -> str:
     """Returns the output. Exits if the command fails or warns."""
     done = subprocess.run(command, cwd=cwd, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
-    if done.returncode != 0 or re.search(r"warn", done.stdout, re.IGNORECASE):
+    if done.returncode != 0 or (re.search(r"warn", done.stdout, re.IGNORECASE) and not may_warn):
         sys.exit(f"{' '.join(map(str, command))}\n{done.stdout}\nfailed or warned: {done.returncode}")
     return done.stdout
 
@@ -68,6 +68,7 @@ def python(url: str, token: str) -> None:
         f"--cache-dir={BUILD}/mypy",
         HERE / "check.py",
         HERE / "shop.py",
+        HERE / "loops/python_client.py",
     )
     os.environ["PYTHONPATH"] = str(folder)
     run(sys.executable, HERE / "check.py", url, token)
@@ -110,16 +111,16 @@ def rust(url: str, token: str) -> None:
     run(target(folder) / "debug/reservation-sdk", url, token)
 
 
-def openapi_generator(language: str, properties: str, *more: str, source: Path = DOCUMENT) -> Path:
+def openapi_generator(language: str, properties: str, *more: str, source: Path = DOCUMENT, name: str = "", may_warn: bool = False) -> Path:
     """Returns the folder whose subfolder `generated` holds the SDK."""
-    folder = BUILD / (language if source == DOCUMENT else f"{language}-released")
+    folder = BUILD / (name or (language if source == DOCUMENT else f"{language}-released"))
     shutil.rmtree(folder, ignore_errors=True)
     folder.mkdir(parents=True)
     # This generator warns about a relative server address. The programs set the address anyway.
     document = folder / "openapi.yaml"
     document.write_text(re.sub(r'(?m)^(\s+(?:- )?url: )"\."$', r'\1"http://localhost"', source.read_text()))
     generate = ["openapi-generator-cli", "generate", "-g", language, "-i", document, "-o", folder / "generated"]
-    run(*generate, "--additional-properties", properties, *more)
+    run(*generate, "--additional-properties", properties, *more, may_warn=may_warn)
     return folder
 
 
