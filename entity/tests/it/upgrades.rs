@@ -67,7 +67,9 @@ async fn no_new_migration_builds_an_index_on_a_large_table() {
          WHERE indrelid::regclass::text IN ('attempt_journal', 'booking_reference', \
          'idempotency_key', 'reservation', 'webhook_event')";
     migration::up_to(&raw, RELEASED).await.unwrap();
-    raw.execute_unprepared(ONE_RESERVATION).await.unwrap();
+    let one_event = "INSERT INTO webhook_event (webhook_id, event_type, operation, reservation_id, \
+         key_id, created_at_ms) VALUES (1, 't', 'o', 'r', 'k', 1)";
+    raw.execute_unprepared(&format!("{ONE_RESERVATION}; {one_event}")).await.unwrap();
     let before = texts(&raw, files).await;
     assert!(before.len() > 10, "{before:?}");
     migration::up(&raw, Sessions::Own).await.unwrap();

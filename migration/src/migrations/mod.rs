@@ -26,10 +26,12 @@ mod m20261225_000025_create_booking_system;
 mod m20261225_000027_keep_events_of_disabled_webhooks;
 mod m20261225_000029_add_extras;
 mod m20261225_000031_add_mapping;
+mod m20261226_000035_index_events_of_orders;
 mod m20261226_000036_index_starts;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
-pub(crate) const LATE_INDEXES: &[LateIndex] = &[m20261226_000036_index_starts::INDEX];
+pub(crate) const LATE_INDEXES: &[LateIndex] =
+    &[m20261226_000035_index_events_of_orders::INDEX, m20261226_000036_index_starts::INDEX];
 
 /// Oldest first.
 pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
@@ -56,6 +58,7 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261225_000027_keep_events_of_disabled_webhooks::Migration),
         Box::new(m20261225_000029_add_extras::Migration),
         Box::new(m20261225_000031_add_mapping::Migration),
+        Box::new(m20261226_000035_index_events_of_orders::Migration),
         Box::new(m20261226_000036_index_starts::Migration),
     ]
 }

@@ -64,6 +64,7 @@ pub async fn take(
             .column(earlier(Column::Id))
             .from_as(Entity, "earlier")
             .and_where(Expr::col(earlier(Column::WebhookId)).eq(webhook_id))
+            .and_where(Expr::col(earlier(same)).is_not_null())
             .and_where(db.bytewise(earlier(same)).eq(db.bytewise((Entity, same))))
             .and_where(Expr::col(earlier(Column::Id)).lt(Column::Id.into_expr()))
             .and_where(Expr::col(earlier(Column::NextAttemptAtMs)).is_not_null())
