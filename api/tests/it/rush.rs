@@ -303,8 +303,7 @@ async fn an_outage_holds_the_queue_back(case: &Case) {
     let service = one_at_a_time(case, &upstream).start().await;
     let (key, first, other) = (case.key(), case.body(), case.body());
     upstream.on_post(&first, [vec![Busy(503, "3600")]]);
-    assert!(!service.post(&key, &first).await.is_final());
-    assert_eq!(service.key_state(&key).await.as_deref(), Some("outcome_unknown"));
+    service.post(&key, &first).await.expect_problem(503, "outcome-pending");
     let _held = tokio::spawn(service.post(&case.key(), &other).attempt());
     until_waiting(&service, 1).await;
     assert_eq!((upstream.request_count(), gate_metric(&service, "running").await), (1, 0));

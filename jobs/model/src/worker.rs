@@ -81,7 +81,7 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
 
 /// Like `Attempt::stop`.
 fn stop(settings: &Settings, worker: &Worker, state: &State) -> Outcome {
-    if worker.may_be_marked {
+    if worker.may_be_marked && worker.maybe_sent.is_none() {
         return Outcome::EndLease;
     }
     let situation = situation(settings, worker, state);
