@@ -108,7 +108,9 @@ async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
     let database = case.database.connect_like_the_service().await;
     database.execute_unprepared(&std::fs::read_to_string(dump).unwrap()).await.unwrap();
     database.close().await.unwrap();
-    let written = case.database.columns().await;
+    let mut written = case.database.columns().await;
+    // Each start notes the address of its booking system, and the test has another one.
+    written.retain(|(table, _)| table != "booking_system");
     let rows = case.database.rows_of(&written).await;
     assert!(rows.len() >= 15, "{rows:?}");
     let as_text = |column: &str| match case.engine {
