@@ -562,7 +562,7 @@ components:
       additionalProperties: false
       description: "The reservation of an order. An optional member may be absent or null; both mean the same."
       example:
-        client_reference: "order-17"
+        client_reference: "order-18"
         ends_at: "2030-01-02T11:00:00+09:00"
         item_code: "ROOM-101"
         note: "by the window"
@@ -1049,6 +1049,55 @@ components:
         - "new_key"
         - "never"
         - "ask"
+      type: "string"
+    WebhookEvent:
+      additionalProperties: true
+      description: "The body that a webhook receives. It has no personal data."
+      properties:
+        data:
+          "$ref": "#/components/schemas/WebhookEventData"
+        timestamp:
+          description: "Its time."
+          format: "date-time"
+          type: "string"
+        type:
+          "$ref": "#/components/schemas/WebhookEventType"
+      required:
+        - "type"
+        - "timestamp"
+        - "data"
+      type: "object"
+    WebhookEventData:
+      additionalProperties: true
+      description: "What an event is about. Read the reservation to learn more."
+      properties:
+        client_reference:
+          description: "The order number. Absent if the reservation has none."
+          type: "string"
+        key_id:
+          description: "Names the key for an operator."
+          type: "string"
+        operation:
+          description: "The `operationId` of what was done, such as `createReservation`."
+          type: "string"
+        reservation_id:
+          description: "The id of the reservation."
+          type: "string"
+      required:
+        - "reservation_id"
+        - "operation"
+        - "key_id"
+      type: "object"
+    WebhookEventType:
+      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: nothing was booked, and you may send the request again.\n- `reservation.outcome_unknown`: nobody knows yet. Wait for the next event.\n- `webhook.test`: an operator tests the webhook."
+      enum:
+        - "reservation.confirmed"
+        - "reservation.changed"
+        - "reservation.cancelled"
+        - "reservation.rejected"
+        - "reservation.not_booked"
+        - "reservation.outcome_unknown"
+        - "webhook.test"
       type: "string"
   securitySchemes:
     bearerToken:
@@ -3195,3 +3244,47 @@ tags:
   -
     description: "Read the state of a key, and how the server treats keys."
     name: "Idempotency"
+x-webhooks:
+  event:
+    post:
+      description: "The server sends this request to each webhook that an operator has made for your account, signed by Standard Webhooks 1.0. Each event arrives at least once, and in order for its reservation and its order number."
+      operationId: "receiveEvent"
+      parameters:
+        -
+          description: "The same for each delivery of an event. Ignore an id that you have had."
+          in: "header"
+          name: "webhook-id"
+          required: true
+          schema:
+            type: "string"
+        -
+          description: "The time of this delivery, in seconds since 1970."
+          in: "header"
+          name: "webhook-timestamp"
+          required: true
+          schema:
+            type: "string"
+        -
+          description: "Verify it over the bytes of the body, before you parse them."
+          in: "header"
+          name: "webhook-signature"
+          required: true
+          schema:
+            type: "string"
+      requestBody:
+        content:
+          application/json:
+            schema:
+              "$ref": "#/components/schemas/WebhookEvent"
+        required: true
+      responses:
+        "2XX":
+          description: "The event is delivered. Respond within 15 seconds."
+        "410":
+          description: "The server switches the webhook off."
+        default:
+          description: "The server tries again later, and obeys `Retry-After`."
+      security: []
+      summary: "Receive an event"
+      tags:
+        - "Reservations"
