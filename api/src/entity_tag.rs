@@ -13,6 +13,9 @@ pub enum Condition {
     Tags(Vec<Vec<u8>>),
 }
 
+/// The header `If-Match` as the caller sent it.
+pub type IfMatch = Result<Option<Condition>, MalformedCondition>;
+
 /// The header is neither `*` nor a list of entity tags.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("must be `*` or a list of entity tags; send the ETag with its double quotes")]

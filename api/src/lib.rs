@@ -19,6 +19,7 @@ pub mod operator;
 pub mod problem;
 pub mod query;
 pub mod rate_limit;
+mod released;
 pub mod reservations;
 pub mod sandbox;
 pub mod serve;
@@ -26,6 +27,5 @@ pub mod server;
 pub mod state;
 pub mod storage;
 
-// The paths of earlier releases.
 #[doc(hidden)]
-pub use jobs::operator::cli::{octo, tokens, webhooks};
+pub use released::{octo, tokens, webhooks};

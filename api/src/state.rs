@@ -55,7 +55,7 @@ pub struct Service {
     pub wait_limit: Duration,
     /// The process stops: nobody waits for the work of another process any more.
     pub stopping: CancellationToken,
-    pub(crate) waiting_room: WaitingRoom,
+    pub(crate) waiting_room: Arc<WaitingRoom>,
     rate_limiter: Option<RateLimiter>,
     /// Keys that the rate limiter has counted. Ten requests at once with one key count once.
     admitted: Cache<[u8; 32], ()>,
@@ -97,7 +97,7 @@ impl Service {
             on_duplicate: http.on_duplicate,
             wait_limit: http.wait_limit,
             stopping: CancellationToken::new(),
-            waiting_room: WaitingRoom::new(http.request_memory),
+            waiting_room: Arc::new(WaitingRoom::new(http.request_memory)),
             rate_limiter: http.rate_limit.0.map(|(count, period)| RateLimiter::new(count, period)),
             admitted: recent_keys(),
             storage_faults: LogLimiter::default(),
@@ -154,14 +154,18 @@ impl Service {
         self.responses.insert(key, fingerprint, content, read_at, expires_in_ms);
     }
 
-    /// Called once the attempt of a request has ended.
-    pub fn attempt_ended(&self, record: &Record, outcome: &Outcome, claim_sent_at: BootInstant) {
+    /// Tells the caches and the waiting duplicates how the attempt of a request has ended.
+    pub(crate) fn note_outcome(
+        &self,
+        record: &Record,
+        is_order: bool,
+        outcome: &Outcome,
+        claim_sent_at: BootInstant,
+    ) {
         match outcome {
             // No response to an order comes from memory. After a refusal, a corrected body counts
             // as a new request.
-            Outcome::Completed(_)
-                if record.digest.order(&record.account, &record.request).is_some() =>
-            {
+            Outcome::Completed(_) if is_order => {
                 self.known.insert(*record.digest.as_bytes(), ());
                 self.admitted.invalidate(record.digest.as_bytes());
             }

@@ -2,7 +2,9 @@
 
 use std::time::Duration;
 
+use backon::ExponentialBuilder;
 use entity::database::StoreError;
+use tokio::time::Instant;
 
 use crate::problem::{Code, Problem};
 
@@ -26,6 +28,19 @@ pub async fn run<T: Send + 'static>(
         }
         Err(_elapsed) => Err(storage_unavailable()),
     }
+}
+
+/// The pauses between the repetitions of a statement that found no database.
+pub(crate) fn backoff() -> ExponentialBuilder {
+    ExponentialBuilder::new()
+        .with_min_delay(Duration::from_millis(50))
+        .with_max_delay(Duration::from_millis(500))
+        .without_max_times()
+}
+
+/// Says whether to repeat a statement after an error.
+pub(crate) fn until(end: Instant) -> impl Fn(&StoreError) -> bool {
+    move |error| matches!(error, StoreError::Unavailable(_)) && Instant::now() < end
 }
 
 /// The problem for a caller whose database operation failed. Logs the error, so nobody else needs

@@ -12,12 +12,12 @@ pub mod database;
 pub mod extras;
 pub mod key;
 pub mod lifecycle;
+mod released;
 pub mod tables;
 pub mod timestamp;
 
-// The paths of earlier releases.
 #[doc(hidden)]
-pub use tables::{
+pub use released::{
     api_token, api_token_use, attempt_journal, booking_reference, daily_count, idempotency_key,
     job_run, operator_action, reservation, webhook,
 };

@@ -1,16 +1,18 @@
-//! Claims the key of a request and starts its work. From the claim on, the work goes on whatever
-//! becomes of the request.
+//! Step 4: claims the key of a request and starts its work. From the claim on, the work goes on
+//! whatever becomes of the request.
 
 use std::pin::pin;
 use std::sync::Arc;
-use std::time::Duration;
 
-use backon::{ExponentialBuilder, Retryable};
+use backon::Retryable as _;
 use entity::database::StoreError;
-use entity::lifecycle::{ClaimMode, ClaimResult, Lease, LeasedKey, NewKey, Precondition, Verdict};
-use entity::tables::reservation::Reservation;
+use entity::key::Record;
+use entity::lifecycle::{
+    ClaimMode, ClaimResult, CommitDecision, Lease, LeasedKey, NewKey, Precondition,
+};
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
+use jobs::gate::Ticket;
 use jobs::process::boot_clock::{BootInstant, millis};
 use jobs::process::telemetry::{REQUEST_ID, traceparent};
 use tokio::sync::oneshot;
@@ -18,26 +20,27 @@ use tokio::time::{Instant, timeout, timeout_at};
 use tracing::Instrument as _;
 use uuid::Uuid;
 
-use super::problems;
-use super::request::IdempotentRequest;
-use super::waiting_room::Place;
+use super::keyed::{Intent, KeyedRequest};
+use super::precondition::{NewClaim, refuse_if_busy};
+use super::response::KeyedResponse;
+use super::waiting_room::Seat;
+use super::{problems, stored};
 use crate::problem::Problem;
 use crate::server::memory;
 use crate::state::Service;
-use crate::storage::storage_problem;
+use crate::storage::{backoff, storage_problem, until};
 
-/// The requirements of a new key on its reservation, and the reservation as it was then.
-#[derive(Debug, Default)]
-pub(super) struct NewClaim {
-    pub(super) precondition: Option<Precondition>,
-    pub(super) before: Option<Arc<Reservation>>,
+pub(super) enum Claimed {
+    Work(Work),
+    /// The key was completed already.
+    Replay(KeyedResponse),
+    /// The key or its reservation is not as the request expected.
+    Nothing,
 }
 
-pub(super) struct Claimed {
-    pub(super) result: ClaimResult,
-    /// The result is not older than this.
-    pub(super) read_at: BootInstant,
-    /// If the key is ours, its work has begun, and this gets the outcome.
+/// The key is ours, and its work has begun.
+pub(super) struct Work {
+    pub(super) record: Arc<Record>,
     pub(super) outcome: oneshot::Receiver<Outcome>,
 }
 
@@ -48,56 +51,73 @@ pub(super) struct Claimed {
 /// to the booking system.
 pub(super) async fn claim(
     service: &Arc<Service>,
-    request: &IdempotentRequest,
+    request: &KeyedRequest,
     new: Option<NewClaim>,
-    mut place: Place,
+    ticket: Option<Ticket>,
+    seat: Option<Seat>,
 ) -> Result<Claimed, Problem> {
     let read_at = BootInstant::now();
     let mode = if new.is_some() { ClaimMode::Insert } else { ClaimMode::Existing };
     let NewClaim { precondition, before } = new.unwrap_or_default();
-    let key = new_key(service, request, precondition);
-    let (claimed_tx, claimed) = oneshot::channel();
-    let (outcome_tx, outcome) = oneshot::channel();
-    let service = Arc::clone(service);
-    let tasks = service.settler.tasks().clone();
+    // The reservation may have changed while the request waited. Then the worker reads it again.
+    let before = before.filter(|_| seat.is_none());
+    let mut claim = Claim {
+        service: Arc::clone(service),
+        key: Arc::new(new_key(service, request, precondition)),
+        order: request.intent.order_number().map(str::to_owned),
+        mode,
+        ticket,
+        seat,
+    };
+    let (tell_result, result) = oneshot::channel();
+    let (tell_outcome, outcome) = oneshot::channel();
     let memory = memory::share();
     // On the heap, because a task copies its future several times, and this one is large.
     let work = Box::pin(async move {
         // Held until the work ends, even if its caller hangs up before.
         let _memory = memory;
-        if let Some((leased, claim_sent_at)) =
-            take(&service, &Arc::new(key), mode, &mut place, claimed_tx).await
-        {
-            let record = Arc::clone(&leased.record);
-            let leased = LeasedKey { before, ..leased };
-            let ended = service
-                .settler
-                .run_with_ticket(leased, claim_sent_at, Trigger::Request, place.ticket.take())
-                .await;
-            service.attempt_ended(&record, &ended, claim_sent_at);
+        if let Some((leased, sent_at)) = claim.take(tell_result).await {
             // The caller may have hung up.
-            let _ = outcome_tx.send(ended);
+            let _ = tell_outcome.send(claim.work(LeasedKey { before, ..leased }, sent_at).await);
         }
     });
     let request_id = REQUEST_ID.try_with(Clone::clone).unwrap_or_default();
+    let tasks = service.settler.tasks();
     tasks.spawn(REQUEST_ID.scope(request_id, work).instrument(tracing::Span::current()));
-    let result = claimed.await.unwrap_or_else(|_panicked| Err(Problem::internal()))?;
-    Ok(Claimed { result, read_at, outcome })
+
+    match result.await.unwrap_or_else(|_panicked| Err(Problem::internal()))? {
+        ClaimResult::Leased(leased) => Ok(Claimed::Work(Work { record: leased.record, outcome })),
+        // The reservation of an order answers before its key does.
+        ClaimResult::Completed { response, expires_in_ms }
+            if !matches!(request.intent, Intent::Order { .. }) =>
+        {
+            Ok(Claimed::Replay(stored::replay(service, request, &response, read_at, expires_in_ms)))
+        }
+        // Unless another change is under way, the next check of the precondition tells the reason.
+        ClaimResult::PreconditionFailed => {
+            refuse_if_busy(service, request).await.map(|()| Claimed::Nothing)
+        }
+        _ => {
+            // Further duplicates need not try a claim.
+            service.known.insert(*request.digest.as_bytes(), ());
+            Ok(Claimed::Nothing)
+        }
+    }
 }
 
 fn new_key(
     service: &Service,
-    request: &IdempotentRequest,
+    request: &KeyedRequest,
     precondition: Option<Precondition>,
 ) -> NewKey {
     let reference = Uuid::now_v7().to_string();
     NewKey {
         digest: request.digest,
         account: request.account.clone(),
-        operation: request.action.operation(),
+        operation: request.intent.operation(),
         fingerprints: request.fingerprints.clone(),
         request: request.body.clone(),
-        reservation_id: request.action.path_id().map_or_else(|| reference.clone(), str::to_owned),
+        reservation_id: request.intent.path_id().map_or_else(|| reference.clone(), str::to_owned),
         reference,
         lease_token: Uuid::new_v4().to_string(),
         lease_ms: millis(service.settler.settings().lease),
@@ -106,82 +126,92 @@ fn new_key(
     }
 }
 
-/// Claims the key, and tells the `caller` the result within `DATABASE_ACQUIRE_TIMEOUT`, whether or
-/// not it still listens. Returns the key if its work may begin.
-async fn take(
-    service: &Service,
-    new: &Arc<NewKey>,
+/// The part of a request that outlives its caller.
+struct Claim {
+    service: Arc<Service>,
+    key: Arc<NewKey>,
+    order: Option<String>,
     mode: ClaimMode,
-    place: &mut Place,
-    caller: oneshot::Sender<Result<ClaimResult, Problem>>,
-) -> Option<(LeasedKey, BootInstant)> {
-    let (keys, settings) = (&service.keys, service.settler.settings());
-    let refuse_at = Instant::now() + service.storage_timeout;
-    // If this process dies before it has undone a late claim, the release job finds it. Would the
-    // job send the booking by itself?
-    let verdict = Verdict::new(settings.rebook || !settings.capabilities.lookup);
-    let claim = || async {
-        let sent = BootInstant::now();
-        keys.claim_unless_refused(new, mode, &verdict).await.map(|claimed| (claimed, sent))
-    };
-    let until = |end: Instant| {
-        move |error: &StoreError| {
-            matches!(error, StoreError::Unavailable(_)) && Instant::now() < end
+    ticket: Option<Ticket>,
+    seat: Option<Seat>,
+}
+
+impl Claim {
+    /// Claims the key, and tells the `caller` the result within `DATABASE_ACQUIRE_TIMEOUT`, whether
+    /// or not it still listens. Returns the key if its work may begin, and when the claim was sent.
+    async fn take(
+        &mut self,
+        caller: oneshot::Sender<Result<ClaimResult, Problem>>,
+    ) -> Option<(LeasedKey, BootInstant)> {
+        let Self { service, key, order, mode, ticket, seat } = self;
+        let (keys, settings) = (&service.keys, service.settler.settings());
+        let refuse_at = Instant::now() + service.storage_timeout;
+        // If this process dies before it has undone a late claim, the release job finds it. Would
+        // the job send the booking by itself?
+        let decision = CommitDecision::new(settings.rebook || !settings.capabilities.lookup);
+        let claim = || async {
+            let sent_at = BootInstant::now();
+            let result = keys.claim_key(key, order.as_deref(), *mode, &decision).await;
+            result.map(|result| (result, sent_at))
+        };
+        // The token stays the same, so a repeated claim finds an earlier one whose acknowledgement
+        // was lost.
+        let mut claiming = pin!(claim.retry(backoff()).when(until(refuse_at)));
+        let claimed = timeout_at(refuse_at, &mut claiming).await;
+        if let Ok(Ok((ClaimResult::Leased(leased), sent_at))) = claimed {
+            let _ = caller.send(Ok(ClaimResult::Leased(leased.clone())));
+            return Some((leased, sent_at));
         }
-    };
-    // The token stays the same, so a repeated claim finds an earlier one whose acknowledgement was
-    // lost.
-    let mut claiming = pin!(claim.retry(backoff()).when(until(refuse_at)));
-    let error = match timeout_at(refuse_at, &mut claiming).await {
-        Ok(Ok((claimed, sent))) => {
-            let leased = if let ClaimResult::Leased(leased) = &claimed {
-                Some((leased.clone(), sent))
-            } else {
-                None
-            };
-            // The request may line up again at once, and must not find its own ticket before it.
-            place.ticket.take_if(|_| leased.is_none());
-            let _ = caller.send(Ok(claimed));
-            return leased;
+        let is_unavailable = matches!(claimed, Ok(Err(StoreError::Unavailable(_))) | Err(_));
+        if is_unavailable {
+            service.waiting_room.storage_failed.notify_waiters();
         }
-        Ok(Err(error)) => Some(error),
-        Err(_elapsed) => None,
-    };
-    if !matches!(error, Some(StoreError::Unreadable(_))) {
-        service.waiting_room.storage_failed();
+        // The request may line up again at once, and must not find itself in the queue.
+        (*ticket, *seat) = (None, None);
+        let error = match claimed {
+            Ok(Ok((result, _))) => {
+                let _ = caller.send(Ok(result));
+                return None;
+            }
+            Ok(Err(error)) => Some(error),
+            Err(_elapsed) => None,
+        };
+        let is_refused = decision.refuse();
+        let _ = caller.send(Err(match &error {
+            _ if !is_refused => problems::outcome_pending_soon(),
+            Some(error) => storage_problem(error),
+            None => storage_problem(&StoreError::timed_out()),
+        }));
+        if error.is_none() {
+            // A statement that has begun is not cut short.
+            let _ = timeout(settings.lease, claiming).await;
+        }
+        leave(service, key, is_refused, refuse_at + settings.lease).await;
+        None
     }
-    place.ticket = None;
-    let is_refused = verdict.refuse();
-    let _ = caller.send(Err(match &error {
-        _ if !is_refused => problems::outcome_pending_soon(),
-        Some(error) => storage_problem(error),
-        None => storage_problem(&StoreError::timed_out()),
-    }));
-    if error.is_none() {
-        // A statement that has begun is not cut short.
-        let _ = timeout(settings.lease, claiming).await;
+
+    async fn work(mut self, leased: LeasedKey, claim_sent_at: BootInstant) -> Outcome {
+        let (service, record) = (&self.service, Arc::clone(&leased.record));
+        let ticket = self.ticket.take();
+        let outcome =
+            service.settler.run_with_ticket(leased, claim_sent_at, Trigger::Request, ticket).await;
+        self.seat = None;
+        service.note_outcome(&record, self.order.is_some(), &outcome, claim_sent_at);
+        outcome
     }
-    // The claim may be stored all the same. After a refusal it is undone, so that nobody carries it
-    // out. Otherwise the next worker can start at once.
-    let lease = Lease { digest: new.digest, token: new.lease_token.clone() };
+}
+
+/// Leaves a claim that failed, but may be stored all the same. After a refusal it is undone, so that
+/// nobody carries it out. Otherwise the next worker can start at once.
+async fn leave(service: &Service, key: &NewKey, is_refused: bool, end: Instant) {
+    let (keys, lease) =
+        (&service.keys, Lease { digest: key.digest, token: key.lease_token.clone() });
     let leave = || async {
         if is_refused { keys.unclaim(&lease).await } else { keys.end_lease(&lease, None).await }
     };
-    let left = leave.retry(backoff()).when(until(refuse_at + settings.lease)).await;
-    if let Err(error) = left {
-        tracing::warn!(
-            %error,
-            reference = %new.reference,
-            "cannot undo a late claim; the release job settles it"
-        );
+    if let Err(error) = leave.retry(backoff()).when(until(end)).await {
+        let reference = &key.reference;
+        tracing::warn!(%error, %reference, "cannot undo a late claim; the release job settles it");
     }
-    service.waiting.settled(&new.digest);
-    None
-}
-
-fn backoff() -> ExponentialBuilder {
-    ExponentialBuilder::new()
-        .with_min_delay(Duration::from_millis(50))
-        .with_max_delay(Duration::from_millis(500))
-        .without_max_times()
+    service.waiting.settled(&key.digest);
 }

@@ -3,19 +3,24 @@
 //!
 //! Begin with [`flow`], which answers one request from top to bottom.
 
+mod accepted;
 pub mod cache;
 mod claim;
 pub mod fingerprint;
 pub mod flow;
 pub mod key;
-pub(crate) mod order;
+pub(crate) mod keyed;
+mod order;
 mod outcome;
 pub mod precondition;
 pub mod prefer;
 pub(crate) mod problems;
-pub mod request;
 pub mod response;
+mod stored;
+mod turn;
 mod wait_policy;
 pub mod waiters;
 pub(crate) mod waiting_room;
 mod withdraw;
+
+pub use crate::released::request;

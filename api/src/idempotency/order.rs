@@ -1,21 +1,18 @@
 //! `POST /reservations/ensure` adds one rule to a creation: a reservation with the order's
 //! reference outranks its key (contract, section 3, "Orders").
 
-use std::sync::Arc;
-
-use entity::key::{KeyDigest, Record, State, StoredResponse};
-use entity::lifecycle::ERASED_NAME;
+use entity::key::{Record, State, StoredResponse};
+use entity::lifecycle::{ClaimResult, ERASED_NAME, Meaning};
 use entity::tables::reservation::{self, Reservation, Status};
 use jobs::engine::representation;
 use serde_json::Value;
 
-use super::prefer::Preference;
-use super::request::IdempotentRequest;
+use super::keyed::KeyedRequest;
+use super::problems;
 use super::response::{Content, KeyedResponse};
-use super::{flow, problems};
 use crate::body;
 use crate::problem::{Code, Problem};
-use crate::reservations::fields::{Creation, Order};
+use crate::reservations::fields::Creation;
 use crate::state::Service;
 
 /// The members that a `PATCH` can change.
@@ -24,46 +21,38 @@ const CHANGEABLE: [&str; 4] = ["/ends_at", "/note", "/quantity", "/starts_at"];
 const IMPERSONAL: [&str; 5] =
     ["/client_reference", "/ends_at", "/item_code", "/quantity", "/starts_at"];
 
-/// Answers an order. Nothing comes from memory, because another process may have changed its
-/// reservation or replaced its refusal.
+/// Answers where an order differs from a key. `None`: the `key` decides, as for any creation.
 ///
-/// # Errors
-/// Every problem that the contract names.
-pub(crate) async fn respond(
-    service: &Arc<Service>,
-    account: String,
-    order: Order,
-    preference: Preference,
-) -> Result<KeyedResponse, Problem> {
-    let digest = KeyDigest::of_order(&account, &order.reference);
-    let request = IdempotentRequest {
-        digest,
-        ..IdempotentRequest::of_creation(account, order.creation, &order.reference)
-    };
-    flow::respond_with(service, &request, preference, None).await.map_err(without_key)
+/// The reservation is read after the key, so a key that has booked always has one. This read only
+/// chooses a response: the claim makes its own check.
+pub(super) async fn answer(
+    service: &Service,
+    request: &KeyedRequest,
+    number: &str,
+    key: Option<&Meaning>,
+) -> Result<Option<KeyedResponse>, Problem> {
+    let (db, account, number) = (service.db().clone(), request.account.clone(), number.to_owned());
+    let found = service.storage(async move { reservation::of_order(&db, &account, &number).await });
+    if let Some(found) = found.await? {
+        return show(service, request, &found).map(Some);
+    }
+    match key {
+        Some(Meaning::Answers(ClaimResult::Completed { response, .. }))
+            if response.status == 410 =>
+        {
+            Err(erased_refusal())
+        }
+        Some(Meaning::Answers(ClaimResult::Mismatch(record))) => {
+            Err(other_body(service, record, &request.body))
+        }
+        Some(_) | None => Ok(None),
+    }
 }
 
-/// The reservation of the request's order. This read only chooses a response: the claim makes its
-/// own check.
-///
-/// # Errors
-/// As [`Service::storage`].
-pub(super) async fn reservation(
+/// 200 with the reservation as it is now, or `reference-reused`.
+fn show(
     service: &Service,
-    request: &IdempotentRequest,
-) -> Result<Option<Reservation>, Problem> {
-    let Some(order) = request.order().map(str::to_owned) else { return Ok(None) };
-    let (db, account) = (service.db().clone(), request.account.clone());
-    service.storage(async move { reservation::of_order(&db, &account, &order).await }).await
-}
-
-/// 200 with the reservation as it is now.
-///
-/// # Errors
-/// `reference-reused`
-pub(super) fn show(
-    service: &Service,
-    request: &IdempotentRequest,
+    request: &KeyedRequest,
     found: &Reservation,
 ) -> Result<KeyedResponse, Problem> {
     let location = representation::location(&service.public_base, &found.id);
@@ -102,7 +91,7 @@ fn mismatch(found: &Reservation, body: &[u8]) -> Vec<String> {
 }
 
 /// The key of the order belongs to another body, which may still book.
-pub(super) fn other_body(service: &Service, record: &Record, body: &[u8]) -> Problem {
+fn other_body(service: &Service, record: &Record, body: &[u8]) -> Problem {
     // After its final check the key gives way, so this request may still succeed.
     if let State::Released { next_check_at_ms, .. } = record.state {
         return problems::reservation_busy(next_check_at_ms.map(|at| at - record.now_ms))
@@ -119,7 +108,7 @@ pub(super) fn other_body(service: &Service, record: &Record, body: &[u8]) -> Pro
 }
 
 /// A booked order has its reservation, so an erased response was a refusal.
-pub(super) fn erased_refusal() -> Problem {
+fn erased_refusal() -> Problem {
     Problem::new(
         Code::BookingRejected,
         "The booking system refused this order. Its response held personal data, and was erased.",
@@ -127,7 +116,7 @@ pub(super) fn erased_refusal() -> Problem {
 }
 
 /// The caller sent no key, so a problem must not speak of one.
-fn without_key(problem: Problem) -> Problem {
+pub(super) fn without_key(problem: Problem) -> Problem {
     let detail = match problem.code() {
         Code::KeyInProgress => "The first request for this order is still in progress.".to_owned(),
         Code::OutcomeUnknown => {

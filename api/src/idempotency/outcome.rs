@@ -1,45 +1,43 @@
-//! The response to a request whose own work has begun. From here on something may have been sent.
+//! Step 5: the response to a request whose own work has begun. From here on something may have been
+//! sent.
 
-use std::sync::Arc;
-
-use entity::key::{Record, State, StoredResponse};
-use jobs::engine::representation;
+use entity::key::{Record, State};
 use jobs::engine::settle::Outcome;
-use tokio::sync::oneshot;
 use tokio::time::timeout_at;
 
-use super::problems;
-use super::request::{Action, IdempotentRequest};
+use super::accepted;
+use super::claim::Work;
+use super::keyed::{Intent, KeyedRequest};
+use super::problems::{self, after_claim};
 use super::response::{Content, KeyedResponse};
 use super::wait_policy::WaitPolicy;
-use crate::found::{Found, unreadable};
-use crate::problem::{Code, Problem};
+use crate::problem::Problem;
 use crate::state::Service;
 
 /// `Retry-After` of a 202 for the request that started the work. Duplicates get a random delay.
 const FIRST_RETRY_S: u64 = 1;
 
 /// Waits for the work of this request as long as its caller wants.
-pub(super) async fn respond_to_work(
-    service: &Arc<Service>,
-    request: &IdempotentRequest,
+pub(super) async fn wait(
+    service: &Service,
+    request: &KeyedRequest,
     policy: &WaitPolicy,
-    record: &Record,
-    outcome: oneshot::Receiver<Outcome>,
+    Work { record, outcome }: Work,
 ) -> Result<KeyedResponse, Problem> {
+    let record = &*record;
     // Always 202, even if the booking finishes first: the caller need not expect two kinds of
     // response.
     if policy.wait.is_none() && policy.preference.respond_async {
-        return accepted(service, request, policy, record, FIRST_RETRY_S).await;
+        return accepted::respond(service, request, policy, record, FIRST_RETRY_S).await;
     }
     match timeout_at(policy.answer_at, outcome).await {
         // The key of an order may hold the response to another body by now.
-        Ok(Ok(Outcome::LeaseLost)) if request.order().is_some() => {
+        Ok(Ok(Outcome::LeaseLost)) if matches!(request.intent, Intent::Order { .. }) => {
             Err(problems::outcome_pending(record))
         }
         Ok(Ok(outcome)) => first_response(service, record, outcome).await,
         Err(_elapsed) if policy.accepts_202() => {
-            accepted(service, request, policy, record, FIRST_RETRY_S).await
+            accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
         }
         // The work goes on, or it panicked and its lease lapses.
         Err(_) | Ok(Err(_)) => Err(problems::outcome_pending(record)),
@@ -70,51 +68,5 @@ async fn first_response(
             Ok(Some(_) | None) => Err(problems::outcome_pending(record)),
             Err(problem) => Err(after_claim(problem, record)),
         },
-    }
-}
-
-/// 202 with the reservation as it is now.
-pub(super) async fn accepted(
-    service: &Service,
-    request: &IdempotentRequest,
-    policy: &WaitPolicy,
-    record: &Record,
-    retry_after_s: u64,
-) -> Result<KeyedResponse, Problem> {
-    let shown = match &request.action {
-        Action::Create(_) => {
-            representation::represent_unsettled(record).map_err(|error| unreadable(&error))?
-        }
-        Action::Change { id, .. } | Action::Cancel { id, .. } => {
-            match Found::find(service, &request.account, id)
-                .await
-                .map_err(|problem| after_claim(problem, record))?
-            {
-                Found::Permanent(reservation) => representation::represent(&reservation),
-                Found::KeyOnly(_) => return Err(problems::reservation_busy(None)),
-            }
-        }
-    };
-    let response = StoredResponse {
-        status: 202,
-        content_type: Some(representation::JSON.into()),
-        location: Some(representation::location(&service.public_base, &record.reservation_id)),
-        etag: Some(shown.etag),
-        body: shown.body,
-    };
-    let content = Content::new(&response, &service.public_base);
-    Ok(KeyedResponse {
-        preference_applied: policy.applied(true),
-        retry_after_s: Some(retry_after_s),
-        ..content.into()
-    })
-}
-
-/// After the claim something may have been sent, so a failure of the database must not say that
-/// nothing was done.
-fn after_claim(problem: Problem, record: &Record) -> Problem {
-    match problem.code() {
-        Code::StorageUnavailable => problems::outcome_pending(record),
-        _ => problem,
     }
 }

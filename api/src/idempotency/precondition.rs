@@ -1,31 +1,36 @@
-//! The requirements of a new key: on its reservation, on the storage, and on the rate of its
+//! Step 2: the requirements of a new key on its reservation, on the storage, and on the rate of its
 //! account (contract, section 3). Only a new key is checked, so no replay is refused.
+
+use std::sync::Arc;
 
 use entity::key::{Record, State};
 use entity::lifecycle::Precondition;
 use entity::tables::reservation::{Reservation, Status};
 use jobs::engine::representation;
 
-use super::claim::NewClaim;
 use super::fingerprint;
+use super::keyed::{Intent, KeyedRequest};
 use super::problems::reservation_busy;
-use super::request::{Action, IdempotentRequest};
 use super::response::{Content, KeyedResponse};
 use super::withdraw::withdraw;
-use crate::entity_tag::{Condition, MalformedCondition};
+use crate::entity_tag::Condition;
+pub use crate::entity_tag::IfMatch;
 use crate::found::Found;
 use crate::problem::{Code, FieldError, Problem};
 use crate::reservations::fields::{Change, check_period};
 use crate::state::Service;
 
-/// The header `If-Match` as the caller sent it.
-pub type IfMatch = Result<Option<Condition>, MalformedCondition>;
+/// The requirements of a new key on its reservation, and the reservation as it was then.
+#[derive(Debug, Default)]
+pub(super) struct NewClaim {
+    pub(super) precondition: Option<Precondition>,
+    pub(super) before: Option<Arc<Reservation>>,
+}
 
 pub(super) enum Checked {
     Met(NewClaim),
-    /// The reservation may show the work of this very key. So the caller gets the problem only if
-    /// the key does not exist.
-    Refused(Problem),
+    /// The key is not new after all.
+    KeyExists,
     /// There is nothing to do.
     Done(KeyedResponse),
 }
@@ -33,24 +38,30 @@ pub(super) enum Checked {
 /// Checks whether the request may claim a new key.
 pub(super) async fn of_new_key(
     service: &Service,
-    request: &IdempotentRequest,
+    request: &KeyedRequest,
 ) -> Result<Checked, Problem> {
     let (account, public_base) = (&request.account, &service.public_base);
-    let new = match &request.action {
-        Action::Create(_) => NewClaim::default(),
-        Action::Change { id, change, if_match } => match Found::find(service, account, id).await? {
+    let new = match &request.intent {
+        Intent::Create { .. } | Intent::Order { .. } => NewClaim::default(),
+        Intent::Change { id, change, if_match } => match Found::find(service, account, id).await? {
             Found::Permanent(before) => match of_change(&before, change, if_match, public_base) {
                 Ok(precondition) => {
                     NewClaim { precondition: Some(precondition), before: Some(before) }
                 }
-                Err(problem) => return Ok(Checked::Refused(problem)),
+                // The reservation may show the work of this very key, so the key is read after it.
+                Err(problem) => {
+                    return match service.find(&request.digest).await? {
+                        Some(record) if !record.is_expired() => Ok(Checked::KeyExists),
+                        Some(_) | None => Err(problem),
+                    };
+                }
             },
             Found::KeyOnly(creation) if is_settled(&creation) => {
                 return Err(too_late(id, public_base));
             }
             Found::KeyOnly(_) => return Err(reservation_busy(None)),
         },
-        Action::Cancel { id, if_match } => match Found::find(service, account, id).await? {
+        Intent::Cancel { id, if_match } => match Found::find(service, account, id).await? {
             Found::Permanent(reservation) if reservation.status == Status::Confirmed => NewClaim {
                 precondition: Some(of_cancellation(&reservation, if_match)?),
                 before: Some(reservation),
@@ -79,9 +90,9 @@ pub(super) async fn of_new_key(
 /// Refuses a change or a cancellation while another one of its reservation is not settled.
 pub(super) async fn refuse_if_busy(
     service: &Service,
-    request: &IdempotentRequest,
+    request: &KeyedRequest,
 ) -> Result<(), Problem> {
-    let Some(id) = request.action.path_id().map(str::to_owned) else { return Ok(()) };
+    let Some(id) = request.intent.path_id().map(str::to_owned) else { return Ok(()) };
     let keys = service.keys.clone();
     match service.storage(async move { keys.find_unsettled_change(&id).await }).await? {
         Some(unsettled) if unsettled.digest != request.digest => Err(reservation_busy(None)),

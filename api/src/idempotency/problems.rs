@@ -149,3 +149,12 @@ pub(crate) fn reservation_busy(for_ms: Option<i64>) -> Problem {
     )
     .retry_after_s(wait_s)
 }
+
+/// After the claim something may have been sent, so a failure of the database must not say that
+/// nothing was done.
+pub(super) fn after_claim(problem: Problem, record: &Record) -> Problem {
+    match problem.code() {
+        Code::StorageUnavailable => outcome_pending(record),
+        _ => problem,
+    }
+}

@@ -6,7 +6,6 @@ use jobs::booking::Refusal;
 use jobs::engine::representation;
 use jobs::process::boot_clock::millis;
 
-use super::precondition::is_settled;
 use crate::problem::Problem;
 use crate::state::Service;
 
@@ -20,8 +19,12 @@ use crate::state::Service;
 /// # Errors
 /// As [`Service::storage`]. The refusal may be stored.
 pub(super) async fn withdraw(service: &Service, creation: &Record) -> Result<bool, Problem> {
-    if !is_settled(creation) || !matches!(creation.state, State::Released { .. }) {
-        return Ok(is_settled(creation));
+    match creation.state {
+        State::Completed { .. } => return Ok(true),
+        State::Released { next_check_at_ms: None, .. } => {}
+        State::Released { .. } | State::InProgress { .. } | State::OutcomeUnknown { .. } => {
+            return Ok(false);
+        }
     }
     let refusal = Refusal {
         detail: Some("The reservation was cancelled before it was booked.".into()),

@@ -4,11 +4,11 @@ use poem::Request;
 
 use super::fields::Change;
 use crate::auth::Caller;
+use crate::entity_tag::IfMatch;
 use crate::idempotency::flow;
 use crate::idempotency::key::IdempotencyKey;
-use crate::idempotency::precondition::IfMatch;
+use crate::idempotency::keyed::KeyedRequest;
 use crate::idempotency::prefer::Preference;
-use crate::idempotency::request::{Action, IdempotentRequest};
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::Problem;
 use crate::query::QueryParameters;
@@ -25,9 +25,8 @@ pub(super) async fn change(
 ) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
-    let action = Action::Change { id, change, if_match };
-    let change = IdempotentRequest::new(caller.principal.account, action, key.as_str());
-    flow::respond(&service, &change, preference).await
+    let change = KeyedRequest::change(caller.principal.account, key.as_str(), id, change, if_match);
+    flow::answer(&service, &change, preference).await
 }
 
 pub(super) async fn cancel(
@@ -38,8 +37,6 @@ pub(super) async fn cancel(
 ) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
-    let action = Action::Cancel { id: id.to_owned(), if_match };
-    // DELETE is idempotent by itself, so the reservation serves as its key.
-    let cancellation = IdempotentRequest::new(caller.principal.account, action, id);
-    flow::respond(&service, &cancellation, Preference::default()).await
+    let cancellation = KeyedRequest::cancel(caller.principal.account, id.to_owned(), if_match);
+    flow::answer(&service, &cancellation, Preference::default()).await
 }

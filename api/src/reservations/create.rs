@@ -4,11 +4,11 @@ use poem::Request;
 
 use super::fields::{Creation, Order};
 use crate::auth::Caller;
+use crate::idempotency::flow;
 use crate::idempotency::key::IdempotencyKey;
+use crate::idempotency::keyed::KeyedRequest;
 use crate::idempotency::prefer::Preference;
-use crate::idempotency::request::IdempotentRequest;
 use crate::idempotency::response::KeyedResponse;
-use crate::idempotency::{flow, order};
 use crate::problem::Problem;
 use crate::query::QueryParameters;
 use crate::state::Service;
@@ -22,8 +22,8 @@ pub(super) async fn create(
 ) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
-    let creation = IdempotentRequest::of_creation(caller.principal.account, creation, key.as_str());
-    flow::respond(&service, &creation, preference).await
+    let creation = KeyedRequest::create(caller.principal.account, key.as_str(), creation);
+    flow::answer(&service, &creation, preference).await
 }
 
 pub(super) async fn ensure(
@@ -33,5 +33,6 @@ pub(super) async fn ensure(
     order: Order,
 ) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
-    order::respond(&Service::of(request)?, caller.principal.account, order, preference).await
+    let order = KeyedRequest::order(caller.principal.account, order);
+    flow::answer(&Service::of(request)?, &order, preference).await
 }

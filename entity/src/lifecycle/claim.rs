@@ -5,8 +5,9 @@ use std::sync::Arc;
 use sea_orm::{DbErr, Value};
 
 use super::fragments::{NEW_ATTEMPT, SAME_ATTEMPT};
+use super::meaning::Meaning;
 use super::new_key::{CommitDecision, NewKey, Precondition};
-use super::order::{gives_way, has_no_reservation};
+use super::order::has_no_reservation;
 use super::shared_write::{Insert, SharedWrite};
 use super::{Keys, Lease, LeasedKey, Origin};
 use crate::database::StoreError;
@@ -52,38 +53,28 @@ const TRIES: usize = 32;
 
 impl Keys {
     /// Takes the key if it is new, released or lapsed. Otherwise returns what it is, and writes
-    /// nothing.
+    /// nothing. `order` is the order number, if this is the key of an order.
+    ///
+    /// A claim whose caller was refused does not commit. [`CommitDecision::new`] names an
+    /// exception.
     ///
     /// # Errors
     /// [`StoreError`]: the claim may or may not be stored. Claim again with the same token to find
     /// out.
-    pub async fn claim(
+    #[doc(hidden)]
+    pub async fn claim_key(
         &self,
         new: &Arc<NewKey>,
+        order: Option<&str>,
         mode: ClaimMode,
-    ) -> Result<ClaimResult, StoreError> {
-        self.claim_unless_refused(new, mode, &CommitDecision::default()).await
-    }
-
-    /// As [`Keys::claim`], but a claim whose caller was refused does not commit.
-    /// [`CommitDecision::new`] names an exception.
-    ///
-    /// # Errors
-    /// As [`Keys::claim`].
-    pub async fn claim_unless_refused(
-        &self,
-        new: &Arc<NewKey>,
-        mode: ClaimMode,
-        verdict: &CommitDecision,
+        decision: &CommitDecision,
     ) -> Result<ClaimResult, StoreError> {
         let insert = mode == ClaimMode::Insert;
-        let order = new.digest.order(&new.account, &new.request);
         for _ in 0..TRIES {
-            if verdict.is_refused() {
+            if decision.is_refused() {
                 return Err(StoreError::timed_out());
             }
-            let inserted =
-                if insert { self.insert(new, order.clone(), verdict).await? } else { None };
+            let inserted = if insert { self.insert(new, order, decision).await? } else { None };
             let found = if inserted.is_some() { inserted } else { self.find(&new.digest).await? };
             let Some(record) = found else {
                 if !insert {
@@ -94,10 +85,6 @@ impl Keys {
                 }
                 continue;
             };
-            if record.is_expired() {
-                self.expire_one(&record.digest).await?;
-                continue;
-            }
             if record.lease_token.as_ref() == Some(&new.lease_token)
                 && matches!(record.state, State::InProgress { .. })
             {
@@ -106,39 +93,22 @@ impl Keys {
                 let origin = if record.attempt == 1 { Origin::First } else { Origin::TakeOver };
                 return Ok(ClaimResult::Leased(new.leased(origin, record)));
             }
-            match new
-                .fingerprints
-                .iter()
-                .find(|fingerprint| fingerprint.version == record.fingerprint.version)
-            {
-                None => return Ok(ClaimResult::UnknownFingerprint(record.fingerprint.version)),
-                Some(fingerprint) if *fingerprint == record.fingerprint => {}
-                Some(_) if order.is_none() || !gives_way(&record) => {
-                    return Ok(ClaimResult::Mismatch(record));
-                }
-                Some(_) if !insert => return Ok(ClaimResult::NotFound),
-                Some(_) => {
-                    self.give_way(&record).await?;
-                    continue;
-                }
-            }
-            let (event, origin) = match record.state {
-                State::Completed { response, expires_at_ms, .. } => {
-                    return Ok(ClaimResult::Completed {
-                        response,
-                        expires_in_ms: expires_at_ms - record.now_ms,
-                    });
-                }
-                State::OutcomeUnknown { .. } => return Ok(ClaimResult::OutcomeUnknown(record)),
-                State::InProgress { lease_until_ms, .. } if lease_until_ms > record.now_ms => {
-                    return Ok(ClaimResult::InProgress(record));
-                }
-                State::InProgress { .. } => (Event::TakeOver, Origin::TakeOver),
-                State::Released { .. } => (Event::Claim, Origin::AfterRelease),
-            };
-            if let Some(record) =
-                self.take_seen(new, order.as_deref(), event, &record, verdict).await?
-            {
+            let (event, origin, seen) =
+                match Meaning::of(record, &new.fingerprints, order.is_some()) {
+                    Meaning::Answers(result) => return Ok(result),
+                    Meaning::Expired(record) => {
+                        self.expire_one(&record.digest).await?;
+                        continue;
+                    }
+                    Meaning::GivesWay(_) if !insert => return Ok(ClaimResult::NotFound),
+                    Meaning::GivesWay(record) => {
+                        self.give_way(&record).await?;
+                        continue;
+                    }
+                    Meaning::Lapsed(record) => (Event::TakeOver, Origin::TakeOver, record),
+                    Meaning::Released(record) => (Event::Claim, Origin::AfterRelease, record),
+                };
+            if let Some(record) = self.take_seen(new, order, event, &seen, decision).await? {
                 return Ok(ClaimResult::Leased(new.leased(origin, record)));
             }
             if order.is_some() {
@@ -155,11 +125,12 @@ impl Keys {
     async fn insert(
         &self,
         new: &Arc<NewKey>,
-        order: Option<String>,
-        verdict: &CommitDecision,
+        order: Option<&str>,
+        decision: &CommitDecision,
     ) -> Result<Option<Record>, StoreError> {
         let Some(precondition) = &new.precondition else {
-            let insert = Insert { new: Arc::clone(new), order, verdict: verdict.clone() };
+            let order = order.map(str::to_owned);
+            let insert = Insert { new: Arc::clone(new), order, decision: decision.clone() };
             return Ok(self.write_shared(SharedWrite::Claim(insert)).await?.record());
         };
         let mut values = vec![
@@ -192,7 +163,7 @@ impl Keys {
                 &INSERT_CANCELLATION
             }
         };
-        self.take_key(sql, values, verdict).await
+        self.take_key(sql, values, decision).await
     }
 
     /// Takes a released key, or one whose lease has lapsed. `None`: somebody else was faster, or
@@ -203,7 +174,7 @@ impl Keys {
         order: Option<&str>,
         event: Event,
         seen: &Record,
-        verdict: &CommitDecision,
+        decision: &CommitDecision,
     ) -> Result<Option<Record>, StoreError> {
         let sql = if event == Event::TakeOver { &TAKE_LAPSED } else { &TAKE_RELEASED };
         let (token, order) = (new.lease_token.clone(), order.map(str::to_owned));
@@ -214,7 +185,7 @@ impl Keys {
             new.lease_ms.into(),
             order.into(),
         ];
-        self.take_key(sql, values, verdict).await
+        self.take_key(sql, values, decision).await
     }
 
     /// Takes a key in a transaction. The statement may wait for a lock until long after the caller
@@ -224,11 +195,11 @@ impl Keys {
         &self,
         sql: &Sql,
         values: Vec<Value>,
-        verdict: &CommitDecision,
+        decision: &CommitDecision,
     ) -> Result<Option<Record>, StoreError> {
         let tx = self.db.begin().await?;
         let taken = tx.query(sql, values).await?.first().map(Record::read).transpose()?;
-        if taken.is_some() && verdict.may_commit() {
+        if taken.is_some() && decision.may_commit() {
             tx.commit().await?;
             return Ok(taken);
         }

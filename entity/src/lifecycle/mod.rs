@@ -14,6 +14,7 @@ mod final_check;
 mod finalize;
 mod fragments;
 mod lease;
+mod meaning;
 mod new_key;
 mod order;
 mod outcomes;
@@ -30,6 +31,8 @@ pub use adopt::ReleasedKey;
 pub use claim::{ClaimMode, ClaimResult};
 pub use erase::{ERASED_NAME, Erased, Person};
 pub use finalize::Effect;
+#[doc(hidden)]
+pub use meaning::Meaning;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::gives_way;
 pub use read::{Backlog, KeyFilter};
@@ -39,6 +42,8 @@ use sea_orm::{DbErr, QueryResult};
 use crate::database::group_commit::GroupCommit;
 use crate::database::{Database, StoreError};
 use crate::key::{KeyDigest, Record};
+#[doc(hidden)]
+pub use crate::released::Verdict;
 use crate::tables::reservation::Reservation;
 
 /// The idempotency keys of a database. Clones share their batches, so a process should make it only
@@ -129,7 +134,3 @@ impl Transition {
         if rows == 0 { Self::NotApplied } else { Self::Applied }
     }
 }
-
-/// The name of earlier releases.
-#[doc(hidden)]
-pub type Verdict = CommitDecision;

@@ -17,13 +17,13 @@ pub struct Insert {
     pub new: Arc<NewKey>,
     /// The `client_reference`, if this is the key of an order.
     pub order: Option<String>,
-    pub verdict: CommitDecision,
+    pub decision: CommitDecision,
 }
 
 impl Insert {
     /// Whether the batch must ask before it commits.
     pub(super) const fn asks(&self) -> bool {
-        self.verdict.is_asked_by_batches
+        self.decision.is_asked_by_batches
     }
 
     /// Deletes the inserted keys again whose callers were refused meanwhile.
@@ -35,7 +35,7 @@ impl Insert {
         for row in rows {
             if row.asks()
                 && claimed.iter().any(|record| row.made(record))
-                && !row.verdict.may_commit()
+                && !row.decision.may_commit()
             {
                 claimed.retain(|record| !row.made(record));
                 tx.execute(

@@ -1,0 +1,104 @@
+//! A valid request, with the digest of its key and its fingerprints.
+
+use entity::key::{Fingerprint, KeyDigest, Operation};
+
+use super::fingerprint;
+use crate::entity_tag::IfMatch;
+use crate::reservations::fields::{Change, Creation, Order};
+
+/// What a request asks for.
+#[derive(Debug)]
+pub(crate) enum Intent {
+    Create {
+        item_code: String,
+    },
+    /// A creation whose key is derived from its order number.
+    Order {
+        number: String,
+        item_code: String,
+    },
+    Change {
+        id: String,
+        change: Change,
+        if_match: IfMatch,
+    },
+    Cancel {
+        id: String,
+        if_match: IfMatch,
+    },
+}
+
+impl Intent {
+    pub(super) const fn operation(&self) -> Operation {
+        match self {
+            Self::Create { .. } | Self::Order { .. } => Operation::Create,
+            Self::Change { .. } => Operation::Change,
+            Self::Cancel { .. } => Operation::Cancel,
+        }
+    }
+
+    /// The reservation in the path.
+    pub(super) fn path_id(&self) -> Option<&str> {
+        match self {
+            Self::Create { .. } | Self::Order { .. } => None,
+            Self::Change { id, .. } | Self::Cancel { id, .. } => Some(id),
+        }
+    }
+
+    pub(super) fn order_number(&self) -> Option<&str> {
+        match self {
+            Self::Order { number, .. } => Some(number),
+            Self::Create { .. } | Self::Change { .. } | Self::Cancel { .. } => None,
+        }
+    }
+}
+
+/// A request that has passed authentication.
+#[derive(Debug)]
+pub(crate) struct KeyedRequest {
+    pub(crate) account: String,
+    pub(crate) intent: Intent,
+    pub(crate) digest: KeyDigest,
+    /// The body in the form of RFC 8785.
+    pub(crate) body: Vec<u8>,
+    /// Under each version of the rules that this process knows, newest first.
+    pub(crate) fingerprints: Vec<Fingerprint>,
+}
+
+impl KeyedRequest {
+    /// `key` is the decoded idempotency key.
+    pub(crate) fn create(account: String, key: &str, creation: Creation) -> Self {
+        let (digest, body) =
+            (KeyDigest::of(&account, Operation::Create, key), creation.canonical());
+        Self::new(account, Intent::Create { item_code: creation.details.item_code }, digest, body)
+    }
+
+    pub(crate) fn order(account: String, Order { reference: number, creation }: Order) -> Self {
+        let (digest, body) = (KeyDigest::of_order(&account, &number), creation.canonical());
+        let intent = Intent::Order { number, item_code: creation.details.item_code };
+        Self::new(account, intent, digest, body)
+    }
+
+    pub(crate) fn change(
+        account: String,
+        key: &str,
+        id: String,
+        change: Change,
+        if_match: IfMatch,
+    ) -> Self {
+        let digest = KeyDigest::of(&account, Operation::Change, key);
+        let body = fingerprint::canonical(&change);
+        Self::new(account, Intent::Change { id, change, if_match }, digest, body)
+    }
+
+    /// `DELETE` is idempotent by itself, so the reservation's id serves as its key.
+    pub(crate) fn cancel(account: String, id: String, if_match: IfMatch) -> Self {
+        let digest = KeyDigest::of(&account, Operation::Cancel, &id);
+        Self::new(account, Intent::Cancel { id, if_match }, digest, fingerprint::canonical(&()))
+    }
+
+    fn new(account: String, intent: Intent, digest: KeyDigest, body: Vec<u8>) -> Self {
+        let fingerprints = fingerprint::fingerprints(intent.operation(), intent.path_id(), &body);
+        Self { account, intent, digest, body, fingerprints }
+    }
+}

@@ -1,0 +1,142 @@
+//! Step 1: reads the key of a request, and answers from its record if there is no work to do.
+
+use backon::Retryable as _;
+use entity::key::{KeyDigest, Operation, Record, StoredResponse};
+use entity::lifecycle::{ClaimResult, Meaning};
+use jobs::process::boot_clock::BootInstant;
+use tokio::time::{Instant, timeout_at};
+
+use super::keyed::KeyedRequest;
+use super::response::{Content, KeyedResponse};
+use super::wait_policy::WaitPolicy;
+use super::{accepted, order, problems};
+use crate::problem::Problem;
+use crate::state::Service;
+use crate::storage::{self, storage_problem, storage_unavailable};
+
+pub(super) enum Stored {
+    /// The request counts as new.
+    Nothing,
+    /// The key is released, or its lease has lapsed. The request may go on with it.
+    Unfinished(Box<Record>),
+    Answers(KeyedResponse),
+}
+
+/// A duplicate that may wait does so here, and then goes on as if it had just arrived.
+///
+/// # Errors
+/// The conflict or the mismatch that the record means for this request, or a failure of the read.
+pub(super) async fn read(
+    service: &Service,
+    request: &KeyedRequest,
+    policy: &WaitPolicy,
+) -> Result<Stored, Problem> {
+    let order_number = request.intent.order_number();
+    loop {
+        let read_at = BootInstant::now();
+        let meaning = find(service, &request.digest)
+            .await?
+            .map(|record| Meaning::of(record, &request.fingerprints, order_number.is_some()));
+        if let Some(number) = order_number
+            && let Some(response) =
+                order::answer(service, request, number, meaning.as_ref()).await?
+        {
+            return Ok(Stored::Answers(response));
+        }
+        match meaning {
+            None | Some(Meaning::Expired(_) | Meaning::GivesWay(_)) => return Ok(Stored::Nothing),
+            Some(Meaning::Released(record) | Meaning::Lapsed(record)) => {
+                return Ok(Stored::Unfinished(Box::new(record)));
+            }
+            Some(Meaning::Answers(ClaimResult::InProgress(_)))
+                if Instant::now() < policy.duplicate_until && !service.stopping.is_cancelled() =>
+            {
+                wait_for_the_other(service, &request.digest, policy.duplicate_until).await?;
+            }
+            Some(Meaning::Answers(result)) => {
+                return answer(service, request, policy, result, read_at)
+                    .await
+                    .map(Stored::Answers);
+            }
+        }
+    }
+}
+
+async fn answer(
+    service: &Service,
+    request: &KeyedRequest,
+    policy: &WaitPolicy,
+    result: ClaimResult,
+    read_at: BootInstant,
+) -> Result<KeyedResponse, Problem> {
+    match result {
+        ClaimResult::Completed { response, expires_in_ms } => {
+            Ok(replay(service, request, &response, read_at, expires_in_ms))
+        }
+        // This caller sent no key, so a problem about its key would mean nothing to it.
+        ClaimResult::InProgress(_) | ClaimResult::OutcomeUnknown(_)
+            if request.intent.operation() == Operation::Cancel =>
+        {
+            Err(problems::outcome_pending_soon())
+        }
+        ClaimResult::InProgress(record) if policy.preference.respond_async => {
+            let retry_after_s = problems::retry_within_lease_s(&record);
+            accepted::respond(service, request, policy, &record, retry_after_s).await
+        }
+        ClaimResult::InProgress(record) => Err(problems::key_in_progress(&record, policy)),
+        ClaimResult::OutcomeUnknown(record) => Err(problems::outcome_unknown(&record)),
+        ClaimResult::Mismatch(record) => Err(problems::key_reused(&record, &request.body)),
+        ClaimResult::UnknownFingerprint(version) => {
+            tracing::error!(
+                version,
+                "a newer version of the service stored this key; this version cannot compare the \
+                 request"
+            );
+            Err(Problem::internal())
+        }
+        // Only a claim has these results.
+        ClaimResult::Leased(_) | ClaimResult::PreconditionFailed | ClaimResult::NotFound => {
+            Err(Problem::internal())
+        }
+    }
+}
+
+/// Replays a stored response, and keeps it in memory for the next replay.
+pub(super) fn replay(
+    service: &Service,
+    request: &KeyedRequest,
+    response: &StoredResponse,
+    read_at: BootInstant,
+    expires_in_ms: i64,
+) -> KeyedResponse {
+    let (content, fingerprint) =
+        (Content::new(response, &service.public_base), request.fingerprints[0]);
+    service.remember(request.digest, fingerprint, content.clone(), read_at, expires_in_ms);
+    KeyedResponse::replay(content)
+}
+
+/// Like a claim, the read is repeated for `DATABASE_ACQUIRE_TIMEOUT`. So a lost connection costs no
+/// replay.
+async fn find(service: &Service, key: &KeyDigest) -> Result<Option<Record>, Problem> {
+    let end = Instant::now() + service.storage_timeout;
+    let found = (|| service.keys.find(key)).retry(storage::backoff()).when(storage::until(end));
+    let found = timeout_at(end, found).await.map_err(|_elapsed| storage_unavailable())?;
+    found.map_err(|error| storage_problem(&error))
+}
+
+/// Waits while another request holds a live lease on the key, or until this process stops.
+async fn wait_for_the_other(
+    service: &Service,
+    key: &KeyDigest,
+    until: Instant,
+) -> Result<(), Problem> {
+    // Listen first, then read: the key may have been settled since it was read.
+    let mut waiter = service.waiting.listen(*key);
+    let is_leased = |record: Record| record.lease_left_ms().is_some_and(|left| left > 0);
+    while Instant::now() < until && service.find(key).await?.is_some_and(is_leased) {
+        if service.stopping.run_until_cancelled(waiter.wait(until)).await.is_none() {
+            break;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,101 @@
+//! Step 3: a request waits for its turn at the gate, *before* it claims its key (contract, section
+//! 3, "Waiting for a turn").
+//!
+//! Nothing is stored meanwhile. So a crash, a stop, or a caller who hangs up leaves no key behind
+//! whose outcome somebody must find out.
+
+use entity::key::{Record, State};
+use jobs::booking::NoEffect;
+use jobs::gate::{Kind, Lane, Priority, Ticket};
+use tokio::time::{Instant, timeout_at};
+
+use super::keyed::{Intent, KeyedRequest};
+use super::precondition::{self, NewClaim};
+use super::problems;
+use super::response::KeyedResponse;
+use super::stored::{self, Stored};
+use super::wait_policy::WaitPolicy;
+use super::waiting_room::Seat;
+use crate::problem::Problem;
+use crate::server::memory;
+use crate::state::Service;
+use crate::storage::storage_unavailable;
+
+pub(super) enum Waited {
+    /// The ticket still waits if the caller is to get a 202. Without one, the worker takes its own.
+    MayClaim(Option<Ticket>, Seat),
+    /// There was no turn, but a duplicate has done the work meanwhile.
+    Answered(KeyedResponse),
+}
+
+pub(super) fn line_up(service: &Service, request: &KeyedRequest, new: Option<&NewClaim>) -> Ticket {
+    let item_code = match &request.intent {
+        Intent::Create { item_code } | Intent::Order { item_code, .. } => item_code,
+        Intent::Change { .. } | Intent::Cancel { .. } => {
+            new.and_then(|new| new.before.as_ref()).map_or("", |before| &before.details.item_code)
+        }
+    };
+    let lane = Lane::new(&request.account, item_code, Kind::Send);
+    service.settler.gate().line_up(lane, Priority::New)
+}
+
+/// Waits until the request may claim its key. `unfinished` is its record, if it has one.
+///
+/// # Errors
+/// There was no turn in time, or no room. This request has claimed nothing and sent nothing.
+pub(super) async fn wait(
+    service: &Service,
+    request: &KeyedRequest,
+    policy: &WaitPolicy,
+    mut ticket: Ticket,
+    unfinished: Option<&Record>,
+) -> Result<Waited, Problem> {
+    precondition::refuse_if_busy(service, request).await?;
+    let room = &service.waiting_room;
+    let is_duplicate = room.has(&request.digest);
+    if is_duplicate && !policy.accepts_202() && Instant::now() >= policy.duplicate_until {
+        return Err(problems::key_is_waiting());
+    }
+    let bytes = memory::share().map_or(0, |share| share.num_permits());
+    let Some(seat) = room.seat(request.digest, bytes) else {
+        return Err(no_turn(service, request, is_duplicate || unfinished.is_some()));
+    };
+    if unfinished.is_some_and(may_have_been_sent) {
+        // The outcome is unknown already, so a crash loses nothing. The lease keeps other retries
+        // out while the worker waits.
+        return Ok(Waited::MayClaim(None, seat));
+    }
+    let has_turn = tokio::select! {
+        biased;
+        () = room.storage_failed.notified() => return Err(storage_unavailable()),
+        has_turn = timeout_at(policy.answer_at, ticket.wait()) => has_turn,
+    };
+    // A 202 names a reservation, so it needs the claim now.
+    if has_turn.unwrap_or(policy.accepts_202()) {
+        // The disk may have filled up meanwhile.
+        service.check_suspect_storage().await?;
+        return Ok(Waited::MayClaim(Some(ticket), seat));
+    }
+    drop((ticket, seat));
+    // A duplicate may have claimed the key meanwhile, also in another process. Then "nothing was
+    // booked" would be untrue.
+    match stored::read(service, request, policy).await? {
+        Stored::Answers(response) => Ok(Waited::Answered(response)),
+        Stored::Unfinished(_) => Err(no_turn(service, request, true)),
+        Stored::Nothing => Err(no_turn(service, request, is_duplicate)),
+    }
+}
+
+fn may_have_been_sent(record: &Record) -> bool {
+    matches!(record.state, State::InProgress { .. }) && record.last_possible_send_ms().is_some()
+}
+
+/// `is_in_use`: the key is stored, or another request has it. Only a key that is not in use
+/// certainly has no send and no hold.
+fn no_turn(service: &Service, request: &KeyedRequest, is_in_use: bool) -> Problem {
+    let retry_after_s = service.settler.gate().retry_after_s();
+    match is_in_use {
+        true => problems::outcome_pending_soon().retry_after_s(retry_after_s),
+        false => problems::unclaimed(NoEffect::Busy { retry_after_s }, request.intent.operation()),
+    }
+}

@@ -1,0 +1,49 @@
+//! Decides what a stored key means for a request. It uses no clock and no database.
+
+use super::ClaimResult;
+use super::order::gives_way;
+use crate::key::{Fingerprint, Record, State};
+
+#[doc(hidden)]
+#[derive(Debug)]
+pub enum Meaning {
+    /// The retention is over, so the request counts as new.
+    Expired(Record),
+    /// An order was refused with other values, so the request counts as new.
+    GivesWay(Record),
+    /// The request may run again.
+    Released(Record),
+    /// The worker is gone, so the request may take the key over.
+    Lapsed(Record),
+    /// The record answers the request, and there is no work for it.
+    Answers(ClaimResult),
+}
+
+impl Meaning {
+    /// `fingerprints` are those of the request, in each version that this process knows.
+    #[must_use]
+    pub fn of(record: Record, fingerprints: &[Fingerprint], is_order: bool) -> Self {
+        if record.is_expired() {
+            return Self::Expired(record);
+        }
+        let version = record.fingerprint.version;
+        match fingerprints.iter().find(|fingerprint| fingerprint.version == version) {
+            None => return Self::Answers(ClaimResult::UnknownFingerprint(version)),
+            Some(fingerprint) if *fingerprint == record.fingerprint => {}
+            Some(_) if is_order && gives_way(&record) => return Self::GivesWay(record),
+            Some(_) => return Self::Answers(ClaimResult::Mismatch(record)),
+        }
+        match record.state {
+            State::Completed { response, expires_at_ms, .. } => {
+                let expires_in_ms = expires_at_ms - record.now_ms;
+                Self::Answers(ClaimResult::Completed { response, expires_in_ms })
+            }
+            State::OutcomeUnknown { .. } => Self::Answers(ClaimResult::OutcomeUnknown(record)),
+            State::InProgress { lease_until_ms, .. } if lease_until_ms > record.now_ms => {
+                Self::Answers(ClaimResult::InProgress(record))
+            }
+            State::InProgress { .. } => Self::Lapsed(record),
+            State::Released { .. } => Self::Released(record),
+        }
+    }
+}
