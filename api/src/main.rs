@@ -6,7 +6,8 @@ use std::process::ExitCode;
 
 use api::config::{Arguments, Command};
 use api::{openapi, serve};
-use clap::CommandFactory as _;
+use clap::{CommandFactory as _, Parser};
+use jobs::config::AcceptedArgs;
 use jobs::operator::cli;
 use mimalloc::MiMalloc;
 use program::arguments::{parse_as, show_used_settings};
@@ -17,13 +18,23 @@ use program::terminal::{print_error, show};
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
+// Programs construct `Arguments`, so it cannot gain a setting. It gives the name and the help.
+#[derive(Parser)]
+#[command(name = "api")]
+struct AllArguments {
+    #[command(flatten)]
+    accepted: AcceptedArgs,
+    #[command(flatten)]
+    arguments: Arguments,
+}
+
 fn main() -> ExitCode {
     program::run(parse_and_run())
 }
 
 async fn parse_and_run() -> ExitCode {
-    let arguments: Arguments =
-        match parse_as(show_used_settings(Arguments::command(), uses_setting)) {
+    let arguments: AllArguments =
+        match parse_as(show_used_settings(AllArguments::command(), uses_setting)) {
             Ok(arguments) => arguments,
             Err(code) => return code,
         };
@@ -51,10 +62,11 @@ fn uses_setting(command: &[&str], setting: &str) -> bool {
     }
 }
 
-async fn run(Arguments { command, settings }: Arguments) -> Result<(), Box<dyn Error>> {
+async fn run(AllArguments { accepted, arguments }: AllArguments) -> Result<(), Box<dyn Error>> {
+    let Arguments { command, settings } = arguments;
     settings.booking.use_proxies();
     let command = match command {
-        None => return serve::serve(settings).await,
+        None => return serve::serve_api(settings, accepted).await,
         Some(Command::Sandbox { protocol }) => {
             return serve::serve_sandbox(protocol, settings).await;
         }

@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use entity::key::Record;
+use jobs::config::AcceptedArgs;
 use jobs::engine::settle::Outcome;
 pub use jobs::operator::cli::{octo, tokens, webhooks};
 use jobs::process::boot_clock::BootInstant;
 
+use crate::config::Settings;
 use crate::idempotency::flow;
 use crate::idempotency::keyed::{Intent, KeyedRequest};
 use crate::idempotency::prefer::Preference;
@@ -113,6 +115,14 @@ pub async fn respond(
     };
     let request = KeyedRequest { account, intent, digest, body, fingerprints };
     flow::answer(service, &request, preference).await
+}
+
+/// Serves until SIGTERM or SIGINT.
+///
+/// # Errors
+/// One line for the user: why the service did not start.
+pub async fn serve(settings: Settings) -> Result<(), Box<dyn std::error::Error>> {
+    crate::serve::serve_api(settings, AcceptedArgs::default()).await
 }
 
 impl Service {

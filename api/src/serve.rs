@@ -11,7 +11,7 @@ use entity::tables::booking_system;
 use futures_util::FutureExt as _;
 use jobs::booking::octo::Items;
 use jobs::booking::rest::Mapping;
-use jobs::config::{self as shared, BookingArgs, Protocol};
+use jobs::config::{self as shared, AcceptedArgs, BookingArgs, Protocol};
 use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
 use jobs::scheduled::Patience;
@@ -27,6 +27,7 @@ use crate::auth::CREATE_TOKEN;
 use crate::body::BodyLimits;
 use crate::config::{SchedulerMode, Settings};
 use crate::openapi::swagger_ui::UsesSandbox;
+pub use crate::released::serve;
 use crate::sandbox;
 use crate::server::app::{AppSettings, app};
 use crate::server::middleware::is_loopback_name;
@@ -41,7 +42,8 @@ const SANDBOX: SocketAddr = SocketAddr::new(std::net::IpAddr::V4(Ipv4Addr::LOCAL
 ///
 /// # Errors
 /// One line for the user: why the service did not start.
-pub async fn serve(settings: Settings) -> Result<(), Failure> {
+#[doc(hidden)]
+pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(), Failure> {
     shared::check(&settings.booking, &settings.keys)?;
     let mut stop_signal = StopSignal::receive()?;
     let db = shared::open(&settings.database, &mut stop_signal).await?;
@@ -72,7 +74,8 @@ pub async fn serve(settings: Settings) -> Result<(), Failure> {
         }
         None => wiring::connect(&keys, booking, booking_url.clone(), &mut stop_signal).await?,
     };
-    let mut work = Work::start(keys, system, booking, &settings.keys, &mut stop_signal).await?;
+    let mut work =
+        Work::start(keys, system, booking, &settings.keys, accepted, &mut stop_signal).await?;
     if sandbox.is_none() {
         let mapping = booking.rest.mapping().map(AsRef::as_ref);
         stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;

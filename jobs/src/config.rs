@@ -76,6 +76,25 @@ impl DatabaseArgs {
     }
 }
 
+pub(crate) const RETRY_ACCEPTED_FOR: Duration = Duration::from_secs(300);
+
+// Programs construct `BookingArgs`, so a new setting of the booking system stands here.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Args)]
+#[command(next_help_heading = "Booking system")]
+pub struct AcceptedArgs {
+    /// How long a request with a 202 is tried again while the booking system is unreachable or busy
+    #[arg(long, env, value_name = "DURATION", default_value = "5m")]
+    #[arg(value_parser = duration_or_zero, global = true)]
+    pub(crate) retry_accepted_for: Duration,
+}
+
+impl Default for AcceptedArgs {
+    fn default() -> Self {
+        Self { retry_accepted_for: RETRY_ACCEPTED_FOR }
+    }
+}
+
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Booking system")]
 pub struct BookingArgs {

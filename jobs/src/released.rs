@@ -8,13 +8,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use entity::lifecycle::{Keys, LeasedKey};
 use entity::tables::reservation::Details;
+use tokio_util::task::TaskTracker;
 
 use crate::booking::adapter::{Adapter, Fault, Habits, Lookup, Sent};
 use crate::booking::{
     Booking, CheckError, Context, Created, LeaseLasts, NewBooking, Refusal, Standing,
 };
-use crate::gate::{CallResult, Kind, Signal};
+use crate::config::RETRY_ACCEPTED_FOR;
+use crate::engine::settle::journal::Journal;
+use crate::engine::settle::policy::Trigger;
+use crate::engine::settle::{Outcome, Promise, SettleSettings, Settler};
+use crate::gate::{CallResult, Concurrency, Gate, GateSettings, Kind, Signal, Ticket};
+use crate::process::boot_clock::BootInstant;
 
 /// One kind of booking system. An adapter keeps no state about bookings: every process must reach
 /// the same conclusions.
@@ -497,5 +504,49 @@ impl CallResult for Standing {
             standing => Ok(standing.clone()),
         }
         .signal(took)
+    }
+}
+
+impl Settler {
+    /// As [`Settler::with_gate`], without a limit on calls.
+    #[must_use]
+    pub fn new(
+        keys: Keys,
+        booking: Arc<dyn BookingSystem>,
+        settings: SettleSettings,
+        journal: Journal,
+        tasks: TaskTracker,
+    ) -> Self {
+        let timeout = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs());
+        let gate = Gate::new(&GateSettings { concurrency: Concurrency::Off, rate: None, timeout });
+        Self::with_gate(keys, booking, gate, settings, journal, tasks)
+    }
+
+    /// `tasks` counts the attempts, so that a graceful stop can wait for them.
+    #[must_use]
+    pub fn with_gate(
+        keys: Keys,
+        booking: Arc<dyn BookingSystem>,
+        gate: Gate,
+        settings: SettleSettings,
+        journal: Journal,
+        tasks: TaskTracker,
+    ) -> Self {
+        Self::of_parts(keys, booking, gate, settings, RETRY_ACCEPTED_FOR, journal, tasks)
+    }
+
+    /// As [`Settler::run`]. The first call uses the `ticket`, and waits for its turn however long
+    /// that takes.
+    pub async fn run_with_ticket(
+        &self,
+        leased: LeasedKey,
+        claim_sent_at: BootInstant,
+        trigger: Trigger,
+        mut ticket: Option<Ticket>,
+    ) -> Outcome {
+        let promise = Promise::default();
+        // A request that was claimed before its turn has a 202.
+        let _is_made = ticket.as_mut().is_some_and(|ticket| !ticket.has_turn()) && promise.make();
+        self.run_claim(leased, claim_sent_at, trigger, ticket, promise).await
     }
 }

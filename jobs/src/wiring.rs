@@ -14,10 +14,10 @@ use tokio_util::task::TaskTracker;
 
 use crate::booking::BookingSystem;
 use crate::booking::rest::check_continuity;
-use crate::config::{self, BookingArgs, KeyArgs, ScheduleArgs};
+use crate::config::{self, AcceptedArgs, BookingArgs, KeyArgs, ScheduleArgs};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::Journal;
-use crate::process::drain::drain;
+use crate::process::drain::{drain, for_work};
 use crate::process::telemetry::worker_id;
 use crate::scheduled;
 use crate::scheduled::scheduler::{ScheduledJob, Scheduler};
@@ -58,6 +58,7 @@ impl Work {
         system: Arc<dyn BookingSystem>,
         booking: &BookingArgs,
         key_settings: &KeyArgs,
+        accepted: AcceptedArgs,
         stop_signal: &mut StopSignal,
     ) -> Result<Self, Box<dyn Error>> {
         stop_signal.unless("the booking system", config::check_booking_system(&*system)).await?;
@@ -66,11 +67,12 @@ impl Work {
         let (gate, settings) =
             (config::gate(booking), config::settle_settings(booking, key_settings));
         Ok(Self {
-            settler: Settler::with_gate(
+            settler: Settler::of_parts(
                 keys,
                 system,
                 gate,
                 settings,
+                accepted.retry_accepted_for,
                 journal.clone(),
                 tasks.clone(),
             ),
@@ -112,7 +114,7 @@ impl Work {
         stop_signal: &mut StopSignal,
     ) -> bool {
         self.stop.cancel();
-        self.settler.gate().close();
+        self.settler.stop_within(for_work(grace));
         let work = async {
             requests.await;
             if let Some(scheduler) = self.scheduler {

@@ -294,3 +294,14 @@ async fn run(manager: &SchemaManager<'_>, ddl: &[&str]) -> Result<(), DbErr> {
     }
     Ok(())
 }
+
+/// Adds columns to a table in use. On PostgreSQL, requests queue behind the lock while it waits for
+/// a long reader. So it waits briefly, and `up` tries again.
+async fn add_columns(manager: &SchemaManager<'_>, ddl: &[&str]) -> Result<(), DbErr> {
+    if manager.get_database_backend() != DatabaseBackend::Postgres {
+        return run(manager, ddl).await;
+    }
+    let (briefly, as_usual) =
+        ("SET LOCAL lock_timeout = '500ms'", "SET LOCAL lock_timeout TO DEFAULT");
+    run(manager, &[&[briefly], ddl, &[as_usual]].concat()).await
+}

@@ -8,10 +8,10 @@ use backon::Retryable as _;
 use entity::database::StoreError;
 use entity::key::Record;
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, CommitDecision, Lease, LeasedKey, NewKey, Precondition,
+    ClaimMode, ClaimResult, CommitDecision, Lease, LeasedKey, NewKey, Origin, Precondition,
 };
-use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
+use jobs::engine::settle::{Outcome, Promise};
 use jobs::gate::Ticket;
 use jobs::process::boot_clock::{BootInstant, millis};
 use jobs::process::telemetry::{REQUEST_ID, traceparent};
@@ -23,6 +23,7 @@ use uuid::Uuid;
 use super::keyed::{Intent, KeyedRequest};
 use super::precondition::{NewClaim, refuse_if_busy};
 use super::response::KeyedResponse;
+use super::wait_policy::WaitPolicy;
 use super::waiting_room::Seat;
 use super::{problems, stored};
 use crate::problem::Problem;
@@ -42,6 +43,7 @@ pub(super) enum Claimed {
 pub(super) struct Work {
     pub(super) record: Arc<Record>,
     pub(super) outcome: oneshot::Receiver<Outcome>,
+    pub(super) promise: Promise,
 }
 
 /// Claims the key. `new`: `None` if only a key that exists may be claimed.
@@ -52,6 +54,7 @@ pub(super) struct Work {
 pub(super) async fn claim(
     service: &Arc<Service>,
     request: &KeyedRequest,
+    policy: &WaitPolicy,
     new: Option<NewClaim>,
     ticket: Option<Ticket>,
     seat: Option<Seat>,
@@ -61,6 +64,9 @@ pub(super) async fn claim(
     let NewClaim { precondition, before } = new.unwrap_or_default();
     // The reservation may have changed while the request waited. Then the worker reads it again.
     let before = before.filter(|_| seat.is_none());
+    let promise = Promise::default();
+    // This caller gets a 202 whatever happens, so the first failure must not undo the claim.
+    let _is_made = policy.accepts_at_once() && promise.make();
     let mut claim = Claim {
         service: Arc::clone(service),
         key: Arc::new(new_key(service, request, precondition)),
@@ -68,6 +74,7 @@ pub(super) async fn claim(
         mode,
         ticket,
         seat,
+        promise: promise.clone(),
     };
     let (tell_result, result) = oneshot::channel();
     let (tell_outcome, outcome) = oneshot::channel();
@@ -86,7 +93,9 @@ pub(super) async fn claim(
     tasks.spawn(REQUEST_ID.scope(request_id, work).instrument(tracing::Span::current()));
 
     match result.await.unwrap_or_else(|_panicked| Err(Problem::internal()))? {
-        ClaimResult::Leased(leased) => Ok(Claimed::Work(Work { record: leased.record, outcome })),
+        ClaimResult::Leased(leased) => {
+            Ok(Claimed::Work(Work { record: leased.record, outcome, promise }))
+        }
         // The reservation of an order answers before its key does.
         ClaimResult::Completed { response, expires_in_ms }
             if !matches!(request.intent, Intent::Order { .. }) =>
@@ -134,6 +143,7 @@ struct Claim {
     mode: ClaimMode,
     ticket: Option<Ticket>,
     seat: Option<Seat>,
+    promise: Promise,
 }
 
 impl Claim {
@@ -143,7 +153,7 @@ impl Claim {
         &mut self,
         caller: oneshot::Sender<Result<ClaimResult, Problem>>,
     ) -> Option<(LeasedKey, BootInstant)> {
-        let Self { service, key, order, mode, ticket, seat } = self;
+        let Self { service, key, order, mode, ticket, seat, promise } = self;
         let (keys, settings) = (&service.keys, service.settler.settings());
         let refuse_at = Instant::now() + service.storage_timeout;
         // If this process dies before it has undone a late claim, the release job finds it. Would
@@ -159,7 +169,20 @@ impl Claim {
         let mut claiming = pin!(claim.retry(backoff()).when(until(refuse_at)));
         let claimed = timeout_at(refuse_at, &mut claiming).await;
         if let Ok(Ok((ClaimResult::Leased(leased), sent_at))) = claimed {
-            let _ = caller.send(Ok(ClaimResult::Leased(leased.clone())));
+            let mut result = Ok(ClaimResult::Leased(leased.clone()));
+            // The caller gets its 202 before the turn. The mark follows the claim, so no marked key
+            // belongs to a caller who was told that nothing was done.
+            if let Some(ticket) = ticket
+                && !ticket.has_turn()
+                && leased.origin == Origin::First
+            {
+                ticket.keep_through_stop();
+                let until = Instant::now() + service.storage_timeout;
+                if !promise.store(keys, &leased.lease, until).await {
+                    result = Err(problems::outcome_pending_soon());
+                }
+            }
+            let _ = caller.send(result);
             return Some((leased, sent_at));
         }
         let is_unavailable = matches!(claimed, Ok(Err(StoreError::Unavailable(_))) | Err(_));
@@ -190,14 +213,17 @@ impl Claim {
         None
     }
 
-    async fn work(mut self, leased: LeasedKey, claim_sent_at: BootInstant) -> Outcome {
-        let (service, record) = (&self.service, Arc::clone(&leased.record));
-        let ticket = self.ticket.take();
+    async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> Outcome {
+        let Self { service, key, order, ticket, seat, promise, .. } = self;
+        let (settler, record) = (&service.settler, Arc::clone(&leased.record));
         let outcome =
-            service.settler.run_with_ticket(leased, claim_sent_at, Trigger::Request, ticket).await;
-        self.seat = None;
-        service.note_outcome(&record, self.order.is_some(), &outcome, claim_sent_at);
-        outcome
+            settler.run_claim(leased, claim_sent_at, Trigger::Request, ticket, promise).await;
+        drop(seat);
+        // A duplicate that waits goes on now, and may book. Then "nothing was booked" is untrue.
+        let is_superseded = matches!(outcome, Outcome::Unclaimed(_))
+            && (service.waiting_room.has(&key.digest) || service.waiting.has(&key.digest));
+        service.note_outcome(&record, order.is_some(), &outcome, claim_sent_at);
+        if is_superseded { Outcome::Pending } else { outcome }
     }
 }
 

@@ -3,11 +3,10 @@
 
 use entity::key::{Fingerprint, Operation};
 use serde::Serialize;
-use sha2::{Digest, Sha256};
 
 /// The version of new records. Every released version must stay computable, because a retry is
 /// compared in the version of its record.
-pub const CURRENT: u16 = 1;
+pub const CURRENT: u16 = Fingerprint::CURRENT;
 
 /// The canonical form of a validated body (RFC 8785).
 ///
@@ -19,25 +18,15 @@ pub fn canonical(body: &impl Serialize) -> Vec<u8> {
     serde_json::to_vec(body).expect("a plain struct serializes")
 }
 
-/// SHA-256 over the canonical form of `{body, method, path_parameters, route, version}`, in each
-/// known version, newest first.
-/// `path_id` is the `{id}` of the route.
+/// The fingerprint of a request in each known version, newest first. `path_id` is the `{id}` of the
+/// route.
 #[must_use]
 pub fn fingerprints(
     operation: Operation,
     path_id: Option<&str>,
     canonical_body: &[u8],
 ) -> Vec<Fingerprint> {
-    let path_parameters =
-        path_id.map(|id| format!("\"id\":{}", serde_json::Value::from(id))).unwrap_or_default();
-    let (method, route) = (operation.method(), operation.route());
-    let mut hash = Sha256::new();
-    hash.update(b"{\"body\":");
-    hash.update(canonical_body);
-    hash.update(format!(
-        ",\"method\":\"{method}\",\"path_parameters\":{{{path_parameters}}},\"route\":\"{route}\",\"version\":{CURRENT}}}"
-    ));
-    vec![Fingerprint { version: CURRENT, sha256: hash.finalize().into() }]
+    Fingerprint::all(operation, path_id, canonical_body)
 }
 
 #[cfg(test)]

@@ -119,7 +119,7 @@ async fn try_to_answer(
     };
 
     // 4. The claim is committed, and the work begins in a task of its own.
-    match claim(service, request, new, ticket, seat).await? {
+    match claim(service, request, policy, new, ticket, seat).await? {
         // 5. The request only waits for the outcome.
         Claimed::Work(work) => outcome::wait(service, request, policy, work).await.map(Some),
         Claimed::Replay(response) => Ok(Some(response)),

@@ -5,6 +5,7 @@
 
 mod accepted;
 pub mod cache;
+pub(crate) mod cancel_order;
 mod claim;
 pub mod fingerprint;
 pub mod flow;
@@ -21,6 +22,5 @@ mod turn;
 mod wait_policy;
 pub mod waiters;
 pub(crate) mod waiting_room;
-mod withdraw;
 
 pub use crate::released::request;

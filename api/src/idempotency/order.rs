@@ -2,8 +2,9 @@
 //! reference outranks its key (contract, section 3, "Orders").
 
 use entity::key::{Record, State, StoredResponse};
-use entity::lifecycle::{ClaimResult, ERASED_NAME, Meaning};
+use entity::lifecycle::{ClaimResult, ERASED_NAME, Meaning, OrderId, gives_way};
 use entity::tables::reservation::{self, Reservation, Status};
+use entity::tables::reservation_past::{self, CHANGEABLE, Past};
 use jobs::engine::representation;
 use serde_json::Value;
 
@@ -15,8 +16,6 @@ use crate::problem::{Code, Problem};
 use crate::reservations::fields::Creation;
 use crate::state::Service;
 
-/// The members that a `PATCH` can change.
-const CHANGEABLE: [&str; 4] = ["/ends_at", "/note", "/quantity", "/starts_at"];
 /// The members that stay when a person is erased.
 const IMPERSONAL: [&str; 5] =
     ["/client_reference", "/ends_at", "/item_code", "/quantity", "/starts_at"];
@@ -31,10 +30,17 @@ pub(super) async fn answer(
     number: &str,
     key: Option<&Meaning>,
 ) -> Result<Option<KeyedResponse>, Problem> {
-    let (db, account, number) = (service.db().clone(), request.account.clone(), number.to_owned());
-    let found = service.storage(async move { reservation::of_order(&db, &account, &number).await });
-    if let Some(found) = found.await? {
-        return show(service, request, &found).map(Some);
+    let order = OrderId { account: request.account.clone(), number: number.to_owned() };
+    let keys = service.keys.clone();
+    let read = service.storage(async move {
+        let found = reservation::of_order(keys.db(), &order.account, &order.number).await?;
+        let is_closed = found.is_none() && keys.order_closed_at_ms(&order).await?.is_some();
+        Ok((found, is_closed))
+    });
+    match read.await? {
+        (Some(found), _) => return show(service, request, &found).await.map(Some),
+        (None, true) => refuse_closed(key)?,
+        (None, false) => {}
     }
     match key {
         Some(Meaning::Answers(ClaimResult::Completed { response, .. }))
@@ -49,14 +55,43 @@ pub(super) async fn answer(
     }
 }
 
+/// Refuses a closed order, unless its `key` is unsettled: that one may still book, and is settled
+/// as ever.
+fn refuse_closed(key: Option<&Meaning>) -> Result<(), Problem> {
+    match key {
+        Some(Meaning::Released(record)) if !gives_way(record) => {
+            let detail = "This order was cancelled. We still check that it has no booking.";
+            Err(problems::reservation_busy(None).detail_is(detail))
+        }
+        None
+        | Some(
+            Meaning::Expired(_)
+            | Meaning::GivesWay(_)
+            | Meaning::Released(_)
+            | Meaning::Answers(ClaimResult::Completed { .. }),
+        ) => Err(Problem::new(
+            Code::BookingRejected,
+            "This order was cancelled, so it is never booked. A new order needs a new number.",
+        )),
+        Some(Meaning::Lapsed(_) | Meaning::Answers(_)) => Ok(()),
+    }
+}
+
 /// 200 with the reservation as it is now, or `reference-reused`.
-fn show(
+async fn show(
     service: &Service,
     request: &KeyedRequest,
     found: &Reservation,
 ) -> Result<KeyedResponse, Problem> {
     let location = representation::location(&service.public_base, &found.id);
-    let mismatch = mismatch(found, &request.body);
+    let stored = Creation { details: found.details.clone(), extras: found.extras.clone() };
+    let sent = read(&request.body);
+    let mut mismatch = body::mismatch(&read(&stored.canonical()), &sent);
+    if !mismatch.is_empty() {
+        let (db, id) = (service.db().clone(), found.id.clone());
+        let past = service.storage(async move { reservation_past::of(&db, &id).await }).await?;
+        mismatch.retain(|member| !may_differ(member, found, &past, &sent));
+    }
     if !mismatch.is_empty() {
         let detail = "This order already has a reservation with other values. Nothing was done. \
              Change or cancel that reservation.";
@@ -72,22 +107,26 @@ fn show(
     Ok(Content::new(&response, &service.public_base).into())
 }
 
-/// The members in which the request differs from the one that made the reservation. That request is
-/// gone after its retention, so a member that may have been altered since does not count.
-fn mismatch(found: &Reservation, body: &[u8]) -> Vec<String> {
+/// Whether the reservation may show another value than the request that made it. That request is
+/// gone after its retention, so such a member does not count.
+fn may_differ(member: &str, found: &Reservation, past: &Past, sent: &Value) -> bool {
     // Each change, cancellation and erasure adds one to the version.
     let alterations = found.version - 1 - i64::from(found.status == Status::Cancelled);
-    let is_erased = alterations > 0 && found.details.reserved_by == ERASED_NAME;
+    let unnoted = alterations - past.noted_changes;
+    let is_erased = unnoted > 0 && found.details.reserved_by == ERASED_NAME;
     // A caller who sends that name itself proves no erasure.
-    let sent = read(body);
-    let is_changed = alterations > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
-    let may_be_altered = |member: &str| {
-        (is_changed && CHANGEABLE.contains(&member)) || (is_erased && !IMPERSONAL.contains(&member))
+    let has_other_changes = unnoted > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
+    let name = member.split('/').nth(1).unwrap_or_default();
+    // An operator who adopts a booking need not know these.
+    let is_unknown = match name {
+        "contact" | "metadata" => found.extras.is_empty(),
+        "note" => found.details.note.is_none(),
+        _ => false,
     };
-    let stored = Creation { details: found.details.clone(), extras: found.extras.clone() };
-    let mut members = body::mismatch(&read(&stored.canonical()), &sent);
-    members.retain(|member| !may_be_altered(member));
-    members
+    past.has_changed(name)
+        || (has_other_changes && CHANGEABLE.contains(&name))
+        || (is_erased && !IMPERSONAL.contains(&member))
+        || (past.is_adopted && is_unknown)
 }
 
 /// The key of the order belongs to another body, which may still book.

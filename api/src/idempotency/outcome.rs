@@ -22,12 +22,10 @@ pub(super) async fn wait(
     service: &Service,
     request: &KeyedRequest,
     policy: &WaitPolicy,
-    Work { record, outcome }: Work,
+    Work { record, outcome, promise }: Work,
 ) -> Result<KeyedResponse, Problem> {
     let record = &*record;
-    // Always 202, even if the booking finishes first: the caller need not expect two kinds of
-    // response.
-    if policy.wait.is_none() && policy.preference.respond_async {
+    if policy.accepts_at_once() {
         return accepted::respond(service, request, policy, record, FIRST_RETRY_S).await;
     }
     match timeout_at(policy.answer_at, outcome).await {
@@ -36,7 +34,7 @@ pub(super) async fn wait(
             Err(problems::outcome_pending(record))
         }
         Ok(Ok(outcome)) => first_response(service, record, outcome).await,
-        Err(_elapsed) if policy.accepts_202() => {
+        Err(_elapsed) if policy.accepts_202() && promise.make() => {
             accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
         }
         // The work goes on, or it panicked and its lease lapses.

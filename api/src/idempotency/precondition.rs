@@ -12,7 +12,6 @@ use super::fingerprint;
 use super::keyed::{Intent, KeyedRequest};
 use super::problems::reservation_busy;
 use super::response::{Content, KeyedResponse};
-use super::withdraw::withdraw;
 use crate::entity_tag::Condition;
 pub use crate::entity_tag::IfMatch;
 use crate::found::Found;
@@ -85,6 +84,12 @@ pub(super) async fn of_new_key(
         service.admit(account, request.digest)?;
     }
     Ok(Checked::Met(new))
+}
+
+/// Returns false if the key of this `creation` may still book.
+async fn withdraw(service: &Service, creation: &Record) -> Result<bool, Problem> {
+    let (settler, creation) = (service.settler.clone(), creation.clone());
+    service.storage(async move { settler.withdraw(&creation).await }).await
 }
 
 /// Refuses a change or a cancellation while another one of its reservation is not settled.

@@ -36,7 +36,13 @@ pub(super) fn line_up(service: &Service, request: &KeyedRequest, new: Option<&Ne
         }
     };
     let lane = Lane::new(&request.account, item_code, Kind::Send);
-    service.settler.gate().line_up(lane, Priority::New)
+    // A cancellation frees a place, so it does not wait behind the new bookings.
+    let priority = if is_cancellation(request) { Priority::Settling } else { Priority::New };
+    service.settler.gate().line_up(lane, priority)
+}
+
+const fn is_cancellation(request: &KeyedRequest) -> bool {
+    matches!(request.intent, Intent::Cancel { .. })
 }
 
 /// Waits until the request may claim its key. `unfinished` is its record, if it has one.
@@ -56,8 +62,9 @@ pub(super) async fn wait(
     if is_duplicate && !policy.accepts_202() && Instant::now() >= policy.duplicate_until {
         return Err(problems::key_is_waiting());
     }
-    let bytes = memory::share().map_or(0, |share| share.num_permits());
-    let Some(seat) = room.seat(request.digest, bytes) else {
+    let share = memory::share().filter(|_| !is_cancellation(request));
+    let bytes = share.map_or(0, |share| share.num_permits());
+    let Some(seat) = room.seat(&request.account, request.digest, bytes) else {
         return Err(no_turn(service, request, is_duplicate || unfinished.is_some()));
     };
     if unfinished.is_some_and(may_have_been_sent) {
@@ -77,12 +84,14 @@ pub(super) async fn wait(
         return Ok(Waited::MayClaim(Some(ticket), seat));
     }
     drop((ticket, seat));
-    // A duplicate may have claimed the key meanwhile, also in another process. Then "nothing was
-    // booked" would be untrue.
+    // "Nothing was booked" would be untrue if a duplicate still waits here, or has claimed the key
+    // meanwhile, also in another process. One that leaves the room has claimed by then, so the room
+    // is asked first.
+    let has_duplicate = room.has(&request.digest);
     match stored::read(service, request, policy).await? {
         Stored::Answers(response) => Ok(Waited::Answered(response)),
         Stored::Unfinished(_) => Err(no_turn(service, request, true)),
-        Stored::Nothing => Err(no_turn(service, request, is_duplicate)),
+        Stored::Nothing => Err(no_turn(service, request, has_duplicate)),
     }
 }
 

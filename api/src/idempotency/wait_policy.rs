@@ -50,6 +50,12 @@ impl WaitPolicy {
         self.wait.is_some() || self.preference.respond_async
     }
 
+    /// Whether the caller gets a 202 even if the work finishes first, so that it need not expect two
+    /// kinds of response.
+    pub(super) const fn accepts_at_once(&self) -> bool {
+        self.wait.is_none() && self.preference.respond_async
+    }
+
     /// `Preference-Applied`. `accepted`: the response is a 202.
     pub(super) fn applied(&self, accepted: bool) -> Option<HeaderValue> {
         let wait = self.wait.map(|wait| format!("wait={}", wait.as_secs()));

@@ -37,6 +37,10 @@ impl KeyWaiters {
         Waiter { all: self, key, settled: entry.settled.subscribe(), pause: READ_EVERY.0 }
     }
 
+    pub(super) fn has(&self, key: &KeyDigest) -> bool {
+        self.entries().contains_key(key)
+    }
+
     /// Wakes the waiters of this key.
     pub fn settled(&self, key: &KeyDigest) {
         if let Some(entry) = self.entries().get(key) {

@@ -8,9 +8,10 @@ use tokio::sync::Notify;
 
 #[derive(Debug)]
 pub(crate) struct WaitingRoom {
-    /// The part of `REQUEST_MEMORY` that waiting requests may take. The rest stays free for replays
-    /// and reads.
+    /// Seven eighths of `REQUEST_MEMORY`. The rest stays free for replays and reads.
     limit_bytes: usize,
+    /// Three quarters of it, so the rush of one account leaves room for the others.
+    account_limit_bytes: usize,
     taken: Mutex<Taken>,
     /// Sends all who wait away when a claim could not be stored. Otherwise they would find that out
     /// a few at a time.
@@ -20,6 +21,7 @@ pub(crate) struct WaitingRoom {
 #[derive(Debug, Default)]
 struct Taken {
     bytes: usize,
+    bytes_by_account: HashMap<String, usize>,
     seats_by_key: HashMap<KeyDigest, usize>,
 }
 
@@ -28,6 +30,7 @@ struct Taken {
 #[derive(Debug)]
 pub(super) struct Seat {
     room: Arc<WaitingRoom>,
+    account: String,
     key: KeyDigest,
     bytes: usize,
 }
@@ -35,21 +38,29 @@ pub(super) struct Seat {
 impl WaitingRoom {
     pub(crate) fn new(request_memory: usize) -> Self {
         Self {
-            limit_bytes: request_memory / 4 * 3,
+            limit_bytes: request_memory / 8 * 7,
+            account_limit_bytes: request_memory / 4 * 3,
             taken: Mutex::default(),
             storage_failed: Notify::new(),
         }
     }
 
     /// `None`: the room is full.
-    pub(super) fn seat(self: &Arc<Self>, key: KeyDigest, bytes: usize) -> Option<Seat> {
+    pub(super) fn seat(
+        self: &Arc<Self>,
+        account: &str,
+        key: KeyDigest,
+        bytes: usize,
+    ) -> Option<Seat> {
         let mut taken = self.taken();
-        if taken.bytes + bytes > self.limit_bytes {
+        let of_account = taken.bytes_by_account.get(account).copied().unwrap_or(0) + bytes;
+        if taken.bytes + bytes > self.limit_bytes || of_account > self.account_limit_bytes {
             return None;
         }
         taken.bytes += bytes;
+        taken.bytes_by_account.insert(account.to_owned(), of_account);
         *taken.seats_by_key.entry(key).or_default() += 1;
-        Some(Seat { room: Arc::clone(self), key, bytes })
+        Some(Seat { room: Arc::clone(self), account: account.to_owned(), key, bytes })
     }
 
     /// Whether a request with this key has a seat.
@@ -66,6 +77,7 @@ impl Drop for Seat {
     fn drop(&mut self) {
         let mut taken = self.room.taken();
         taken.bytes -= self.bytes;
+        subtract(&mut taken.bytes_by_account, &self.account, self.bytes);
         subtract(&mut taken.seats_by_key, &self.key, 1);
     }
 }

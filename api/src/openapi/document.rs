@@ -65,7 +65,7 @@ pub fn document() -> Value {
 }
 
 fn correct_schemas(schemas: &mut Value) {
-    for schema in ["CreateReservation", "CreateContact", "ChangeReservation"] {
+    for schema in ["CreateReservation", "CreateContact", "ChangeReservation", "CancelOrder"] {
         // The bodies have `deny_unknown_fields`, which the generator does not show.
         schemas[schema]["additionalProperties"] = json!(false);
     }

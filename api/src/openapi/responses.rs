@@ -96,7 +96,7 @@ const OPERATIONS: &[(&str, &[Row])] = &[
                 422,
                 "`reference-reused`: the order has a reservation, or a request under way, with \
                  other values. `booking-rejected`: the \
-                 booking system refused; a corrected order may book.",
+                 booking system refused; a corrected order may book. Or the order was cancelled.",
             ),
             (502, "`booking-system-misconfigured`: nothing was booked."),
             (
@@ -104,6 +104,23 @@ const OPERATIONS: &[(&str, &[Row])] = &[
                 "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this \
                  request booked nothing. `outcome-pending`: \
                  retry.",
+            ),
+        ],
+    ),
+    (
+        "cancelOrder",
+        &[
+            (204, "No booking of this order stands, and `ensure` will never make one."),
+            (409, "`reservation-busy`: a change is not finished. The service goes on; retry."),
+            (
+                422,
+                "`booking-rejected`: the booking system refused to cancel, so the booking stands.",
+            ),
+            (502, "`booking-system-misconfigured`: the service goes on; retry."),
+            (
+                503,
+                "`outcome-pending`, `booking-system-unavailable`, `booking-system-busy`: the \
+                 order is closed, and the service goes on; retry. `storage-unavailable`: retry.",
             ),
         ],
     ),

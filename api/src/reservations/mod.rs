@@ -19,7 +19,7 @@ use crate::idempotency::response::KeyedResponse;
 use crate::openapi::parameters::{EntityTags, Header, KeyParameter, Query};
 use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
-use fields::{Change, Creation, Order};
+use fields::{Change, Creation, Order, OrderNumber};
 use read::{ClientReference, ItemCode, Limit};
 use refresh::{Follow, RefreshBody};
 
@@ -80,6 +80,22 @@ impl ReservationsApi {
         body: StrictJson<Order>,
     ) -> Result<KeyedResponse> {
         Ok(create::ensure(request, caller, prefer.0, body.0).await?)
+    }
+
+    /// Cancel an order
+    ///
+    /// The counterpart of `ensure`: it needs only the order number, and works whatever has become
+    /// of the order. **204 means that no booking of this order stands, and that `ensure` will
+    /// never make one.** Send the same request until you get a final response. If a booking is
+    /// still under way, the service cancels it when it shows, even if you do not come back.
+    #[oai(path = "/reservations/cancel", method = "post", operation_id = "cancelOrder")]
+    async fn cancel_order(
+        &self,
+        request: &Request,
+        caller: Caller,
+        body: StrictJson<OrderNumber>,
+    ) -> Result<KeyedResponse> {
+        Ok(change::cancel_order(request, caller, body.0).await?)
     }
 
     /// Change a reservation

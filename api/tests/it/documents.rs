@@ -99,9 +99,14 @@ async fn the_document_has_everything_that_generators_need(case: &Case) {
         .iter()
         .filter(|(_, schema)| schema["type"] == "object")
     {
-        let is_request =
-            ["CreateReservation", "EnsureReservation", "CreateContact", "ChangeReservation"]
-                .contains(&name.as_str());
+        let is_request = [
+            "CreateReservation",
+            "EnsureReservation",
+            "CreateContact",
+            "ChangeReservation",
+            "CancelOrder",
+        ]
+        .contains(&name.as_str());
         assert_eq!(schema["additionalProperties"], !is_request, "{name}");
     }
     assert_eq!(keyed, 2, "createReservation and changeReservation take a key");

@@ -18,6 +18,7 @@ tests!(both [
     no_process_replays_a_refusal_that_another_has_replaced,
 ] sqlite [
     the_reference_is_required,
+    an_adopted_order_is_not_compared_in_what_its_operator_did_not_know,
     an_erased_refusal_stays_a_refusal,
     an_operator_finds_the_key_by_the_order,
     a_known_order_is_answered_beyond_the_rate_limit,
@@ -75,7 +76,10 @@ async fn an_order_is_booked_once_and_then_shown(case: &Case) {
         );
         let other = ensure(&service, &changed(&body, json!({"quantity": 2, "note": "n"}))).await;
         assert_eq!(expect_reused(&other, &["/note", "/quantity"]), first.json(), "{retention}");
-        case.database.execute("UPDATE idempotency_key SET expires_at_ms = 1").await;
+        match retention {
+            "runs" => case.database.execute("UPDATE idempotency_key SET expires_at_ms = 1").await,
+            _ => delete_settled_keys(case).await,
+        }
     }
     assert_eq!((upstream.request_count(), keys_in(case, "true").await), (1, 0));
 }
@@ -216,6 +220,8 @@ async fn only_members_that_cannot_have_been_altered_are_compared(case: &Case) {
             &["/contact", "/item_code", "/note", "/quantity", "/reserved_by", "/starts_at"][..],
         ),
         ("change", &["/contact", "/item_code", "/reserved_by"]),
+        ("note", &["/contact", "/item_code", "/quantity", "/reserved_by", "/starts_at"]),
+        ("note by-0.4.0", &["/contact", "/item_code", "/reserved_by"]),
         ("change cancel", &["/contact", "/item_code", "/reserved_by"]),
         ("erase", &["/item_code", "/quantity", "/starts_at"]),
         ("erase again", &["/item_code", "/quantity", "/starts_at"]),
@@ -235,6 +241,14 @@ async fn only_members_that_cannot_have_been_altered_are_compared(case: &Case) {
                 "change" => {
                     assert_eq!(service.patch(&id, &case.key(), "*", &change).await.status, 200)
                 }
+                "note" => {
+                    let change = json!({"note": "door"});
+                    assert_eq!(service.patch(&id, &case.key(), "*", &change).await.status, 200)
+                }
+                "by-0.4.0" => {
+                    let change = "UPDATE reservation SET quantity = 2, version = version + 1";
+                    case.database.execute(&format!("{change} WHERE id = '{id}'")).await;
+                }
                 _ => _ = case.jobs(&upstream).arguments(erase).run().await.expect_success(),
             }
         }
@@ -247,7 +261,7 @@ async fn only_members_that_cannot_have_been_altered_are_compared(case: &Case) {
         );
         ensure(&service, &body).await.expect_same_reservation(&now);
     }
-    assert_eq!(upstream.requests("POST").len(), 6);
+    assert_eq!(upstream.requests("POST").len(), 8);
 }
 
 async fn a_refusal_is_replayed_and_gives_way_to_a_corrected_body(case: &Case) {
@@ -255,7 +269,8 @@ async fn a_refusal_is_replayed_and_gives_way_to_a_corrected_body(case: &Case) {
     let body = changed(&order(case), json!({"quantity": 9}));
     upstream.on_post(&body, [vec![Status(409)], vec![Answer]]);
     let refused = ensure(&service, &body).await;
-    refused.expect_problem(422, "booking-rejected");
+    let detail = &refused.expect_problem(422, "booking-rejected").json()["detail"];
+    assert_eq!(detail, "The booking system refused this order. Nothing is booked.");
     ensure(&service, &body).await.expect_replay_of(&refused);
     let corrected = ensure(&service, &changed(&body, json!({"quantity": 1}))).await;
     assert_eq!(
@@ -511,4 +526,19 @@ async fn an_erased_refusal_stays_a_refusal(case: &Case) {
         .expect_success();
     ensure(&service, &body).await.expect_problem(422, "booking-rejected");
     ensure(&service, &changed(&body, json!({"quantity": 2}))).await.expect_created();
+}
+
+async fn an_adopted_order_is_not_compared_in_what_its_operator_did_not_know(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let body = changed(&order(case), json!({"contact": {"email": "taro@example.com"}}));
+    let booked = ensure(&service, &body).await.expect_created();
+    case.database.execute("DELETE FROM reservation").await;
+    delete_settled_keys(case).await;
+    let text = |name: &str| booked[name].as_str().unwrap();
+    let adopt = ["keys", "adopt", text("id"), "--booking-id", text("booking_id")];
+    let adopt = adopt.into_iter().chain(["--account", "local", "--reason", "restored"]);
+    let adopt = adopt.chain(["--client-reference", text("client_reference")]);
+    case.jobs(&upstream).arguments(adopt).run().await.expect_success();
+    assert_eq!(ensure(&service, &body).await.status, 200);
+    expect_reused(&ensure(&service, &changed(&body, json!({"quantity": 7}))).await, &["/quantity"]);
 }

@@ -15,12 +15,14 @@ mod common;
 #[macro_use]
 mod support;
 
+mod accepted;
 mod adapters;
 mod adopt;
 mod answers;
 mod backup;
 mod booking_responses;
 mod caller_gone;
+mod cancel_order;
 mod changes;
 mod command_line;
 mod config;

@@ -9,7 +9,6 @@ tests!(both [
     replays_conflicts_and_reads_do_not_wait,
     a_crash_leaves_no_key_of_a_request_that_waited,
     an_accepted_request_keeps_its_lease_and_is_sent_after_answer_within,
-    a_stop_ends_the_lease_of_an_accepted_request_as_unsent,
     a_key_that_may_have_been_sent_is_never_told_that_nothing_was_booked,
     a_key_that_another_process_claimed_meanwhile_is_never_told_that_nothing_was_booked,
     a_change_is_checked_again_after_its_wait,
@@ -160,26 +159,6 @@ async fn an_accepted_request_keeps_its_lease_and_is_sent_after_answer_within(cas
         (service.key_record(&key).await.unwrap()["attempt"].clone(), upstream.posts(&body).len()),
         (json!(1), 1)
     );
-}
-
-async fn a_stop_ends_the_lease_of_an_accepted_request_as_unsent(case: &Case) {
-    let upstream = case.upstream_with(false, false).await;
-    let service = one_at_a_time(case, &upstream)
-        .set("BOOKING_RATE", "1/h")
-        .set("SCHEDULER", "off")
-        .start()
-        .await;
-    service.post(&case.key(), &case.body()).await.expect_created();
-    let (key, body) = (case.key(), case.body());
-    assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
-    let waiting = service.post(&case.key(), &case.body()).in_flight();
-    until_waiting(&service, 2).await;
-    service.terminate();
-    waiting.await.unwrap().expect_problem(503, "booking-system-busy");
-    assert_eq!(service.wait_for_exit().await, Some(0), "{}", service.log());
-    service.restart().await;
-    // With this booking system, a key that may have been sent would be left to an operator.
-    service.post(&key, &body).await.expect_created();
 }
 
 async fn a_key_that_may_have_been_sent_is_never_told_that_nothing_was_booked(case: &Case) {

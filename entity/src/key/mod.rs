@@ -1,6 +1,7 @@
 //! An idempotency key: the scope in which it is valid, the states that it can have, and its stored
 //! record.
 
+mod fingerprint;
 mod record;
 mod scope;
 mod state;

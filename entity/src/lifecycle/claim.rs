@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use sea_orm::{DbErr, Value};
 
-use super::fragments::{NEW_ATTEMPT, SAME_ATTEMPT};
+use super::closed_order::is_open;
+use super::fragments::{SAME_ATTEMPT, new_attempt};
 use super::meaning::Meaning;
 use super::new_key::{CommitDecision, NewKey, Precondition};
 use super::order::has_no_reservation;
@@ -41,8 +42,8 @@ pub enum ClaimResult {
     /// A newer version of the service stored this key. This version cannot tell whether the request
     /// is the same.
     UnknownFingerprint(u16),
-    /// There is no such key, and the precondition does not hold. For an order: it has a
-    /// reservation, or its key changed during the claim.
+    /// There is no such key, and the precondition does not hold. For an order: it is closed or
+    /// has a reservation, or its key changed during the claim.
     PreconditionFailed,
     /// The key is gone, or would give way to this request ([`ClaimMode::Existing`]).
     NotFound,
@@ -167,7 +168,7 @@ impl Keys {
     }
 
     /// Takes a released key, or one whose lease has lapsed. `None`: somebody else was faster, or
-    /// the order has a reservation.
+    /// the order has a reservation, or it is closed and its key released.
     async fn take_seen(
         &self,
         new: &NewKey,
@@ -251,7 +252,7 @@ fn take_if(event: Event, deadline: &str) -> String {
         "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, lease_until_ms = \
          {{now}} + $4, expires_at_ms = NULL, \
          next_look_at_ms = NULL WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
-        NEW_ATTEMPT,
+        new_attempt(),
         event.state_filter(),
         has_no_reservation("idempotency_key.account", "$5"),
         *COLUMNS
@@ -263,8 +264,10 @@ statement!(
     "{}",
     take_if(Event::TakeOver, "lease_until_ms <= {now}")
 );
-statement!(
-    TAKE_RELEASED = Event::Claim.as_str(),
-    "{}",
-    take_if(Event::Claim, "(expires_at_ms IS NULL OR expires_at_ms > {now})")
-);
+statement!(TAKE_RELEASED as Sql, {
+    let [postgres, sqlite] = is_open("$5", "idempotency_key.digest").map(|is_open| {
+        let is_kept = "(expires_at_ms IS NULL OR expires_at_ms > {now})";
+        take_if(Event::Claim, &format!("{is_kept} AND {is_open}"))
+    });
+    Sql::for_each(Event::Claim.as_str(), &postgres, &sqlite)
+});

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use sea_orm::Value;
 use sea_orm::sea_query::{Expr, OnConflict, Query};
 
-use super::fragments::{SAME_ATTEMPT, UNKNOWN_AND_IDLE};
+use super::fragments::{SAME_ATTEMPT, UNKNOWN_AND_IDLE, UNSENT};
 use super::shared_write::{Completion, SharedWrite};
 use super::{Keys, Lease, Transition};
 use crate::database::sql::{Sql, statement};
@@ -15,6 +15,7 @@ use crate::key::{Event, Record, State, StoredResponse};
 use crate::tables::operator_action::OperatorAction;
 use crate::tables::reservation::Details;
 use crate::tables::reservation::{self, FIELDS, Reservation, Status};
+use crate::tables::reservation_past::NOTE_CHANGE;
 
 /// What the response says about the reservation.
 #[derive(Debug, Clone, PartialEq)]
@@ -49,6 +50,7 @@ pub enum Effect {
 pub(super) enum Target<'a> {
     Lease(&'a Lease),
     FinalCheck(&'a Record),
+    Unsent(&'a Record),
     Operator(&'a Record, &'a OperatorAction),
 }
 
@@ -83,6 +85,9 @@ impl Target<'_> {
                 (&COMPLETE_LEASED, [lease.digest.into(), lease.token.clone().into()])
             }
             Self::FinalCheck(record) => (&COMPLETE_LATE, seen(record)),
+            Self::Unsent(record) => {
+                (&COMPLETE_UNSENT, [record.digest.into(), record.reference.clone().into()])
+            }
             Self::Operator(record, _) => (&COMPLETE_RESOLVED, seen(record)),
         }
     }
@@ -105,6 +110,14 @@ statement!(
     complete(Event::Finalize, "digest = $1 AND lease_token = $2")
 );
 statement!(COMPLETE_LATE = Event::FindLate.as_str(), "{}", complete(Event::FindLate, SAME_ATTEMPT));
+// Either this statement wins, or the "sending" of the worker does. The token goes, so that the
+// worker never takes this response for its own.
+statement!(
+    COMPLETE_UNSENT = Event::Finalize.as_str(),
+    "{}",
+    complete(Event::Finalize, &format!("digest = $1 AND reference{{by_bytes}} = $2 AND {UNSENT}"))
+        .replacen("SET", "SET lease_token = NULL,", 1)
+);
 statement!(
     COMPLETE_RESOLVED = Event::Finalize.as_str(),
     "{}",
@@ -172,6 +185,21 @@ impl Keys {
         self.complete(&Target::FinalCheck(seen), response, effect, retention_ms).await
     }
 
+    /// Stores the refusal of a creation that is cancelled while it is marked as not sent. A key
+    /// without the mark stays as it is.
+    ///
+    /// # Errors
+    /// [`StoreError`]: read the key again to see what happened.
+    #[doc(hidden)]
+    pub async fn refuse_unsent(
+        &self,
+        seen: &Record,
+        response: &StoredResponse,
+        retention_ms: i64,
+    ) -> Result<Transition, StoreError> {
+        self.complete(&Target::Unsent(seen), response, &Effect::Refused, retention_ms).await
+    }
+
     /// Completes one key in a transaction of its own.
     pub(super) async fn complete(
         &self,
@@ -201,7 +229,7 @@ impl Keys {
 statement!(
     CHANGE = WRITE_RESERVATION,
     "UPDATE reservation SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version \
-     = $6, updated_at_ms = $7, \
+     = $6, updated_at_ms = $7, {NOTE_CHANGE}, \
      busy_until_ms = {{now}} + $8 WHERE id{{by_bytes}} = $1 AND version = $6 - 1 AND status = \
      'confirmed'"
 );

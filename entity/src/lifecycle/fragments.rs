@@ -5,13 +5,22 @@
 pub(super) const UNKNOWN_AND_IDLE: &str = "reference{by_bytes} = $1 AND attempt = $2 AND state = \
      'outcome_unknown' AND (lease_until_ms IS NULL OR lease_until_ms <= {now})";
 
-/// A worker that vanished may have sent its request until its lease was over, so it counts as
-/// having done so. A worker that ended its lease stored when it last sent one.
-pub(super) const NEW_ATTEMPT: &str = "attempt = attempt + 1, lease_ended_at_ms = NULL, \
-     maybe_sent_until_ms = CASE \
-     WHEN lease_ended_at_ms IS NULL AND lease_until_ms IS NOT NULL \
-          AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) \
-     THEN lease_until_ms ELSE maybe_sent_until_ms END";
+/// Matches a key that is marked as not sent (`unsent.rs`).
+pub(super) const UNSENT: &str = "state = 'in_progress' AND unsent_attempt = attempt";
+
+/// Begins the next attempt. A worker that vanished may have sent its request until its lease was
+/// over, so it counts as having done so, unless its key is marked as not sent. Then the new attempt
+/// gets the mark. A worker that ended its lease stored when it last sent.
+pub(super) fn new_attempt() -> String {
+    format!(
+        "attempt = attempt + 1, lease_ended_at_ms = NULL, \
+         unsent_attempt = CASE WHEN {UNSENT} THEN attempt + 1 END, unsent_version = NULL, \
+         maybe_sent_until_ms = CASE WHEN {UNSENT} THEN maybe_sent_until_ms \
+         WHEN lease_ended_at_ms IS NULL AND lease_until_ms IS NOT NULL \
+         AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) \
+         THEN lease_until_ms ELSE maybe_sent_until_ms END"
+    )
+}
 
 /// Matches a key without a lease, as it was seen: reference `$1`, attempt `$2`. The number of the
 /// attempt alone is not enough, because it starts again at 1 after the key has expired.

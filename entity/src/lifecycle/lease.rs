@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::fragments::{NEW_ATTEMPT, later_of};
+use super::fragments::{UNSENT, later_of, new_attempt};
 use super::shared_write::{Renewal, SharedWrite};
 use super::{Keys, Lease, LeasedKey, Origin, Transition};
 use crate::database::StoreError;
@@ -21,8 +21,16 @@ statement!(
 statement!(
     TAKE_OVER = Event::TakeOver.as_str(),
     "{}",
-    sweep(Event::TakeOver, "lease_until_ms <= {now}", "lease_until_ms")
+    sweep(Event::TakeOver, &format!("{LAPSED} AND ({UNSENT}) IS NOT TRUE"), "lease_until_ms")
 );
+
+statement!(
+    TAKE_OVER_UNSENT = Event::TakeOver.as_str(),
+    "{}",
+    sweep(Event::TakeOver, &format!("{LAPSED} AND {UNSENT}"), "created_at_ms")
+);
+
+const LAPSED: &str = "lease_until_ms <= {now}";
 
 statement!(
     RECHECK = Event::Recheck.as_str(),
@@ -36,14 +44,14 @@ statement!(
 
 /// Leases the keys that are due, longest due first.
 fn sweep(event: Event, due: &str, order: &str) -> String {
-    let state = event.state_filter();
+    let (state, new_attempt) = (event.state_filter(), new_attempt());
     // MATERIALIZED: PostgreSQL may run a plain subquery once per row and so exceed the LIMIT. State
     // and deadline are compared again.
     format!(
         "WITH due AS MATERIALIZED \
          (SELECT digest FROM idempotency_key WHERE {state} AND {due} ORDER BY {order} LIMIT $3 \
          {{skip_locked}}) \
-         UPDATE idempotency_key SET {NEW_ATTEMPT}, lease_token = $1, lease_until_ms = {{now}} + $2 \
+         UPDATE idempotency_key SET {new_attempt}, lease_token = $1, lease_until_ms = {{now}} + $2 \
          WHERE digest IN (SELECT digest FROM due) AND {state} AND {due} RETURNING {}",
         *COLUMNS
     )
@@ -76,8 +84,8 @@ impl Keys {
         Ok(Transition::from_rows(self.db.execute(&END_LEASE, values).await?))
     }
 
-    /// Takes over at most `limit` keys whose lease has lapsed, longest lapsed first. An unreadable
-    /// row is skipped and logged.
+    /// Takes over at most `limit` keys whose lease has lapsed, longest lapsed first. It leaves
+    /// those that are marked as not sent. An unreadable row is skipped and logged.
     ///
     /// # Errors
     /// [`StoreError`]: the keys may have been taken. Then their leases lapse, and they come up
@@ -89,6 +97,20 @@ impl Keys {
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
         self.take(&TAKE_OVER, Origin::TakeOver, token, lease_ms, limit).await
+    }
+
+    /// As [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first.
+    #[doc(hidden)]
+    pub async fn take_over_unsent(
+        &self,
+        token: &str,
+        lease_ms: i64,
+        limit: u64,
+    ) -> Result<Vec<LeasedKey>, StoreError> {
+        let mut taken =
+            self.take(&TAKE_OVER_UNSENT, Origin::TakeOver, token, lease_ms, limit).await?;
+        taken.sort_by_key(|leased| leased.record.created_at_ms);
+        Ok(taken)
     }
 
     /// Leases at most `limit` unknown keys whose next recheck is due. Their state and their

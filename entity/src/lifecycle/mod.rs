@@ -8,6 +8,7 @@
 
 mod adopt;
 mod claim;
+mod closed_order;
 mod erase;
 mod expire;
 mod final_check;
@@ -22,6 +23,7 @@ mod read;
 mod refresh;
 mod resolve;
 mod shared_write;
+mod unsent;
 mod write_check;
 
 use std::sync::Arc;
@@ -29,6 +31,8 @@ use std::sync::Arc;
 #[doc(hidden)]
 pub use adopt::ReleasedKey;
 pub use claim::{ClaimMode, ClaimResult};
+#[doc(hidden)]
+pub use closed_order::OrderId;
 pub use erase::{ERASED_NAME, Erased, Person};
 pub use finalize::Effect;
 #[doc(hidden)]
@@ -36,6 +40,8 @@ pub use meaning::Meaning;
 pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::gives_way;
 pub use read::{Backlog, KeyFilter};
+#[doc(hidden)]
+pub use unsent::{Mark, Unsent};
 
 use sea_orm::{DbErr, QueryResult};
 
@@ -53,12 +59,18 @@ pub struct Keys {
     db: Database,
     queues: shared_write::Queues,
     finds: GroupCommit<read::Find>,
+    marks: GroupCommit<unsent::Write>,
 }
 
 impl Keys {
     #[must_use]
     pub fn new(db: Database) -> Self {
-        Self { queues: shared_write::Queues::new(&db), finds: GroupCommit::new(4), db }
+        Self {
+            queues: shared_write::Queues::new(&db),
+            finds: GroupCommit::new(4),
+            marks: GroupCommit::new(1),
+            db,
+        }
     }
 
     /// The database that holds the keys.

@@ -10,4 +10,6 @@ pub mod idempotency_key;
 pub mod job_run;
 pub mod operator_action;
 pub mod reservation;
+#[doc(hidden)]
+pub mod reservation_past;
 pub mod webhook;

@@ -270,13 +270,7 @@ pub async fn of_order(
     account: &str,
     client_reference: &str,
 ) -> Result<Option<Reservation>, StoreError> {
-    let of_order = db
-        .bytewise(Column::Account)
-        .eq(account)
-        .and(db.bytewise(Column::ClientReference).eq(client_reference));
-    // The index has only rows with a reference, and is used only if the statement says so as well.
-    let found = Entity::find().filter(of_order).filter(Expr::cust("client_reference <> ''"));
-    let found = found
+    let found = with_order_number(db, account, client_reference)
         .order_by_asc(Expr::cust("status = 'cancelled'"))
         .order_by_asc(Column::CreatedAtMs)
         .order_by_asc(db.bytewise(Column::Id));
@@ -285,6 +279,27 @@ pub async fn of_order(
         .first()
         .map(Reservation::read)
         .transpose()
+}
+
+/// Finds at most `limit` confirmed reservations of an order, from either route.
+#[doc(hidden)]
+pub async fn confirmed_of_order(
+    db: &Database,
+    account: &str,
+    number: &str,
+    limit: u64,
+) -> Result<Vec<Reservation>, StoreError> {
+    let found = with_order_number(db, account, number).filter(Column::Status.eq(Status::Confirmed));
+    let rows = db.select("find order", &whole(db, found.limit(limit))).await?;
+    rows.iter().map(Reservation::read).collect()
+}
+
+fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Select<Entity> {
+    Entity::find()
+        .filter(db.bytewise(Column::Account).eq(account))
+        .filter(db.bytewise(Column::ClientReference).eq(number))
+        // The index has only rows with a number, and is used only if the statement says so as well.
+        .filter(Expr::cust("client_reference <> ''"))
 }
 
 /// Finds a reservation of any account.

@@ -15,5 +15,6 @@ mod refresh;
 mod sessions;
 mod support;
 mod triggers;
+mod unsent;
 mod upgrades;
 mod webhooks;

@@ -58,7 +58,7 @@ async fn orders_and_keys_share_a_batch(fresh: Fresh) {
 
 /// Commits `sql` while the claim runs: as soon as the claim waits for its rows, or else after the
 /// claim.
-async fn claim_during(fresh: &Fresh, sql: &str, new: NewKey) -> ClaimResult {
+pub async fn claim_during(fresh: &Fresh, sql: &str, new: NewKey) -> ClaimResult {
     let tx = fresh.raw.begin().await.unwrap();
     tx.execute_unprepared(sql).await.unwrap();
     let keys = fresh.keys.clone();

@@ -12,7 +12,7 @@ use clap::{CommandFactory as _, Parser, ValueEnum};
 use program::arguments::{parse_as, show_used_settings};
 use program::terminal::print_error;
 
-use crate::config::{BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
+use crate::config::{AcceptedArgs, BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
 use crate::operator::cli::{self, Command};
 
 /// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and
@@ -35,6 +35,8 @@ struct Arguments {
     database: DatabaseArgs,
     #[command(flatten)]
     booking: BookingArgs,
+    #[command(flatten)]
+    accepted: AcceptedArgs,
     #[command(flatten)]
     keys: KeyArgs,
     #[command(flatten)]

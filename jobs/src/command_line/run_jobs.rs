@@ -124,5 +124,6 @@ async fn start_work(
             .into());
     };
     let system = wiring::connect(&keys, &arguments.booking, url, stop_signal).await?;
-    Work::start(keys, system, &arguments.booking, &arguments.keys, stop_signal).await
+    Work::start(keys, system, &arguments.booking, &arguments.keys, arguments.accepted, stop_signal)
+        .await
 }

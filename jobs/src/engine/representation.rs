@@ -312,11 +312,35 @@ pub fn cancelled() -> Arc<StoredResponse> {
 pub fn rejected(public_base: &str, reservation_id: &str, refusal: &Refusal) -> Arc<StoredResponse> {
     let detail =
         refusal.detail.as_deref().unwrap_or("The booking system refused this request for good.");
+    let detail = format!("{detail} Sending it again gives this answer again.");
+    rejection(public_base, reservation_id, refusal, detail)
+}
+
+/// As [`rejected`], for this key. The refusal of an order is not for good: its key gives way to a
+/// corrected body, and expires.
+pub(crate) fn refusal_of(
+    key: &Record,
+    public_base: &str,
+    refusal: &Refusal,
+) -> Arc<StoredResponse> {
+    if key.digest.order(&key.account, &key.request).is_none() {
+        return rejected(public_base, &key.reservation_id, refusal);
+    }
+    let detail = refusal.detail.as_deref().unwrap_or("The booking system refused this order.");
+    rejection(public_base, &key.reservation_id, refusal, format!("{detail} Nothing is booked."))
+}
+
+fn rejection(
+    public_base: &str,
+    reservation_id: &str,
+    refusal: &Refusal,
+    detail: String,
+) -> Arc<StoredResponse> {
     let problem = Problem {
         r#type: format!("{public_base}/problems/booking-rejected"),
         title: "Booking rejected",
         status: 422,
-        detail: format!("{detail} Sending it again gives this answer again."),
+        detail,
         instance: Some(location(public_base, reservation_id)),
         code: "booking-rejected",
         retry: "never",

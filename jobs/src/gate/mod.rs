@@ -267,6 +267,10 @@ pub struct Ticket {
 }
 
 impl Ticket {
+    pub(crate) const fn since(&self) -> Instant {
+        self.since
+    }
+
     pub fn has_turn(&mut self) -> bool {
         if self.receiver.try_recv().is_ok() {
             self.waited = Some(self.since.elapsed());

@@ -1,5 +1,5 @@
-//! The release job: takes over lapsed keys, rechecks unknown ones, and runs the final check of
-//! released ones.
+//! The release job: takes over lapsed keys, rechecks unknown ones, runs the final check of released
+//! ones, cancels what closed orders have booked, and sends the requests that only got their 202.
 //!
 //! Any number of processes may run it at once, because the statement that selects a batch also
 //! leases or postpones it. If a run dies, the leases lapse and the next run goes on. The job has no
@@ -29,6 +29,10 @@ const TAKE_AGAIN: Duration = Duration::from_secs(1);
 /// database no more than a single key.
 const COLLECT: Duration = Duration::from_millis(50);
 
+/// A closed order whose cancellation did not get through is checked again after this time, or after
+/// `LEASE` if that is shorter.
+const CHECK_ORDER_AGAIN_MS: i64 = 10_000;
+
 #[derive(Debug, Clone)]
 pub struct ReleaseStaleLeases {
     pub settler: Settler,
@@ -55,6 +59,7 @@ pub struct ReleaseReport {
 enum Done {
     Settled(Outcome),
     FinalChecked(Option<Transition>),
+    OrderChecked,
 }
 
 impl ReleaseStaleLeases {
@@ -87,12 +92,13 @@ impl ReleaseStaleLeases {
                 done = running.join_next() => match done {
                     None => break,
                     Some(Ok(Done::Settled(outcome))) => report.count(&outcome),
-                    Some(Ok(Done::FinalChecked(found))) => report.completed += u64::from(
-                        found == Some(Transition::Applied)
-                    ),
-                    Some(Err(error)) => tracing::error!(
-                        %error, "an attempt panicked; its lease will lapse"
-                    ),
+                    Some(Ok(Done::FinalChecked(found))) => {
+                        report.completed += u64::from(found == Some(Transition::Applied));
+                    }
+                    Some(Ok(Done::OrderChecked)) => {}
+                    Some(Err(error)) => {
+                        tracing::error!(%error, "an attempt panicked; its lease will lapse");
+                    }
                 },
                 // One slow response must not hold up keys that become due meanwhile.
                 () = tokio::time::sleep(pause), if may_take => {}
@@ -110,45 +116,30 @@ impl ReleaseStaleLeases {
         self.time_limit + call * 3 + settings.lease * 2
     }
 
-    /// Takes at most `free` keys that are due, and starts their attempts.
+    /// Takes at most `free` keys and orders that are due, and starts their work. Keys that were not
+    /// sent come last, so that a long queue of them delays no unknown outcome.
     async fn take(
         &self,
         free: usize,
         running: &mut JoinSet<Done>,
         report: &mut ReleaseReport,
     ) -> Result<(), StoreError> {
-        let settings = self.settler.settings();
-        let keys = self.settler.keys();
-        let lease_ms = millis(settings.lease);
-        let trigger = Trigger::Recovery { rebook: settings.rebook };
-        let mut left = free as u64;
-        let mut settle = |taken: Vec<LeasedKey>, claim_sent_at| {
-            for leased in taken {
-                let settler = self.settler.clone();
-                let attempt = self
-                    .settler
-                    .tasks()
-                    .track_future(async move { settler.run(leased, claim_sent_at, trigger).await });
-                running.spawn(async move { Done::Settled(attempt.await) });
-            }
+        let (keys, lease_ms) = (self.settler.keys(), millis(self.settler.settings().lease));
+        let full = running.len() + free;
+        let room = |running: &JoinSet<Done>| {
+            Some(full.saturating_sub(running.len()) as u64).filter(|left| *left > 0)
         };
-
-        let claim_sent_at = BootInstant::now();
-        let taken = keys.take_over_stale(&token(), lease_ms, left).await?;
-        let count = taken.len() as u64;
-        report.taken_over += count;
-        left -= count.min(left);
-        settle(taken, claim_sent_at);
-
-        if left > 0 {
-            let claim_sent_at = BootInstant::now();
-            let taken = keys.take_for_recheck(&token(), lease_ms, left).await?;
-            let count = taken.len() as u64;
-            report.rechecked += count;
-            left -= count.min(left);
-            settle(taken, claim_sent_at);
+        if let Some(left) = room(running) {
+            let token = token();
+            report.taken_over +=
+                self.settle(keys.take_over_stale(&token, lease_ms, left), running).await?;
         }
-        if left > 0 {
+        if let Some(left) = room(running) {
+            let token = token();
+            report.rechecked +=
+                self.settle(keys.take_for_recheck(&token, lease_ms, left), running).await?;
+        }
+        if let Some(left) = room(running) {
             for record in keys.take_final_checks(lease_ms, left).await? {
                 report.final_checks += 1;
                 let job = self.clone();
@@ -156,7 +147,42 @@ impl ReleaseStaleLeases {
                     .spawn(async move { Done::FinalChecked(job.run_final_check(&record).await) });
             }
         }
+        if let Some(left) = room(running) {
+            for order in keys.take_closed_orders(lease_ms.min(CHECK_ORDER_AGAIN_MS), left).await? {
+                let settler = self.settler.clone();
+                running.spawn(self.settler.tasks().track_future(async move {
+                    if let Err(error) = settler.cancel_order(&order).await {
+                        tracing::warn!(%error, "cannot cancel a closed order; it comes up again");
+                    }
+                    Done::OrderChecked
+                }));
+            }
+        }
+        if let Some(left) = room(running) {
+            let token = token();
+            report.taken_over +=
+                self.settle(keys.take_over_unsent(&token, lease_ms, left), running).await?;
+        }
         Ok(())
+    }
+
+    /// Starts an attempt for each key that the statement takes, and returns their number.
+    async fn settle(
+        &self,
+        take: impl Future<Output = Result<Vec<LeasedKey>, StoreError>>,
+        running: &mut JoinSet<Done>,
+    ) -> Result<u64, StoreError> {
+        let trigger = Trigger::Recovery { rebook: self.settler.settings().rebook };
+        let claim_sent_at = BootInstant::now();
+        let taken = take.await?;
+        let count = taken.len() as u64;
+        for leased in taken {
+            let settler = self.settler.clone();
+            running.spawn(self.settler.tasks().track_future(async move {
+                Done::Settled(settler.run(leased, claim_sent_at, trigger).await)
+            }));
+        }
+        Ok(count)
     }
 
     /// Looks up the booking of a released key, and cancels a late hold: nobody will confirm it. A

@@ -26,8 +26,11 @@ mod m20261225_000025_create_booking_system;
 mod m20261225_000027_keep_events_of_disabled_webhooks;
 mod m20261225_000029_add_extras;
 mod m20261225_000031_add_mapping;
+mod m20261226_000033_add_unsent_mark;
+mod m20261226_000034_create_closed_order;
 mod m20261226_000035_index_events_of_orders;
 mod m20261226_000036_index_starts;
+mod m20261226_000040_add_changed_members;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] =
@@ -58,7 +61,10 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261225_000027_keep_events_of_disabled_webhooks::Migration),
         Box::new(m20261225_000029_add_extras::Migration),
         Box::new(m20261225_000031_add_mapping::Migration),
+        Box::new(m20261226_000033_add_unsent_mark::Migration),
+        Box::new(m20261226_000034_create_closed_order::Migration),
         Box::new(m20261226_000035_index_events_of_orders::Migration),
         Box::new(m20261226_000036_index_starts::Migration),
+        Box::new(m20261226_000040_add_changed_members::Migration),
     ]
 }

@@ -13,7 +13,7 @@ use serde_json::Value;
 pub use self::change::Change;
 pub use self::creation::Creation;
 pub use self::document::{ChangeReservationBody, CreateReservationBody, NewContactBody};
-pub(crate) use self::order::Order;
+pub(crate) use self::order::{Order, OrderNumber};
 pub use self::validate::{change, check_period, create, creation};
 use crate::body::StrictBody;
 use crate::problem::FieldError;

@@ -1,5 +1,7 @@
-//! The body of `POST /reservations/ensure`: that of a creation, with `client_reference` required.
+//! The bodies that name an order. That of `ensure` is the body of a creation, with
+//! `client_reference` required.
 
+use poem_openapi::Object;
 use serde_json::Value;
 
 use super::{CreateReservationBody, Creation, creation};
@@ -26,5 +28,33 @@ impl StrictBody for Order {
             reference: creation.details.client_reference.clone().ok_or_else(|| vec![missing()])?,
             creation,
         })
+    }
+}
+
+/// The body of `POST /reservations/cancel`.
+#[derive(Debug)]
+pub(crate) struct OrderNumber(pub(crate) String);
+
+/// The order to cancel.
+#[derive(Debug, Object)]
+#[oai(rename = "CancelOrder", deny_unknown_fields, example)]
+pub(crate) struct CancelOrderBody {
+    /// The order number that `ensure` or `POST /reservations` got, or would get. It is compared
+    /// exactly.
+    #[oai(validator(min_length = 1, max_length = 255))]
+    client_reference: String,
+}
+
+impl poem_openapi::types::Example for CancelOrderBody {
+    fn example() -> Self {
+        Self { client_reference: "order-to-cancel".into() }
+    }
+}
+
+impl StrictBody for OrderNumber {
+    type Schema = CancelOrderBody;
+
+    fn validate(value: &Value) -> Result<Self, Vec<FieldError>> {
+        super::validate::order_number(value).map(Self)
     }
 }

@@ -81,6 +81,14 @@ pub fn creation(value: &Value) -> Result<Creation, Vec<FieldError>> {
     }
 }
 
+/// Reads a body that has only `client_reference`.
+pub(super) fn order_number(value: &Value) -> Result<String, Vec<FieldError>> {
+    let mut members = Members::of(value, &["client_reference"])?;
+    let number =
+        members.required("client_reference", |v| client_reference(v.as_str().unwrap_or_default()));
+    number.filter(|_| members.errors.is_empty()).ok_or(members.errors)
+}
+
 /// As [`creation`], for a body that may have no extras.
 ///
 /// # Errors

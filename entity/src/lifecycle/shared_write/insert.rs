@@ -8,6 +8,7 @@ use crate::database::batch::{Batch, BatchSql, Kind};
 use crate::database::sql::statement;
 use crate::database::{StoreError, Transaction};
 use crate::key::{COLUMNS, Event, Record};
+use crate::lifecycle::closed_order::is_open;
 use crate::lifecycle::new_key::{CommitDecision, NewKey};
 use crate::lifecycle::order::has_no_reservation;
 use crate::lifecycle::outcomes::UNCLAIM;
@@ -77,7 +78,7 @@ impl Insert {
     }
 }
 
-statement!(INSERT_CREATIONS as BatchSql<10>, insert_if("true"));
+statement!(INSERT_CREATIONS as BatchSql<10>, insert_if(["true"; 2].map(String::from)));
 // A batch with an order. Its other rows have null there, which matches no reservation.
 //
 // PostgreSQL reads the reservations as they were when the statement began, but meets the keys as
@@ -85,10 +86,11 @@ statement!(INSERT_CREATIONS as BatchSql<10>, insert_if("true"));
 // insert as well.
 statement!(INSERT_ORDERS as BatchSql<10>, {
     let had_no_key = "(SELECT 1 FROM idempotency_key WHERE digest = new_digest) IS NULL";
-    insert_if(&format!("{} AND {had_no_key}", has_no_reservation("batch.account", "new_order")))
+    let is_new = format!("{} AND {had_no_key}", has_no_reservation("batch.account", "new_order"));
+    insert_if(is_open("new_order", "new_digest").map(|is_open| format!("{is_new} AND {is_open}")))
 });
 
-fn insert_if(condition: &str) -> BatchSql<10> {
+fn insert_if([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<10> {
     let columns = [
         ("new_digest", Kind::Bytes),
         ("account", Kind::Text),
@@ -101,7 +103,7 @@ fn insert_if(condition: &str) -> BatchSql<10> {
         ("new_trace", Kind::Text),
         ("new_order", Kind::Text),
     ];
-    let insert = |order: &str| {
+    let insert = |condition: &str, order: &str| {
         format!(
             "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
              fingerprint, request, reservation_id, reference, \
@@ -123,7 +125,12 @@ fn insert_if(condition: &str) -> BatchSql<10> {
     );
     let postgres = format!(
         ", inserted AS ({}) SELECT * FROM inserted UNION ALL {existing}",
-        insert("ORDER BY new_digest")
+        insert(&on_postgres, "ORDER BY new_digest")
     );
-    BatchSql::new(Event::Claim.as_str(), columns, &postgres, &format!(" {}", insert("")))
+    BatchSql::new(
+        Event::Claim.as_str(),
+        columns,
+        &postgres,
+        &format!(" {}", insert(&on_sqlite, "")),
+    )
 }

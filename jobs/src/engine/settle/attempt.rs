@@ -8,9 +8,11 @@ use entity::key::{KeyDigest, Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
 use entity::tables::attempt_journal::Entry;
 use entity::tables::reservation::Reservation;
+use tokio::time::{Instant, timeout};
 
 use super::heartbeat::LiveLease;
 use super::policy::{self, Leave, Situation, Timing, Trigger};
+use super::promise::{Promise, Unsent};
 use super::{Outcome, SettleSettings, Settler};
 use crate::booking::NoEffect;
 use crate::booking::adapter::Fault;
@@ -35,9 +37,10 @@ pub(super) struct Attempt<'a> {
     /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn of the `ticket`.
     answer_from: BootInstant,
     /// The place at the gate that the request took before its claim.
-    ticket: Option<Ticket>,
-    /// The request was claimed before its turn, so its caller got a 202.
-    is_accepted: bool,
+    pub(super) ticket: Option<Ticket>,
+    /// A request that lines up again goes before those that came after this time.
+    pub(super) arrived: Instant,
+    pub(super) unsent: Unsent,
     /// When this attempt began its last request to the booking system that may have had an effect.
     pub(super) last_sent: Option<BootInstant>,
     /// No booking exists under the current reference, and no earlier request can still make one: a
@@ -51,7 +54,7 @@ pub(super) struct Attempt<'a> {
     pub(super) recheck_after_ms: i64,
     /// Why the call had no effect, once the attempt has tried to unclaim the key.
     pub(super) unclaimed_for: Option<Fault>,
-    pauses: u32,
+    pub(super) pauses: u32,
 }
 
 impl<'a> Attempt<'a> {
@@ -60,7 +63,8 @@ impl<'a> Attempt<'a> {
         leased: LeasedKey,
         trigger: Trigger,
         live_lease: &'a LiveLease,
-        mut ticket: Option<Ticket>,
+        ticket: Option<Ticket>,
+        promise: Promise,
     ) -> Self {
         let LeasedKey { lease, origin, record, before } = leased;
         // The clock starts after the claim returned, so the ages that `situation` returns are never
@@ -77,7 +81,8 @@ impl<'a> Attempt<'a> {
             extras: Extras::NONE,
             started,
             answer_from: started,
-            is_accepted: ticket.as_mut().is_some_and(|ticket| !ticket.has_turn()),
+            arrived: ticket.as_ref().map_or_else(Instant::now, Ticket::since),
+            unsent: Unsent::new(promise, origin),
             ticket,
             last_sent: None,
             absent: false,
@@ -90,6 +95,9 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) async fn run(&mut self) -> Outcome {
+        if !self.inherit_promise().await {
+            return Outcome::Pending;
+        }
         if let Some(before) = &self.before {
             self.replacement_reference.clone_from(&before.booked_as);
         } else if self.origin != Origin::First || self.record.operation != Operation::Create {
@@ -224,7 +232,7 @@ impl<'a> Attempt<'a> {
     /// decided afterwards.
     async fn turn(&mut self, kind: Kind) -> Option<Turn> {
         if let Some(ticket) = self.ticket.take() {
-            let turn = ticket.turn().await;
+            let turn = self.turn_of(ticket).await;
             self.answer_from = BootInstant::now();
             return turn;
         }
@@ -233,31 +241,15 @@ impl<'a> Attempt<'a> {
             .answer_left_ms()
             .filter(|_| kind == Kind::Send)
             .map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
-        self.settler
-            .gate()
-            .turn(
-                self.lane(kind),
-                Priority::Settling,
-                left.unwrap_or(self.settings().answer_within),
-            )
-            .await
+        let ticket = self.settler.gate().line_up(self.lane(kind), Priority::Settling);
+        timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(ticket)).await.ok()?
     }
 
-    fn lane(&self, kind: Kind) -> Lane {
+    pub(super) fn lane(&self, kind: Kind) -> Lane {
         let item = representation::stored_details(&self.record)
             .map(|details| details.item_code)
             .unwrap_or_default();
         Lane::new(&self.record.account, &item, kind)
-    }
-
-    /// Lines an accepted request up again if it got 429 as a probe, and returns whether it did.
-    /// Otherwise each probe of a pause would undo a 202.
-    pub(super) fn lines_up_again(&mut self, was_probe: bool, why: &Fault) -> bool {
-        let again = self.is_accepted && was_probe && matches!(why, Fault::Busy { .. });
-        if again {
-            self.ticket = Some(self.settler.gate().line_up(self.lane(Kind::Send), Priority::New));
-        }
-        again
     }
 
     pub(super) async fn turn_to_look_up(&mut self) -> Option<Turn> {
@@ -267,7 +259,11 @@ impl<'a> Attempt<'a> {
     /// Every send is preceded by this.
     pub(super) async fn turn_to_send(&mut self) -> Option<Turn> {
         let turn = self.turn(Kind::Send).await?;
-        self.has_time_to_send().await.then_some(turn)
+        if !self.remove_mark().await || !self.has_time_to_send().await {
+            return None;
+        }
+        self.send_begins();
+        Some(turn)
     }
 
     /// Checks that the lease lasts longer than it takes to connect, and that a request is still
@@ -309,6 +305,9 @@ impl<'a> Attempt<'a> {
 
     /// Ends the attempt without an outcome.
     pub(super) async fn stop(&mut self) -> Outcome {
+        if let Some(outcome) = self.stop_unsent().await {
+            return outcome;
+        }
         let situation = self.situation();
         let repeatable = self.record.operation != Operation::Create;
         match situation.leave(self.trigger, self.last_sent.is_some(), repeatable) {

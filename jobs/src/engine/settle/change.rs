@@ -77,7 +77,6 @@ impl Attempt<'_> {
 
     async fn round(&mut self, turn: Turn, change: Option<&Update>) -> Round {
         let (began, before) = (BootInstant::now(), self.situation());
-        let is_probe = turn.is_probe();
         let result = match change {
             Some(change) => self.send_change(turn, &change.details).await,
             None => self.send_cancellation(turn).await,
@@ -87,13 +86,8 @@ impl Attempt<'_> {
             Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 self.refused_or_applied(change, refusal, before.may_unclaim(), began).await
             }
-            Sent::NoEffect(no_effect)
-                if before.may_unclaim() && self.lines_up_again(is_probe, &no_effect) =>
-            {
-                Round::LinedUp
-            }
-            Sent::NoEffect(no_effect) if before.may_unclaim() => {
-                Round::Ended(self.unclaim(no_effect).await)
+            Sent::NoEffect(why) if before.may_unclaim() => {
+                self.after_no_effect(why).await.map_or(Round::LinedUp, Round::Ended)
             }
             Sent::Refused(_) | Sent::Spent | Sent::NoEffect(_) => Round::Inconclusive,
             // An earlier copy had its time. What a lookup shows now is what the booking will show.

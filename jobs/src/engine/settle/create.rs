@@ -55,6 +55,7 @@ impl Attempt<'_> {
             }
             Lookup::Unknown(why) => {
                 self.log_unknown("look up", &why);
+                self.call_failed(&why);
                 Continue(self.next_step().await)
             }
             found => self.conclude(found, details, &began).await,
@@ -68,6 +69,7 @@ impl Attempt<'_> {
         details: &Details,
         began: &Situation,
     ) -> ControlFlow<Outcome, Step> {
+        self.unsent.saw_effect();
         match found {
             Lookup::Found(booking) => Break(self.store_booking(details.clone(), booking).await),
             Lookup::Held => Continue(Step::Confirm),
@@ -99,7 +101,6 @@ impl Attempt<'_> {
         let used_before =
             (self.absent || self.record.maybe_sent_until_ms.is_some()) && !self.has_new_reference;
         self.absent = false;
-        let is_probe = turn.is_probe();
         match self.send_creation(turn, details, used_before).await {
             Sent::Done { result: Created::Booked(booking), .. } => {
                 Break(self.store_booking(details.clone(), booking).await)
@@ -114,13 +115,8 @@ impl Attempt<'_> {
                 );
                 self.refused_or_booked(details, refusal, began, &before).await
             }
-            Sent::NoEffect(no_effect)
-                if before.may_unclaim() && self.lines_up_again(is_probe, &no_effect) =>
-            {
-                Continue(Step::Send)
-            }
-            Sent::NoEffect(no_effect) if before.may_unclaim() => {
-                Break(self.unclaim(no_effect).await)
+            Sent::NoEffect(why) if before.may_unclaim() => {
+                self.after_no_effect(why).await.map_or(Continue(Step::Send), Break)
             }
             // An earlier request may still arrive there, so this response proves nothing.
             Sent::Refused(_) | Sent::NoEffect(_) => Continue(self.next_step().await),
@@ -239,11 +235,8 @@ impl Attempt<'_> {
     }
 
     async fn reject(&mut self, refusal: &Refusal) -> Outcome {
-        let response = representation::rejected(
-            &self.settings().public_base,
-            &self.record.reservation_id,
-            refusal,
-        );
+        let response =
+            representation::refusal_of(&self.record, &self.settings().public_base, refusal);
         self.finalize(response, Effect::Refused).await
     }
 

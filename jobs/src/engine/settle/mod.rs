@@ -19,6 +19,7 @@ mod heartbeat;
 pub mod journal;
 mod outranked;
 pub mod policy;
+mod promise;
 mod store;
 
 use std::sync::Arc;
@@ -35,7 +36,7 @@ use tracing::field::Empty;
 use crate::booking::adapter::{self, Adapter};
 use crate::booking::{BookingSystem, NoEffect, Reason, Refusal};
 use crate::engine::representation;
-use crate::gate::{Concurrency, Gate, GateSettings, Priority, Ticket};
+use crate::gate::{Gate, Priority, Ticket};
 use crate::process::boot_clock::BootInstant;
 use crate::process::health::Health;
 use crate::process::log_limiter::LogLimiter;
@@ -47,7 +48,11 @@ use heartbeat::LiveLease;
 use journal::Journal;
 use policy::{Capabilities, Timing, Trigger};
 
+use promise::Promises;
+
 pub(crate) use create::booked;
+#[doc(hidden)]
+pub use promise::Promise;
 
 /// What a worker needs from the configuration.
 #[derive(Debug, Clone)]
@@ -104,30 +109,17 @@ struct Inner {
     /// For attempts that had no effect.
     unclaimed_logs: LogLimiter,
     tasks: TaskTracker,
+    promises: Promises,
 }
 
 impl Settler {
-    /// As [`Settler::with_gate`], without a limit on calls.
-    #[must_use]
-    pub fn new(
-        keys: Keys,
-        booking: Arc<dyn BookingSystem>,
-        settings: SettleSettings,
-        journal: Journal,
-        tasks: TaskTracker,
-    ) -> Self {
-        let timeout = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs());
-        let gate = Gate::new(&GateSettings { concurrency: Concurrency::Off, rate: None, timeout });
-        Self::with_gate(keys, booking, gate, settings, journal, tasks)
-    }
-
     /// `tasks` counts the attempts, so that a graceful stop can wait for them.
-    #[must_use]
-    pub fn with_gate(
+    pub(crate) fn of_parts(
         keys: Keys,
         booking: Arc<dyn BookingSystem>,
         gate: Gate,
         settings: SettleSettings,
+        retry_accepted_for: Duration,
         journal: Journal,
         tasks: TaskTracker,
     ) -> Self {
@@ -142,6 +134,7 @@ impl Settler {
             gate,
             unclaimed_logs: LogLimiter::default(),
             tasks,
+            promises: Promises::new(retry_accepted_for),
         }))
     }
 
@@ -158,17 +151,19 @@ impl Settler {
         claim_sent_at: BootInstant,
         trigger: Trigger,
     ) -> Outcome {
-        self.run_with_ticket(leased, claim_sent_at, trigger, None).await
+        self.run_claim(leased, claim_sent_at, trigger, None, Promise::default()).await
     }
 
     /// As [`Settler::run`]. The first call uses the `ticket`, and waits for its turn however long
     /// that takes: its caller may have got a 202.
-    pub async fn run_with_ticket(
+    #[doc(hidden)]
+    pub async fn run_claim(
         &self,
         leased: LeasedKey,
         claim_sent_at: BootInstant,
         trigger: Trigger,
         ticket: Option<Ticket>,
+        promise: Promise,
     ) -> Outcome {
         let Record { reference, attempt, operation, .. } = &*leased.record;
         let span = tracing::debug_span!(
@@ -185,7 +180,7 @@ impl Settler {
             link_trace(&span, first);
         }
         let lease = LiveLease::new(&leased, claim_sent_at, self.0.settings.lease);
-        let mut attempt = Attempt::new(self, leased, trigger, &lease, ticket);
+        let mut attempt = Attempt::new(self, leased, trigger, &lease, ticket, promise);
         let work = async {
             tokio::select! {
                 biased;
@@ -197,6 +192,22 @@ impl Settler {
         span.record("outcome", outcome.name());
         attempt.end(&outcome);
         outcome
+    }
+
+    /// The process stops in `time_left`. Requests with a 202 are served as long as a call can end
+    /// in that time. Then their workers leave them to other processes.
+    pub(crate) fn stop_within(&self, time_left: Duration) {
+        self.gate().close();
+        let call = Duration::from_millis(self.settings().timing.booking_timeout_ms.unsigned_abs());
+        let hand_over = self.promises().hand_over.clone();
+        tokio::spawn(async move {
+            tokio::time::sleep(time_left.saturating_sub(call)).await;
+            hand_over.cancel();
+        });
+    }
+
+    fn promises(&self) -> &Promises {
+        &self.0.promises
     }
 
     /// The tasks in which attempts run.

@@ -27,6 +27,7 @@ impl Attempt<'_> {
         response: Arc<StoredResponse>,
         effect: Effect,
     ) -> Outcome {
+        self.settler.promises().key_completed();
         let retention_ms = millis(self.settings().retention);
         let stored = self
             .store(|| self.settler.keys().finalize(&self.lease, &response, &effect, retention_ms))
@@ -115,7 +116,7 @@ impl Attempt<'_> {
     }
 
     /// Repeats a statement until the database answers.
-    async fn repeat<T, F>(&self, statement: impl FnMut() -> F) -> Option<T>
+    pub(super) async fn repeat<T, F>(&self, statement: impl FnMut() -> F) -> Option<T>
     where
         F: Future<Output = Result<T, StoreError>>,
     {
@@ -145,7 +146,7 @@ impl Attempt<'_> {
 }
 
 /// `outcome`, if it was stored.
-fn ended(stored: Option<Transition>, outcome: Outcome) -> Outcome {
+pub(super) fn ended(stored: Option<Transition>, outcome: Outcome) -> Outcome {
     match stored {
         Some(Transition::Applied) => outcome,
         Some(Transition::NotApplied) => Outcome::LeaseLost,

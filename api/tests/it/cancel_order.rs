@@ -1,0 +1,194 @@
+//! `POST /reservations/cancel`: after its 204 the order has no booking, and never gets one.
+
+use super::support::client::Request;
+use super::support::prelude::*;
+
+tests!(both [
+    an_order_without_a_booking_is_closed_for_good,
+    every_reservation_of_the_order_is_cancelled,
+    a_request_that_waits_is_never_sent,
+    a_booking_that_shows_later_is_cancelled_without_the_caller,
+    a_released_key_is_not_claimed_again,
+    the_release_job_repeats_a_cancellation_until_it_is_refused,
+    no_booking_follows_a_204_in_a_race,
+] sqlite [
+    the_body_names_one_order,
+    an_order_belongs_to_its_account,
+]);
+
+fn order(case: &Case) -> Value {
+    let body = case.body();
+    changed(&body, json!({"client_reference": format!("注文 {}", body["item_code"])}))
+}
+
+fn ensure(service: &Service, body: &Value) -> Request {
+    service.request("POST", "/reservations/ensure").json(body)
+}
+
+fn cancel(service: &Service, order: &Value) -> Request {
+    let body = json!({"client_reference": order["client_reference"]});
+    service.request("POST", "/reservations/cancel").json(&body)
+}
+
+fn standing(upstream: &Upstream, order: &Value) -> usize {
+    upstream.bookings_of(order).iter().filter(|booking| !booking.cancelled).count()
+}
+
+async fn until_checked(case: &Case) {
+    let open = "SELECT count(next_check_at_ms) AS n FROM closed_order";
+    eventually("no order is left", async || (case.database.number(open).await == 0).then_some(()))
+        .await;
+}
+
+async fn an_order_without_a_booking_is_closed_for_good(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (unknown, refused) = (order(case), order(case));
+    upstream.on_post(&refused, [vec![Status(409)], vec![Answer]]);
+    ensure(&service, &refused).await.expect_problem(422, "booking-rejected");
+    for body in [&unknown, &refused, &unknown, &refused] {
+        cancel(&service, body).await.expect_no_content();
+        // This process has never seen the order, so only its claim can refuse.
+        for service in [&case.api(&upstream).start().await, &service] {
+            let corrected = changed(body, json!({"quantity": 2}));
+            ensure(service, &corrected).await.expect_problem(422, "booking-rejected");
+            ensure(service, body).await.expect_problem(422, "booking-rejected");
+        }
+        case.database.execute("UPDATE idempotency_key SET expires_at_ms = 1").await;
+    }
+    assert_eq!(upstream.requests("POST").len(), 1);
+}
+
+async fn every_reservation_of_the_order_is_cancelled(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (body, other) = (order(case), order(case));
+    ensure(&service, &body).await.expect_created();
+    service.post(&case.key(), &body).await.expect_created();
+    ensure(&service, &other).await.expect_created();
+    cancel(&service, &body).await.expect_no_content();
+    assert_eq!((standing(&upstream, &body), standing(&upstream, &other)), (0, 1));
+    cancel(&service, &body).await.expect_no_content();
+    let again = ensure(&service, &body).await;
+    assert_eq!((again.status, &again.json()["status"]), (200, &json!("cancelled")));
+    assert_eq!(upstream.requests("DELETE").len(), 2);
+}
+
+async fn a_request_that_waits_is_never_sent(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("BOOKING_CONCURRENCY", 1).set("SCHEDULER", "off");
+    let service = setup.set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s").start().await;
+    let [first, accepted, waiting] = [(); 3].map(|()| order(case));
+    upstream.on_post(&first, [vec![Gate("go on"), Answer]]);
+    assert_eq!(ensure(&service, &first).prefer("respond-async").await.status, 202);
+    let id = ensure(&service, &accepted).prefer("respond-async").await.id();
+    let without_202 = ensure(&service, &waiting).in_flight();
+    cancel(&service, &accepted).await.expect_no_content();
+    cancel(&service, &waiting).await.expect_no_content();
+    upstream.open_gate("go on");
+    without_202.await.unwrap().expect_problem(422, "booking-rejected");
+    assert_eq!(service.reservation(&id).await.json()["status"], "rejected");
+    ensure(&service, &order(case)).await.expect_created();
+    assert_eq!(upstream.requests("POST").len(), 2);
+}
+
+async fn a_booking_that_shows_later_is_cancelled_without_the_caller(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s");
+    let service = setup.start().await;
+    let body = order(case);
+    upstream.on_post(&body, [vec![Book, Silence]]);
+    let id = ensure(&service, &body).prefer("respond-async").await.id();
+    upstream.wait_for_booking(&body).await;
+    cancel(&service, &body).await.expect_problem(503, "outcome-pending");
+    ensure(&service, &body).await.expect_problem(409, "key-in-progress");
+    service.kill_9();
+    service.restart().await;
+    until_checked(case).await;
+    assert_eq!(standing(&upstream, &body), 0);
+    assert_eq!(service.reservation(&id).await.json()["status"], "cancelled");
+}
+
+async fn a_released_key_is_not_claimed_again(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = || {
+        let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s");
+        setup.set("ABSENT_AFTER", "1h")
+    };
+    let service = setup().start().await;
+    let body = order(case);
+    upstream.on_post(&body, [vec![Silence], vec![Answer]]);
+    let id = ensure(&service, &body).prefer("respond-async").await.id();
+    upstream.wait_for_post(&body).await;
+    service.kill_9();
+    let service = setup().start().await;
+    eventually("the key is released", async || {
+        (service.reservation(&id).await.json()["status"] == "released").then_some(())
+    })
+    .await;
+    cancel(&service, &body).await.expect_problem(503, "outcome-pending");
+    ensure(&service, &body).await.expect_problem(409, "reservation-busy");
+    case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 1").await;
+    until_checked(case).await;
+    cancel(&service, &body).await.expect_no_content();
+    ensure(&service, &body).await.expect_problem(422, "booking-rejected");
+    assert_eq!(upstream.posts(&body).len(), 1);
+}
+
+async fn the_release_job_repeats_a_cancellation_until_it_is_refused(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let body = order(case);
+    ensure(&service, &body).await.expect_created();
+    // The receiver is away, so the event stays in its table.
+    let create = ["webhook", "create", "--account", "local", "http://127.0.0.1:9/"];
+    case.program("api").arguments(create).run().await.expect_success();
+    upstream.on_change([vec![Status(401)], vec![Status(401)], vec![Status(409)]]);
+    cancel(&service, &body).await.expect_problem(502, "booking-system-misconfigured");
+    until_checked(case).await;
+    assert_eq!((upstream.requests("DELETE").len(), standing(&upstream, &body)), (3, 1));
+    let events = case.database.texts("SELECT event_type AS name FROM webhook_event").await;
+    assert_eq!(events, ["reservation.rejected"]);
+    cancel(&service, &body).await.expect_problem(422, "booking-rejected");
+}
+
+async fn no_booking_follows_a_204_in_a_race(case: &Case) {
+    let (upstream, books) = case.start_service().await;
+    let cancels = case.api(&upstream).start().await;
+    let orders: Vec<_> = (0..30).map(|_| order(case)).collect();
+    let race = async |body| {
+        tokio::join!(ensure(&books, body).until_final(), async {
+            cancel(&cancels, body).until_final().await.expect_no_content();
+            assert_eq!(standing(&upstream, body), 0);
+        })
+    };
+    together(orders.iter().map(race)).await;
+    assert!(upstream.bookings().iter().all(|booking| booking.cancelled));
+}
+
+async fn the_body_names_one_order(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    for body in [
+        json!({}),
+        json!({"client_reference": null}),
+        json!({"client_reference": 17}),
+        json!({"client_reference": ""}),
+        json!({"client_reference": "a\nb"}),
+        json!({"client_reference": "17", "quantity": 1}),
+    ] {
+        let reply = service.request("POST", "/reservations/cancel").json(&body).await;
+        reply.expect_problem(400, "request-invalid");
+    }
+    assert_eq!(case.database.number("SELECT count(*) AS n FROM closed_order").await, 0);
+}
+
+async fn an_order_belongs_to_its_account(case: &Case) {
+    let upstream = case.upstream().await;
+    let (owner, other) = ("a".repeat(40), "b".repeat(40));
+    let tokens = format!("a:{owner},b:{other}");
+    let service = case.api(&upstream).set("API_TOKENS", tokens).start().await;
+    let (booked, later) = (order(case), order(case));
+    ensure(&service, &booked).token(&owner).await.expect_created();
+    for body in [&booked, &later] {
+        cancel(&service, body).token(&other).await.expect_no_content();
+    }
+    ensure(&service, &later).token(&owner).await.expect_created();
+    assert_eq!(standing(&upstream, &booked), 1);
+}

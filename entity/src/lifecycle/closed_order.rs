@@ -1,0 +1,116 @@
+//! An order that was cancelled by its number is closed for good: no key of it is claimed any more.
+//!
+//! Once [`Keys::close_order`] has committed, each claim of the order has either committed or will
+//! fail. So a read of the key after that tells whether anything may still book.
+
+use super::Keys;
+use super::fragments::UNSENT;
+use crate::database::StoreError;
+use crate::database::sql::{Sql, statement};
+use crate::key::KeyDigest;
+
+/// An order number within its account.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OrderId {
+    pub account: String,
+    pub number: String,
+}
+
+impl OrderId {
+    #[must_use]
+    pub fn digest(&self) -> KeyDigest {
+        KeyDigest::of_order(&self.account, &self.number)
+    }
+}
+
+/// The condition that the order of this digest was open when the statement began.
+pub(super) fn has_no_row(digest: &str) -> String {
+    format!("(SELECT 1 FROM closed_order WHERE closed_order.digest = {digest}) IS NULL")
+}
+
+/// The condition that `order` is null, or that it is open and stays so until the commit: for
+/// PostgreSQL and for SQLite. The migration of the table explains the function.
+pub(super) fn is_open(order: &str, digest: &str) -> [String; 2] {
+    [format!("order_is_open({digest})"), has_no_row(digest)]
+        .map(|is_open| format!("CASE WHEN {order} IS NULL THEN true ELSE {is_open} END"))
+}
+
+statement!(CLOSE as Sql, {
+    let [postgres, sqlite] = ["order_is_locked($1)", "true"].map(|is_locked| {
+        format!(
+            "INSERT INTO closed_order \
+             (digest, account, client_reference, closed_at_ms, next_check_at_ms) \
+             SELECT $1, $2, $3, {{now}}, {{now}} + $4 WHERE {is_locked} \
+             ON CONFLICT (digest) DO UPDATE SET next_check_at_ms = \
+             coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)"
+        )
+    });
+    Sql::for_each("close order", &postgres, &sqlite)
+});
+
+statement!(FIND = "find closed order", "SELECT closed_at_ms FROM closed_order WHERE digest = $1");
+
+statement!(
+    END_CHECKS = "end order checks",
+    "UPDATE closed_order SET next_check_at_ms = NULL WHERE digest = $1"
+);
+
+// An order whose key may still book waits for that key, however long it takes, and costs no write
+// meanwhile. MATERIALIZED: as in `lease.rs`.
+statement!(
+    TAKE = "take closed orders",
+    "WITH due AS MATERIALIZED (SELECT digest FROM closed_order WHERE next_check_at_ms <= {{now}} \
+     AND (SELECT 1 FROM idempotency_key WHERE idempotency_key.digest = closed_order.digest \
+     AND expires_at_ms IS NULL AND ({UNSENT}) IS NOT TRUE) IS NULL \
+     ORDER BY next_check_at_ms LIMIT $2 {{skip_locked}}) \
+     UPDATE closed_order SET next_check_at_ms = {{now}} + $1 \
+     WHERE digest IN (SELECT digest FROM due) AND next_check_at_ms <= {{now}} \
+     RETURNING account, client_reference"
+);
+
+#[doc(hidden)]
+impl Keys {
+    /// Closes the order. The release job checks it in `check_in_ms`, and again until
+    /// [`Keys::end_order_checks`]. So its bookings are cancelled even if this process dies now.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the order may or may not be closed. Closing it again is harmless.
+    pub async fn close_order(&self, order: &OrderId, check_in_ms: i64) -> Result<(), StoreError> {
+        let values = vec![
+            order.digest().into(),
+            order.account.clone().into(),
+            order.number.clone().into(),
+            check_in_ms.into(),
+        ];
+        self.db.execute(&CLOSE, values).await.map(drop)
+    }
+
+    /// When the order was closed, if it was.
+    pub async fn order_closed_at_ms(&self, order: &OrderId) -> Result<Option<i64>, StoreError> {
+        let row = self.db.read(&FIND, vec![order.digest().into()]).await?.pop();
+        Ok(row.map(|row| row.try_get_by_index(0)).transpose()?)
+    }
+
+    /// Returns at most `limit` closed orders whose check is due. Each is postponed by `hold_ms`, so
+    /// that no other process checks it meanwhile.
+    pub async fn take_closed_orders(
+        &self,
+        hold_ms: i64,
+        limit: u64,
+    ) -> Result<Vec<OrderId>, StoreError> {
+        let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+        let mut orders = Vec::new();
+        for row in self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await? {
+            let (account, number) = (row.try_get_by_index(0)?, row.try_get_by_index(1)?);
+            orders.push(OrderId { account, number });
+        }
+        Ok(orders)
+    }
+
+    /// The order can book nothing any more, and each of its bookings is cancelled, or the booking
+    /// system has refused that.
+    pub async fn end_order_checks(&self, order: &OrderId) -> Result<(), StoreError> {
+        self.db.execute(&END_CHECKS, vec![order.digest().into()]).await.map(drop)
+    }
+}

@@ -1,0 +1,142 @@
+//! The mark *not sent*, which lets a 202 outlive its worker.
+//!
+//! A worker that vanished counts as having sent its request, unless its key has this mark. So a
+//! stale mark would book twice, and three things keep it true:
+//!
+//! - The worker removes it under its lease before it sends anything.
+//! - It counts only in the attempt that wrote it. A takeover by a version that does not know the
+//!   mark begins another attempt, and so voids it.
+//! - Each write has a higher version than the one before, so a delayed copy changes nothing.
+
+use super::closed_order::has_no_row;
+use super::fragments::UNSENT;
+use super::{Keys, Lease, Transition};
+use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
+use crate::database::group_commit::Batched;
+use crate::database::sql::{Sql, statement};
+use crate::database::{Database, StoreError};
+use crate::key::{Event, KeyDigest};
+
+/// What a worker says about its request.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Mark {
+    /// No request under this key can have had an effect, and there is no hold.
+    NotSent {
+        /// The booking system was unreachable or busy. The key keeps the time of the first failure.
+        has_failed: bool,
+        /// Ends the lease, and lets the next worker take over after this time.
+        leave_for_ms: Option<i64>,
+    },
+    /// The worker is about to send. A closed order refuses this.
+    Sending,
+}
+
+/// The mark as a takeover finds it.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Unsent {
+    pub first_failure_ms_ago: Option<i64>,
+}
+
+statement!(WRITE as BatchSql<6>, {
+    let columns = [
+        ("leased_digest", Kind::Bytes),
+        ("leased_token", Kind::Text),
+        ("new_version", Kind::Number),
+        ("is_unsent", Kind::Number),
+        ("has_failed", Kind::Number),
+        ("leave_for_ms", Kind::Number),
+    ];
+    let template = format!(
+        " UPDATE idempotency_key SET unsent_version = new_version, \
+         unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, \
+         unsent_failed_at_ms = coalesce(unsent_failed_at_ms, \
+         CASE WHEN has_failed = 1 THEN {{now}} END), \
+         lease_until_ms = coalesce({{now}} + leave_for_ms, lease_until_ms), \
+         lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms \
+         ELSE {{now}} END \
+         FROM batch WHERE digest = leased_digest AND lease_token = leased_token AND {} \
+         AND coalesce(unsent_version, 0) <= new_version \
+         AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE {} END \
+         RETURNING digest, lease_token, unsent_version",
+        Event::EndLease.state_filter(),
+        has_no_row("leased_digest")
+    );
+    BatchSql::new("mark", columns, &template, &template)
+});
+
+statement!(
+    READ = "read mark",
+    "SELECT {{now}} - unsent_failed_at_ms FROM idempotency_key \
+     WHERE digest = $1 AND lease_token = $2 AND {UNSENT}"
+);
+
+/// In a rush, marks arrive together as claims do, and share a statement.
+pub(super) struct Write {
+    lease: Lease,
+    version: i64,
+    mark: Mark,
+}
+
+impl Batched for Write {
+    type Output = Transition;
+
+    fn digest(&self) -> &KeyDigest {
+        &self.lease.digest
+    }
+
+    fn bytes(&self) -> usize {
+        self.lease.token.len()
+    }
+
+    async fn commit(db: &Database, rows: &[Self]) -> Result<Vec<Transition>, StoreError> {
+        let values = |Self { lease, version, mark }: &Self| {
+            let (is_unsent, has_failed, leave_for_ms) = match *mark {
+                Mark::NotSent { has_failed, leave_for_ms } => (true, has_failed, leave_for_ms),
+                Mark::Sending => (false, false, None),
+            };
+            [
+                lease.digest.into(),
+                lease.token.clone().into(),
+                (*version).into(),
+                i64::from(is_unsent).into(),
+                i64::from(has_failed).into(),
+                leave_for_ms.into(),
+            ]
+        };
+        let batch = WRITE.batch(db.backend(), rows.iter().map(values).collect());
+        let returned = db.write_batches(vec![batch]).await?.pop().unwrap_or_default();
+        // Of two writes for one key, a statement applies only one. The version tells which.
+        let mut applied = Vec::new();
+        for (lease, row) in Lease::read_all(&returned)?.into_iter().zip(&returned) {
+            applied.push((lease, row.try_get_by_index::<i64>(2)?));
+        }
+        let is_applied = |row: &Self| applied.contains(&(row.lease.clone(), row.version));
+        Ok(rows.iter().map(|row| Transition::from_rows(is_applied(row).into())).collect())
+    }
+}
+
+impl Keys {
+    /// Sets or removes the mark. `version` begins at 1 in each attempt, and rises with each write.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the write may or may not be stored. Repeat it with the same version.
+    #[doc(hidden)]
+    pub async fn mark(
+        &self,
+        lease: &Lease,
+        version: i64,
+        mark: Mark,
+    ) -> Result<Transition, StoreError> {
+        self.marks.commit(&self.db, Write { lease: lease.clone(), version, mark }).await
+    }
+
+    /// The mark of a leased key, if it has one.
+    #[doc(hidden)]
+    pub async fn unsent(&self, lease: &Lease) -> Result<Option<Unsent>, StoreError> {
+        let values = vec![lease.digest.into(), lease.token.clone().into()];
+        let Some(row) = self.db.read(&READ, values).await?.pop() else { return Ok(None) };
+        Ok(Some(Unsent { first_failure_ms_ago: row.try_get_by_index(0)? }))
+    }
+}

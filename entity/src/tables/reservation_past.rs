@@ -1,0 +1,52 @@
+//! Tells which members of a reservation may no longer be those of the request that made it.
+
+use crate::database::sql::{Sql, statement};
+use crate::database::{Database, StoreError};
+use crate::tables::operator_action;
+
+/// The members that a `PATCH` can change. Each has the bit of its position in `changed_members`.
+pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
+
+/// Notes a change in the statement that stores it. The new values are `$2` to `$5`.
+pub(crate) const NOTE_CHANGE: &str = "noted_changes = coalesce(noted_changes, 0) + 1, \
+     changed_members = coalesce(changed_members, 0) \
+     | CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END \
+     | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END \
+     | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END \
+     | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END";
+
+#[derive(Debug, Clone, Copy, Default)]
+pub struct Past {
+    /// The number of changes whose members are known. A refresh and an earlier version note none.
+    pub noted_changes: i64,
+    changed_members: i64,
+    /// An operator made the reservation from its booking.
+    pub is_adopted: bool,
+}
+
+impl Past {
+    /// Whether a noted change has given the member another value.
+    #[must_use]
+    pub fn has_changed(&self, member: &str) -> bool {
+        let position = CHANGEABLE.iter().position(|name| *name == member);
+        position.is_some_and(|position| self.changed_members & (1 << position) != 0)
+    }
+}
+
+statement!(
+    READ = "read past",
+    "SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0) FROM reservation \
+     WHERE id{{by_bytes}} = $1"
+);
+
+pub async fn of(db: &Database, reservation_id: &str) -> Result<Past, StoreError> {
+    let Some(row) = db.read(&READ, vec![reservation_id.into()]).await?.pop() else {
+        return Ok(Past::default());
+    };
+    let actions = operator_action::of_reference(db, reservation_id).await?;
+    Ok(Past {
+        noted_changes: row.try_get_by_index(0)?,
+        changed_members: row.try_get_by_index(1)?,
+        is_adopted: actions.iter().any(|action| action.said == "adopted"),
+    })
+}

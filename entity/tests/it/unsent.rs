@@ -1,0 +1,156 @@
+//! The mark *not sent* and closed orders: each guard of their statements.
+
+use crate::on_both_databases;
+use crate::orders::order;
+use crate::support::{Fresh, LONG_MS, claim, lease, new_key, response, until_one_waits};
+use entity::lifecycle::Transition::{Applied, NotApplied};
+use entity::lifecycle::{ClaimResult, Effect, Lease, Mark, NewKey, OrderId};
+use sea_orm::{ConnectionTrait as _, TransactionTrait as _};
+
+on_both_databases!(
+    a_takeover_carries_the_mark_and_counts_no_send,
+    a_takeover_by_an_earlier_version_voids_the_mark,
+    only_the_latest_write_of_the_worker_counts,
+    a_key_that_may_have_been_sent_gets_no_mark,
+    a_refusal_and_sending_exclude_each_other,
+    a_closed_order_is_neither_claimed_nor_sent,
+);
+
+const NOT_SENT: Mark = Mark::NotSent { has_failed: false, leave_for_ms: None };
+
+fn lapsed(key: &str) -> NewKey {
+    NewKey { lease_ms: 0, ..new_key(key) }
+}
+
+fn order_id(number: &str) -> OrderId {
+    OrderId { account: "local".into(), number: number.into() }
+}
+
+async fn a_takeover_carries_the_mark_and_counts_no_send(fresh: Fresh) {
+    let keys = &fresh.keys;
+    let first = lease(keys, &lapsed("k")).await.lease;
+    assert_eq!(keys.mark(&first, 7, NOT_SENT).await.unwrap(), Applied);
+    assert_eq!(keys.take_over_stale("t", LONG_MS, 9).await.unwrap(), []);
+    let second = keys.take_over_unsent("t", 0, 9).await.unwrap().remove(0);
+    assert_eq!(second.record.maybe_sent_until_ms, None);
+    assert!(keys.unsent(&second.lease).await.unwrap().is_some());
+    assert_eq!(keys.mark(&first, 8, Mark::Sending).await.unwrap(), NotApplied);
+    assert_eq!(keys.mark(&second.lease, 1, Mark::Sending).await.unwrap(), Applied);
+    let third = keys.take_over_stale("u", LONG_MS, 9).await.unwrap().remove(0);
+    assert!(third.record.maybe_sent_until_ms.is_some());
+}
+
+async fn a_takeover_by_an_earlier_version_voids_the_mark(fresh: Fresh) {
+    let keys = &fresh.keys;
+    let first = lease(keys, &lapsed("k")).await;
+    keys.mark(&first.lease, 1, NOT_SENT).await.unwrap();
+    let takeover = "UPDATE idempotency_key SET attempt = attempt + 1, lease_token = 'old'";
+    fresh.raw.execute_unprepared(takeover).await.unwrap();
+    assert_eq!(keys.refuse_unsent(&first.record, &response("x"), 1).await.unwrap(), NotApplied);
+    assert_eq!(keys.take_over_unsent("t", LONG_MS, 9).await.unwrap(), []);
+    let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0);
+    assert!(next.record.maybe_sent_until_ms.is_some());
+}
+
+async fn only_the_latest_write_of_the_worker_counts(fresh: Fresh) {
+    let keys = &fresh.keys;
+    let own = lease(keys, &new_key("k")).await.lease;
+    let other = Lease { token: "other".into(), ..own.clone() };
+    assert_eq!(keys.mark(&other, 1, NOT_SENT).await.unwrap(), NotApplied);
+    assert_eq!(keys.mark(&own, 2, Mark::Sending).await.unwrap(), Applied);
+    assert_eq!(keys.mark(&own, 2, Mark::Sending).await.unwrap(), Applied);
+    assert_eq!(keys.mark(&own, 1, NOT_SENT).await.unwrap(), NotApplied);
+    assert_eq!(keys.unsent(&own).await.unwrap(), None);
+
+    // The first write keeps the database busy, so the other two share a statement.
+    let (_, set, sending) = tokio::join!(
+        keys.mark(&other, 1, NOT_SENT),
+        keys.mark(&own, 3, NOT_SENT),
+        keys.mark(&own, 4, Mark::Sending)
+    );
+    let is_marked = keys.unsent(&own).await.unwrap().is_some();
+    assert_eq!(sending.unwrap() == Applied, !is_marked, "{set:?}");
+}
+
+async fn a_key_that_may_have_been_sent_gets_no_mark(fresh: Fresh) {
+    lease(&fresh.keys, &lapsed("k")).await;
+    let next = fresh.keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0);
+    assert_eq!(fresh.keys.mark(&next.lease, 1, NOT_SENT).await.unwrap(), NotApplied);
+}
+
+async fn a_refusal_and_sending_exclude_each_other(fresh: Fresh) {
+    let (keys, refusal) = (&fresh.keys, response("refused"));
+    let (sent, refused) = (lease(keys, &new_key("s")).await, lease(keys, &new_key("r")).await);
+    for leased in [&sent, &refused] {
+        keys.mark(&leased.lease, 1, NOT_SENT).await.unwrap();
+    }
+    keys.mark(&sent.lease, 2, Mark::Sending).await.unwrap();
+    assert_eq!(keys.refuse_unsent(&sent.record, &refusal, LONG_MS).await.unwrap(), NotApplied);
+    assert_eq!(keys.refuse_unsent(&refused.record, &refusal, LONG_MS).await.unwrap(), Applied);
+    assert_eq!(keys.mark(&refused.lease, 2, Mark::Sending).await.unwrap(), NotApplied);
+    let own = response("own");
+    let finalized = keys.finalize(&refused.lease, &own, &Effect::Refused, LONG_MS).await;
+    assert_eq!(finalized.unwrap(), NotApplied);
+}
+
+async fn a_closed_order_is_neither_claimed_nor_sent(fresh: Fresh) {
+    let keys = &fresh.keys;
+    let (waits, released) = (lease(keys, &order("waits")).await, lease(keys, &order("free")).await);
+    keys.mark(&waits.lease, 1, NOT_SENT).await.unwrap();
+    keys.release(&released.lease, None, Some(LONG_MS), LONG_MS).await.unwrap();
+    for number in ["new", "waits", "free"] {
+        keys.close_order(&order_id(number), 0).await.unwrap();
+    }
+    for number in ["new", "free"] {
+        let claimed = claim(keys, &order(number)).await;
+        assert!(matches!(claimed, ClaimResult::PreconditionFailed), "{number}: {claimed:?}");
+    }
+    assert_eq!(keys.mark(&waits.lease, 2, Mark::Sending).await.unwrap(), NotApplied);
+    let mut due = keys.take_closed_orders(LONG_MS, 9).await.unwrap();
+    due.sort_by(|a, b| a.number.cmp(&b.number));
+    assert_eq!(due, [order_id("new"), order_id("waits")], "the other waits for its final check");
+    assert_eq!(keys.take_closed_orders(LONG_MS, 9).await.unwrap(), []);
+}
+
+/// The claim has found the order open. The closing must not pass it, or its
+/// caller would get 204 before the key shows.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_closing_waits_for_a_claim_that_has_not_committed() {
+    let fresh = Fresh::postgres().await;
+    let digest = order_id("o").digest();
+    let claim = fresh.raw.begin().await.unwrap();
+    claim.execute_unprepared(&format!("SELECT order_is_open('\\x{digest}')")).await.unwrap();
+    let keys = fresh.keys.clone();
+    let mut closing = tokio::spawn(async move { keys.close_order(&order_id("o"), 0).await });
+    tokio::select! {
+        () = until_one_waits(&fresh) => {}
+        _ = &mut closing => panic!("the order was closed beside a claim"),
+    }
+    claim.commit().await.unwrap();
+    closing.await.unwrap().unwrap();
+}
+
+/// The statement of the claim began before the closing committed.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn a_claim_sees_a_closing_that_commits_meanwhile() {
+    let fresh = Fresh::postgres().await;
+    let digest = order_id("o").digest();
+    let close = format!(
+        "INSERT INTO closed_order SELECT '\\x{digest}', 'local', 'o', 1, 1 \
+         WHERE order_is_locked('\\x{digest}')"
+    );
+    let claimed = crate::orders::claim_during(&fresh, &close, order("o")).await;
+    assert!(matches!(claimed, ClaimResult::PreconditionFailed), "{claimed:?}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs PostgreSQL"]
+async fn no_order_is_closed_where_a_claim_could_miss_it() {
+    let fresh = Fresh::postgres().await;
+    let tx = fresh.raw.begin().await.unwrap();
+    tx.execute_unprepared("SET TRANSACTION ISOLATION LEVEL REPEATABLE READ").await.unwrap();
+    let refused = tx.execute_unprepared("SELECT order_is_locked('')").await.unwrap_err();
+    assert!(refused.to_string().contains("read committed"), "{refused}");
+}

@@ -1,0 +1,275 @@
+//! A 202 is a promise: the request is sent although its process stops or dies, or the booking
+//! system is away for a while (contract, section 3, "A 202 is a promise").
+//!
+//! While nothing can have had an effect, the key is marked as not sent, so any worker may send it.
+//! A worker commits "sending" at its turn. A request with a free turn is never marked, and pays
+//! nothing for this.
+
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
+
+use entity::lifecycle::{Keys, Lease, Mark, Origin, Transition};
+use tokio::time::{Instant, sleep, timeout_at};
+use tokio_util::sync::CancellationToken;
+
+use super::attempt::Attempt;
+use super::policy::{self, Trigger};
+use super::{Outcome, store};
+use crate::booking::NoEffect;
+use crate::booking::adapter::Fault;
+use crate::gate::{Kind, Priority, Ticket, Turn};
+use crate::process::boot_clock::{BootInstant, millis};
+
+/// The release job takes a key again after this time, so it does not spin on one that cannot go.
+const LEAVE_FOR_MS: i64 = 1000;
+
+/// Decides once whether the caller of a request gets a 202, or hears that nothing was done. The
+/// request and its worker each have a clone.
+#[doc(hidden)]
+#[derive(Debug, Clone, Default)]
+pub struct Promise {
+    decision: Arc<OnceLock<bool>>,
+    /// The mark was written, whether or not that was acknowledged.
+    may_be_marked: bool,
+}
+
+impl Promise {
+    /// Returns false if the worker is giving the key up, so that a 202 would be untrue.
+    #[must_use]
+    pub fn make(&self) -> bool {
+        *self.decision.get_or_init(|| true)
+    }
+
+    /// Marks a key that was claimed for the first time, and still waits for its turn. Returns false
+    /// if the mark is not stored `until` then.
+    pub async fn store(&mut self, keys: &Keys, lease: &Lease, until: Instant) -> bool {
+        self.may_be_marked = self.make();
+        let mark = Mark::NotSent { has_failed: false, leave_for_ms: None };
+        matches!(timeout_at(until, keys.mark(lease, 1, mark)).await, Ok(Ok(Transition::Applied)))
+    }
+
+    /// Returns false, and rules a 202 out from now on, unless the caller has one.
+    fn binds(&self) -> bool {
+        *self.decision.get_or_init(|| false)
+    }
+}
+
+/// What the workers of a process share about their promises.
+#[derive(Debug)]
+pub(super) struct Promises {
+    /// `RETRY_ACCEPTED_FOR`.
+    retry_for: Duration,
+    /// The process stops, and a send that began now might not end within the grace.
+    pub(super) hand_over: CancellationToken,
+    /// Sends have failed without an effect since this time, the last one in this way. No key was
+    /// completed meanwhile.
+    outage: Mutex<Option<(BootInstant, Fault)>>,
+}
+
+impl Promises {
+    pub(super) fn new(retry_for: Duration) -> Self {
+        Self { retry_for, hand_over: CancellationToken::new(), outage: Mutex::default() }
+    }
+
+    fn send_failed(&self, fault: &Fault) {
+        let mut outage = self.outage();
+        let since = outage.take().map_or_else(BootInstant::now, |(since, _)| since);
+        *outage = Some((since, fault.clone()));
+    }
+
+    pub(super) fn key_completed(&self) {
+        *self.outage() = None;
+    }
+
+    fn outage(&self) -> MutexGuard<'_, Option<(BootInstant, Fault)>> {
+        self.outage.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Returns once a request has waited through an outage of `RETRY_ACCEPTED_FOR`. Only probes go
+    /// out during an outage, so most requests never fail by themselves.
+    async fn outage_outlasts(&self, waits_since: BootInstant) -> Fault {
+        loop {
+            sleep(Duration::from_secs(1)).await;
+            let outage = self.outage().clone();
+            if let Some((since, fault)) = outage
+                && self.is_over(since)
+                && self.is_over(waits_since)
+            {
+                return fault;
+            }
+        }
+    }
+
+    fn is_over(&self, since: BootInstant) -> bool {
+        since.elapsed_ms() >= millis(self.retry_for)
+    }
+}
+
+/// What the calls under a key may have done.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Effects {
+    /// Nothing, so the key may be marked as not sent.
+    None,
+    /// Nothing, unless the last send has.
+    OfLastSend,
+    /// A booking or a hold may exist.
+    Any,
+}
+
+/// The promise of one attempt.
+#[derive(Debug)]
+pub(super) struct Unsent {
+    promise: Promise,
+    effects: Effects,
+    /// Of the last write of the mark.
+    version: i64,
+    /// `RETRY_ACCEPTED_FOR` after the first failure.
+    give_up_at: Option<BootInstant>,
+    /// The last call failed, and `RETRY_ACCEPTED_FOR` is over.
+    given_up_for: Option<Fault>,
+}
+
+impl Unsent {
+    pub(super) fn new(promise: Promise, origin: Origin) -> Self {
+        Self {
+            effects: if origin == Origin::First { Effects::None } else { Effects::Any },
+            version: promise.may_be_marked.into(),
+            promise,
+            give_up_at: None,
+            given_up_for: None,
+        }
+    }
+
+    /// A lookup has shown something under this reference.
+    pub(super) const fn saw_effect(&mut self) {
+        self.effects = Effects::Any;
+    }
+}
+
+impl Attempt<'_> {
+    /// Takes the promise of an earlier attempt over, if its key has the mark. Returns false if the
+    /// mark cannot be read: then this worker must not send, because it would leave the mark behind.
+    pub(super) async fn inherit_promise(&mut self) -> bool {
+        if self.origin != Origin::TakeOver || self.record.maybe_sent_until_ms.is_some() {
+            return true;
+        }
+        let Some(mark) = self.repeat(|| self.settler.keys().unsent(&self.lease)).await else {
+            return false;
+        };
+        if let Some(mark) = mark {
+            let unsent = &mut self.unsent;
+            (unsent.effects, unsent.promise.may_be_marked) = (Effects::None, true);
+            let _is_made = unsent.promise.make();
+            let retry_for_ms = millis(self.settler.promises().retry_for);
+            unsent.give_up_at =
+                mark.first_failure_ms_ago.map(|ago| BootInstant::now().plus_ms(retry_for_ms - ago));
+            if self.trigger != Trigger::Request {
+                self.trigger = Trigger::Recovery { rebook: true };
+            }
+        }
+        true
+    }
+
+    /// Waits for the turn of the ticket. `None`: the process stops, or the promise is given up.
+    pub(super) async fn turn_of(&mut self, ticket: Ticket) -> Option<Turn> {
+        let promises = self.settler.promises();
+        let may_leave = self.unsent.promise.may_be_marked;
+        let may_give_up = may_leave && self.origin == Origin::First;
+        tokio::select! {
+            biased;
+            () = promises.hand_over.cancelled(), if may_leave => None,
+            turn = ticket.turn() => turn,
+            fault = promises.outage_outlasts(self.started), if may_give_up => {
+                self.unsent.given_up_for = Some(fault);
+                None
+            }
+        }
+    }
+
+    /// Commits "sending" if the key may be marked. Returns false if nothing may be sent: the key is
+    /// lost or cancelled, its order is closed, or the database does not answer.
+    pub(super) async fn remove_mark(&mut self) -> bool {
+        if self.unsent.promise.may_be_marked {
+            if self.write_mark(Mark::Sending).await != Some(Transition::Applied) {
+                return false;
+            }
+            self.unsent.promise.may_be_marked = false;
+        }
+        true
+    }
+
+    /// The send follows at once.
+    pub(super) const fn send_begins(&mut self) {
+        self.unsent.effects = match self.unsent.effects {
+            Effects::None => Effects::OfLastSend,
+            Effects::OfLastSend | Effects::Any => Effects::Any,
+        };
+    }
+
+    /// A call of this attempt has failed without an effect.
+    pub(super) fn call_failed(&mut self, why: &Fault) {
+        let end = BootInstant::now().plus_ms(millis(self.settler.promises().retry_for));
+        let end = *self.unsent.give_up_at.get_or_insert(end);
+        self.unsent.given_up_for = end.left().is_zero().then(|| why.clone());
+    }
+
+    /// Acts on a send without an effect, when no earlier one may have had any. Returns the outcome
+    /// of the attempt, or `None` if it has lined up again.
+    pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
+        self.call_failed(&why);
+        self.settler.promises().send_failed(&why);
+        let may_pass = !matches!(why.clone().into(), NoEffect::Misconfigured { .. });
+        if !self.unsent.promise.binds() || !may_pass || self.unsent.given_up_for.is_some() {
+            return Some(self.unclaim(why).await);
+        }
+        if self.unsent.effects == Effects::OfLastSend {
+            self.unsent.effects = Effects::None;
+            if self.trigger != Trigger::Request {
+                return Some(self.stop().await);
+            }
+            let mark = Mark::NotSent { has_failed: true, leave_for_ms: None };
+            self.unsent.promise.may_be_marked = true;
+            let marked = self.write_mark(mark).await;
+            if marked != Some(Transition::Applied) {
+                return Some(store::ended(marked, Outcome::Pending));
+            }
+        } else if self.trigger != Trigger::Request {
+            return Some(self.unclaim(why).await);
+        }
+        // The gate does not hold the queue back for every kind of failure.
+        let pause = sleep(Duration::from_millis(policy::pause_ms(1, self.pauses)));
+        self.pauses += 1;
+        self.settler.promises().hand_over.run_until_cancelled(pause).await;
+        let (gate, lane) = (self.settler.gate(), self.lane(Kind::Send));
+        let mut ticket = gate.line_up_since(lane, Priority::New, self.arrived);
+        if self.unsent.promise.may_be_marked {
+            ticket.keep_through_stop();
+        }
+        self.ticket = Some(ticket);
+        None
+    }
+
+    /// Ends an attempt that has sent nothing although its caller has a 202, and leaves the key to
+    /// the release job. `None`: the usual rules apply.
+    pub(super) async fn stop_unsent(&mut self) -> Option<Outcome> {
+        if !self.unsent.promise.binds() || self.unsent.effects != Effects::None {
+            return None;
+        }
+        match self.unsent.given_up_for.take() {
+            Some(why) if self.origin == Origin::First => return Some(self.unclaim(why).await),
+            // The lookups have failed. The mark may come from a restored backup, so without an
+            // answer nobody may say that nothing was booked.
+            Some(_) => return None,
+            None => {}
+        }
+        self.live_lease.close();
+        let has_failed = self.unsent.give_up_at.is_some();
+        let mark = Mark::NotSent { has_failed, leave_for_ms: Some(LEAVE_FOR_MS) };
+        Some(store::ended(self.write_mark(mark).await, Outcome::Pending))
+    }
+
+    async fn write_mark(&mut self, mark: Mark) -> Option<Transition> {
+        self.unsent.version += 1;
+        self.repeat(|| self.settler.keys().mark(&self.lease, self.unsent.version, mark)).await
+    }
+}
