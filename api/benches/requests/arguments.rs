@@ -72,6 +72,9 @@ pub struct Arguments {
     /// Each of these keys also has a reservation with a `client_reference`
     #[arg(long)]
     pub reservations: bool,
+    /// Measure instead a day's list and a search among these reservations
+    #[arg(long, requires = "reservations")]
+    pub desk: bool,
     /// Measure each server once more with traces, which are sent to a collector
     #[arg(long)]
     pub traces: bool,

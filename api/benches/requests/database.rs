@@ -81,15 +81,23 @@ impl Database {
         Ok(connection.close().await?)
     }
 
-    /// Gives each copied key a reservation, with a reference that no new order has.
+    /// Gives each copied key a reservation, with a reference that no new order has, a guest, and a
+    /// start in 2031.
     pub async fn prepare_reservations(&self) -> Outcome<()> {
         let connection = connect(&self.url).await?;
-        let insert = "INSERT INTO reservation \
-             (id, account, status, item_code, quantity, reserved_by, booking_id, created_at_ms, \
-             updated_at_ms, client_reference) \
-             SELECT reference, account, 'confirmed', 'ROOM-101', 1, 'taro', reference, \
-             created_at_ms, created_at_ms, substr(reference, 5) \
-             FROM idempotency_key WHERE reference NOT LIKE '%-%' ORDER BY reference";
+        let insert = r#"INSERT INTO reservation (id, account, status, item_code, quantity,
+                reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference,
+                starts_at_us, extras)
+            SELECT reference, account, 'confirmed', 'ROOM-101', 1,
+                CASE n % 3 WHEN 0 THEN 'Taro Yamada-' WHEN 1 THEN '佐藤 花子 ' ELSE 'Anna Müller-'
+                    END || n,
+                reference, created_at_ms, created_at_ms, substr(reference, 5),
+                1924992000000000 + n * 7919 % 8760 * 3600000000,
+                '{"contact":{"email":"guest' || n || '@example.com","phone":"090-'
+                    || (10000000 + n) || '"}}'
+            FROM (SELECT reference, account, created_at_ms,
+                    row_number() OVER (ORDER BY reference) AS n
+                FROM idempotency_key WHERE reference NOT LIKE '%-%') AS copied ORDER BY n"#;
         connection.execute_unprepared(insert).await?;
         if self.engine == Engine::Postgres {
             connection.execute_unprepared("VACUUM ANALYZE reservation").await?;

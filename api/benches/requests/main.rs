@@ -16,6 +16,7 @@ mod arguments;
 mod common;
 mod connection;
 mod database;
+mod desk;
 mod empty_route;
 mod forgotten;
 mod growth;
@@ -91,6 +92,8 @@ fn run(arguments: &Arguments) -> Outcome<()> {
             unless_stopped(waiting::run(callers, &servers)).await
         } else if arguments.forgotten_connections {
             unless_stopped(forgotten::run(&servers)).await
+        } else if arguments.desk {
+            unless_stopped(desk::run(&servers)).await
         } else if arguments.instructions {
             unless_stopped(instructions::run(&servers, arguments.check)).await
         } else {
