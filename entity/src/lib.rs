@@ -13,6 +13,8 @@ pub mod extras;
 pub mod key;
 pub mod lifecycle;
 mod released;
+#[doc(hidden)]
+pub mod search;
 pub mod tables;
 pub mod timestamp;
 

@@ -21,6 +21,18 @@ export const CAUSES = {
   no_booking_system: ["BOOKING_URL is not set, so the booking system cannot be asked", "BOOKING_URL が未設定のため、予約システムに照会できません"],
   nothing_to_ask: ["the booking system supports neither lookups nor deduplication", "予約システムが照会にも重複排除にも対応していません"],
 
+  // A reservation stays as it is.
+  reservation_busy: ["a change or a cancellation is not settled yet", "変更またはキャンセルが未確定です"],
+  reservation_changed: ["the reservation has changed meanwhile", "その間に予約が変更されました"],
+  cancelled_already: ["the reservation is cancelled already", "すでにキャンセルされています"],
+  never_confirmed: ["no booking of this reservation is confirmed", "確定した予約はありません"],
+  booking_stands: [
+    "the booking system still has this booking, so cancel it there too",
+    "予約システムに予約が残っています。予約システムでもキャンセルしてください",
+  ],
+  cancellation_refused: ["the booking system refused the cancellation", "キャンセルを拒否されました"],
+  refused_because: ["the booking system refused: “{value}”", "予約システムが拒否しました:「{value}」"],
+
   // The booking system says otherwise.
   booking_exists: ["the booking system does not confirm this: it has the booking {value}", "予約システムには予約 {value} があります"],
   no_such_booking: ["the booking system does not confirm this: it has no such booking", "予約システムにこの予約はありません"],
@@ -102,6 +114,8 @@ export function explain(cause, sentence) {
  */
 export function explainProblem({ cause, code, detail }) {
   if (code === "storage-unavailable") return t("databaseAway");
+  if (code === "reservation-busy") cause ??= { code: "reservation_busy" };
+  if (code?.startsWith("booking-system-")) return t("notAsked");
   const why = explain(cause, detail);
   return why === detail ? detail : fill("notDone", { why: why[0].toUpperCase() + why.slice(1) });
 }

@@ -1,58 +1,18 @@
 // The console. Everything that comes from the server is shown as text, never as HTML.
-import { explain, explainProblem, resultOf, stays } from "./causes.js";
+import { explain, resultOf, stays } from "./causes.js";
 import { chartMetrics } from "./charts.js";
 import { READ_WITHIN_MS, showHealth } from "./health.js";
 import { listPreview } from "./list-preview.js";
-import { $, duration, element, fill, language, ROOT, save, saved, switchLanguage, t, time } from "./page.js";
+import { $, duration, element, fill, t, time } from "./page.js";
+import { agreed, ask, query, say, showSignedIn, start } from "./session.js";
+import { TEXTS } from "./texts.js";
 
 const EVERY_MS = 3000;
 
-let token = saved("token");
 let shown = null; // the key in the detail section
-
-function translate() {
-  document.documentElement.lang = language;
-  document.title = t("title");
-  $("language").textContent = t("other");
-  for (const place of document.querySelectorAll("[data-text]")) place.textContent = t(place.dataset.text);
-  for (const place of document.querySelectorAll("[data-label]")) place.setAttribute("aria-label", t(place.dataset.label));
-  for (const place of document.querySelectorAll("[data-placeholder]")) {
-    place.placeholder = t(place.dataset.placeholder);
-    place.setAttribute("aria-label", t(place.dataset.placeholder));
-  }
-}
-
-function say(text, good = false) {
-  $("message").textContent = text;
-  $("message").className = good ? "good" : "";
-}
-
-async function ask(path, body, signal) {
-  const headers = token ? { Authorization: `Bearer ${token}` } : {};
-  const isFile = body instanceof Blob;
-  if (body) headers["Content-Type"] = isFile ? "application/octet-stream" : "application/json";
-  const response = await fetch(`${ROOT}/operator/${path}`, { headers, signal, method: body ? "POST" : "GET", body: isFile ? body : body && JSON.stringify(body) })
-    .catch(() => { throw new Error(t("away")); });
-  const answer = await response.json().catch(() => null);
-  if (response.ok && answer) return answer;
-  // Before the sign-in only its form is shown, so nobody types a token into another field.
-  if ([401, 403].includes(response.status)) showSignedIn(false);
-  if (response.status === 401 && !token) throw new Error(t("signInFirst"));
-  if (response.status === 404) throw new Error(t(path.startsWith("deliveries") ? "noEvent" : "notFound"));
-  throw new Error(answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`);
-}
 
 /** For what the page reads again and again: without a limit, it would show the last values for as long as the server hangs. */
 const read = (path) => ask(path, undefined, AbortSignal.timeout(READ_WITHIN_MS));
-
-/** A query without the empty values. */
-const query = (values) => `${new URLSearchParams(Object.entries(values).filter(([, value]) => value !== ""))}`;
-
-function showSignedIn(yes) {
-  $("login").hidden = yes;
-  $("main").hidden = !yes;
-  $("search").hidden = !yes;
-}
 
 const age = (time) => duration((Date.now() - Date.parse(time)) / 1000);
 
@@ -223,11 +183,7 @@ async function show(name, keepFocus = false) {
 function confirmed(question, evidence = []) {
   $("evidence").replaceChildren(...evidence);
   $("question").textContent = question;
-  const dialog = $("confirm");
-  dialog.returnValue = "no";
-  dialog.showModal();
-  dialog.scrollTop = 0;
-  return new Promise((resolve) => dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes"), { once: true }));
+  return agreed("confirm");
 }
 
 async function settle(action) {
@@ -358,23 +314,8 @@ $("webhooks").addEventListener("toggle", refresh);
 $("all").addEventListener("change", (event) => {
   for (const box of $("keys").tBodies[0].querySelectorAll("input")) if (box.checked !== event.target.checked) box.click();
 });
-$("login").addEventListener("submit", (event) => {
-  event.preventDefault();
-  token = event.target.elements.token.value.trim();
-  $("login").hidden = true;
-  save("token", token);
-  event.target.reset();
-  refresh();
-  openLink();
-});
 $("settle").addEventListener("submit", (event) => { event.preventDefault(); settle(event.submitter?.value); });
 $("settle").querySelector("[value=ask]").addEventListener("click", () => settle("ask"));
-$("language").addEventListener("click", () => {
-  switchLanguage();
-  $("list-preview").replaceChildren();
-  translate();
-  refresh();
-});
 
 /** A link names a key. Whoever opens it may have to sign in first. */
 async function openLink() {
@@ -382,7 +323,10 @@ async function openLink() {
 }
 addEventListener("hashchange", openLink);
 
-translate();
+start(TEXTS, {
+  signedIn: () => { refresh(); openLink(); },
+  translated: () => { $("list-preview").replaceChildren(); refresh(); },
+});
 refresh();
 openLink();
 setInterval(() => { if (!document.hidden) refresh(); }, EVERY_MS);

@@ -1,4 +1,4 @@
-//! The console: one page without any asset from elsewhere.
+//! The console: a page for keys and one for reservations, without any asset from elsewhere.
 
 use poem::endpoint::make_sync;
 use poem::http::header;
@@ -8,19 +8,29 @@ const POLICY: &str = "default-src 'none'; connect-src 'self'; script-src 'self';
      img-src 'self' data:; base-uri 'none'; \
      form-action 'none'; frame-ancestors 'none'";
 
+const HTML: &str = "text/html; charset=utf-8";
+const CSS: &str = "text/css; charset=utf-8";
+const SCRIPT: &str = "text/javascript; charset=utf-8";
+
 /// Path, media type and text.
-const FILES: [(&str, &str, &str); 8] = [
-    ("/console.css", "text/css; charset=utf-8", include_str!("console.css")),
-    ("/console.js", "text/javascript; charset=utf-8", include_str!("console.js")),
-    ("/charts.js", "text/javascript; charset=utf-8", include_str!("charts.js")),
-    ("/causes.js", "text/javascript; charset=utf-8", include_str!("causes.js")),
-    ("/health.js", "text/javascript; charset=utf-8", include_str!("health.js")),
-    ("/list-preview.js", "text/javascript; charset=utf-8", include_str!("list-preview.js")),
-    ("/page.js", "text/javascript; charset=utf-8", include_str!("page.js")),
-    ("/texts.js", "text/javascript; charset=utf-8", include_str!("texts.js")),
+const FILES: &[(&str, &str, &str)] = &[
+    ("/reservations", HTML, include_str!("reservations.html")),
+    ("/console.css", CSS, include_str!("console.css")),
+    ("/console.js", SCRIPT, include_str!("console.js")),
+    ("/charts.js", SCRIPT, include_str!("charts.js")),
+    ("/causes.js", SCRIPT, include_str!("causes.js")),
+    ("/health.js", SCRIPT, include_str!("health.js")),
+    ("/list-preview.js", SCRIPT, include_str!("list-preview.js")),
+    ("/page.js", SCRIPT, include_str!("page.js")),
+    ("/reservation-detail.js", SCRIPT, include_str!("reservation-detail.js")),
+    ("/reservation-texts.js", SCRIPT, include_str!("reservation-texts.js")),
+    ("/reservations.css", CSS, include_str!("reservations.css")),
+    ("/reservations.js", SCRIPT, include_str!("reservations.js")),
+    ("/session.js", SCRIPT, include_str!("session.js")),
+    ("/texts.js", SCRIPT, include_str!("texts.js")),
 ];
 
-/// Paths of the page and its files.
+/// Paths of the pages and their files.
 pub fn paths() -> impl Iterator<Item = String> {
     ["", "/"]
         .into_iter()
@@ -31,9 +41,9 @@ pub fn paths() -> impl Iterator<Item = String> {
 pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     let page = get(make_sync(|request: Request| {
         let root = if request.original_uri().path().ends_with('/') { ".." } else { "." };
-        response("text/html; charset=utf-8", include_str!("console.html").replace("{root}", root))
+        response(HTML, include_str!("console.html").replace("{root}", root))
     }));
-    FILES.into_iter().fold(Route::new().at("/", page), |routes, (path, content_type, text)| {
+    FILES.iter().fold(Route::new().at("/", page), |routes, &(path, content_type, text)| {
         routes.at(path, get(make_sync(move |_| response(content_type, text))))
     })
 }

@@ -2,6 +2,7 @@
 
 export const TEXTS = {
   title: ["Reservation console", "予約コンソール"], search: ["Key, reference, booking id, request id or order number", "キー、参照番号、予約 ID、リクエスト ID、注文番号など"],
+  reservations: ["Reservations", "予約"], keys: ["Keys", "キー"],
   find: ["Find", "検索"], token: ["Operator token", "運用担当者用トークン"], signIn: ["Sign in", "ログイン"], now: ["Keys now", "現在のキー"],
   waiting: ["Keys that need attention", "対応が必要なキー"], none: ["None. Every key is settled or has a worker.", "ありません。すべてのキーが確定しているか、処理中です。"],
   state: ["State", "状態"], reference: ["Reference", "参照番号"], account: ["Account", "アカウント"], age: ["Age", "経過時間"], next: ["Next step", "次の処理"],
@@ -73,6 +74,7 @@ export const TEXTS = {
   sentAgain: ["The webhook job sends {n} again.", "Webhook ジョブが {n} 件を再送します。"],
   notRead: ["unknown", "不明"], jobs: ["Jobs", "ジョブ"], noMatch: ["No key matches the filter.", "条件に合うキーはありません。"],
   listNotRead: ["Unknown: the list could not be read.", "不明です。一覧を取得できませんでした。"], notDone: ["{why}. Nothing was done.", "{why}。何も変更していません。"],
+  notAsked: ["The booking system cannot be asked now.", "現在、予約システムに照会できません。"],
   databaseAway: ["The server cannot use its database now.", "現在、サーバーがデータベースを利用できません。"],
   listFormat: ["Columns and encoding, if they are not the usual ones", "列名と文字コード（通常と異なる場合）"], encoding: ["Encoding", "文字コード"],
   referenceColumn: ["Column of references", "参照番号の列"], bookingIdColumn: ["Column of booking ids", "予約システムの ID の列"], statusColumn: ["Column of the status", "状態の列"],

@@ -16,11 +16,15 @@ pub fn complete(mut document: Value) -> Value {
     responses::add_problem(schemas);
     schemas["Problem"]["properties"]["cause"] = json!({"$ref": "#/components/schemas/Cause"});
     for operation in operations(&mut document) {
-        responses::add(
-            operation,
-            &[(403, "`forbidden`: the token has another role"), (404, "`not-found`")],
-            &Value::Null,
-        );
+        let mut own = vec![(403, "`forbidden`: the token has another role"), (404, "`not-found`")];
+        if operation["operationId"] == "refreshReservation" {
+            own.extend([
+                (409, "`reservation-busy`"),
+                (502, "`booking-system-misconfigured`"),
+                (503, "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`"),
+            ]);
+        }
+        responses::add(operation, &own, &Value::Null);
     }
     tidy(&mut document);
     document

@@ -3,6 +3,7 @@
 //!
 //! The API has a document of its own, so that clients generated for callers do not contain it.
 
+mod reservations;
 mod schemas;
 mod webhooks;
 
@@ -34,13 +35,14 @@ use crate::problem::{Code, Problem};
 use crate::query::QueryParameters;
 use crate::state::Service;
 use crate::storage::storage_problem;
+use reservations::ReservationsApi;
 use schemas::{
     ActionBody, BookingBody, DecisionBody, DoneBody, KeyBody, KeyDetailBody, ListReadingBody,
     ProposalBody, ResolveBody, SettleBody, SettledBody, SummaryBody,
 };
 use webhooks::WebhooksApi;
 
-/// Keys on one page at most.
+/// Rows on one page at most.
 const LIST_LIMIT: u64 = 500;
 
 /// The query parameters that say how to read a list.
@@ -50,19 +52,20 @@ const LIST_FORMAT: [&str; 5] =
 pub struct OperatorApi;
 
 pub type Operations = (OperatorApi, WebhooksApi);
+pub(crate) type AllOperations = (Operations, ReservationsApi);
 
 pub const PREFIX: &str = "/operator";
 
-fn api() -> OpenApiService<Operations, ()> {
+fn api() -> OpenApiService<AllOperations, ()> {
     OpenApiService::new(
-        (OperatorApi, WebhooksApi),
+        ((OperatorApi, WebhooksApi), ReservationsApi),
         "Reservation API for operators",
         env!("CARGO_PKG_VERSION"),
     )
     .description(
-        "Shows keys of all accounts, and settles those whose outcome is unknown. It needs a \
-             token with the role `operator`. Every change \
-             of a key needs a reason and is stored in the audit with the fingerprint of the token.",
+        "Shows the reservations and keys of all accounts, cancels reservations, and settles keys \
+         whose outcome is unknown. It needs a token with the role `operator`. Every change is \
+         stored in the audit, with its reason and the fingerprint of the token.",
     )
     .url_prefix(PREFIX)
 }

@@ -133,7 +133,7 @@ pub fn app(
 
 fn known_paths() -> Vec<KnownPath> {
     let apis =
-        [("", document::Operations::meta()), (operator::PREFIX, operator::Operations::meta())];
+        [("", document::Operations::meta()), (operator::PREFIX, operator::AllOperations::meta())];
     let operations = apis.iter().flat_map(|(prefix, apis)| {
         apis.iter().flat_map(|api| &api.paths).map(move |path| {
             let methods = path.operations.iter().map(|operation| operation.method.as_str());

@@ -29,6 +29,7 @@ mod config;
 mod content_codings;
 mod crash;
 mod crash_points;
+mod desk;
 mod documents;
 mod draining;
 mod ensure;

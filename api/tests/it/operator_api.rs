@@ -146,7 +146,7 @@ async fn every_operation_is_documented(case: &Case) {
     let (service, token) = start(case).await;
     let document = service.get("/operator/openapi.json").unchecked().await.json();
     let paths: Vec<_> = document["paths"].as_object().unwrap().keys().cloned().collect();
-    assert_eq!(paths.len(), 12, "{paths:?}");
+    assert_eq!(paths.len(), 17, "{paths:?}");
     for reference in
         document.to_string().split("\"$ref\":\"#").skip(1).filter_map(|rest| rest.split('"').next())
     {
@@ -219,6 +219,9 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
                         }
                     )
                 }
+                "search" => json!({"text": "hanako"}),
+                "refresh" => json!({}),
+                "cancel" => json!({"reason": "r", "version": 1}),
                 "send-again" => json!({"webhook": 1, "since_s": 1}),
                 _ => json!([{"reference": reference, "booking_id": "BK-9", "status": "confirmed"}]),
             };
@@ -252,6 +255,11 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
                     "state" => "state=released".to_owned(),
                     "undelivered" => "undelivered=true".into(),
                     "complete_at" => "complete_at=2020-01-01T00:00:00Z".into(),
+                    "status" => "status=confirmed".into(),
+                    "cursor" => format!("cursor={reference}_1"),
+                    name @ ("starts_from" | "starts_before") => {
+                        format!("{name}=2020-01-01T00:00:00Z")
+                    }
                     "encoding" => "encoding=utf-8".into(),
                     name @ ("reference_column" | "booking_id_column" | "status_column") => {
                         format!("{name}={}", name.replace("_column", ""))

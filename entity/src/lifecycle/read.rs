@@ -169,6 +169,15 @@ impl Keys {
         self.find_one("find by reference", self.db.bytewise(Column::Reference).eq(reference)).await
     }
 
+    /// Finds every key of this reservation, oldest first. It reads the whole table.
+    #[doc(hidden)]
+    pub async fn of_reservation(&self, reservation_id: &str) -> Result<Vec<Record>, StoreError> {
+        let query = Entity::find()
+            .filter(Column::ReservationId.eq(reservation_id))
+            .order_by_asc(Column::CreatedAtMs);
+        Ok(Record::read_all(&self.db.select("find keys", &self.with_clock(query)).await?))
+    }
+
     /// Lists keys, oldest first. An unreadable row is skipped and logged.
     pub async fn list(&self, filter: &KeyFilter) -> Result<Vec<Record>, StoreError> {
         let conditions = Condition::all()

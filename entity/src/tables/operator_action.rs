@@ -7,6 +7,7 @@ use sea_orm::{QueryOrder as _, QueryTrait as _};
 use crate::database::sql::{ROW_ID, Sql, statement, ties};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;
+use crate::tables::reservation::Reservation;
 
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
 #[sea_orm(table_name = "operator_action")]
@@ -18,7 +19,7 @@ pub struct Model {
     pub reference: String,
     pub account: String,
     pub attempt: i64,
-    /// `booked`, `not booked`, `look again`, `adopted`, `erased` or `refresh`.
+    /// Such as `not booked`, `look again`, `adopted`, `erased`, `refresh` or `cancelled here`.
     pub said: String,
     pub reason: String,
     /// The operator's name, as the operating system knows it, or `token` and its fingerprint.
@@ -75,6 +76,19 @@ impl OperatorAction {
         values.extend(texts);
         tx.execute(&WRITE, values).await.map(|_| ())
     }
+}
+
+/// Writes an action on a reservation before it is done, for one that has no commit of its own.
+#[doc(hidden)]
+pub async fn announce(
+    db: &Database,
+    reservation: &Reservation,
+    action: &OperatorAction,
+) -> Result<(), StoreError> {
+    let (reference, account) = (&reservation.id, &reservation.account);
+    let tx = db.begin().await?;
+    action.write(&tx, Subject { reference, account, attempt: 0 }).await?;
+    tx.commit().await
 }
 
 /// Returns what operators did to the key of this reference, oldest first.

@@ -12,6 +12,7 @@ mod operators;
 mod orders;
 mod plans;
 mod refresh;
+mod search;
 mod sessions;
 mod support;
 mod triggers;

@@ -69,6 +69,7 @@ pub struct ReservationBody {
     pub client_reference: Option<String>,
     /// How to reach the person who reserves. Absent if the request had none.
     #[serde(skip_serializing_if = "Option::is_none")]
+    #[oai(skip_serializing_if_is_none)]
     pub contact: Option<ContactBody>,
     /// The caller's own pairs of texts. Absent if the request had none.
     #[serde(skip_serializing_if = "Option::is_none")]

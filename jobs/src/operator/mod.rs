@@ -4,6 +4,8 @@
 mod booking_check;
 pub mod booking_list;
 pub mod bookings;
+#[doc(hidden)]
+pub mod cancel;
 mod cause;
 pub mod cli;
 mod find;
@@ -11,6 +13,8 @@ pub mod many;
 pub mod person;
 pub mod refresh;
 mod resolve;
+#[doc(hidden)]
+pub mod story;
 
 use std::sync::Arc;
 

@@ -16,6 +16,7 @@ use super::octo::{self, OctoCommand};
 use super::person::{self, PersonCommand};
 use super::refresh::{self, Refresh};
 use super::report::{self, Report};
+use super::reservations::{self, ReservationsCommand};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
 use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs};
@@ -55,6 +56,9 @@ pub enum Command {
     /// Check OCTO_ITEMS against the supplier at BOOKING_URL
     #[command(subcommand)]
     Octo(OctoCommand),
+    /// Find, show and cancel reservations
+    #[command(subcommand)]
+    Reservations(ReservationsCommand),
 }
 
 #[derive(Debug, Subcommand)]
@@ -83,9 +87,9 @@ pub fn uses_setting(command: &[&str], setting: &str) -> bool {
         ["octo", ..] => &[CALLS],
         ["webhook", "test"] => &[DATABASE, &["WEBHOOK_"]],
         ["person", ..] => &[DATABASE, &["PUBLIC_URL"]],
-        ["keys", "list" | "show"] => &[DATABASE],
+        ["keys" | "reservations", "list" | "show"] => &[DATABASE],
         ["keys", "lookup" | "look-again" | "adopt"] | ["bookings", ..] => &[DATABASE, CALLS],
-        ["keys", ..] => &[DATABASE, CALLS, WAITS, RESPONSES],
+        ["keys" | "reservations", ..] => &[DATABASE, CALLS, WAITS, RESPONSES],
         _ => &[DATABASE],
     };
     used.iter().copied().flatten().any(|name| setting.starts_with(name))
@@ -123,6 +127,12 @@ impl Command {
                 settings
                     .as_operator(stop, async |operator| refresh::run(operator, command).await)
                     .await?
+            }
+            Self::Reservations(command) => {
+                let run = async |operator: &Operator| {
+                    reservations::run(operator, command, settings).await
+                };
+                settings.as_operator(stop, run).await?
             }
             Self::Person(command) => {
                 settings

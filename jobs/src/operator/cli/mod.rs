@@ -11,6 +11,7 @@ pub mod octo;
 pub mod person;
 mod refresh;
 pub mod report;
+mod reservations;
 pub mod tokens;
 pub mod webhooks;
 

@@ -1,0 +1,221 @@
+// One reservation: its values, its history, and what an operator can do with it.
+import { $, element } from "./page.js";
+import { when, word, WORDS } from "./reservation-texts.js";
+import { agreed, ask, say } from "./session.js";
+
+/**
+ * @typedef {object} Reservation
+ * @property {string} id
+ * @property {string} status
+ * @property {string} reserved_by
+ * @property {string} item_code
+ * @property {number} quantity
+ * @property {string | null} starts_at
+ * @property {string | null} ends_at
+ * @property {string | null} note
+ * @property {string | null} client_reference
+ * @property {{ email: string | null, phone: string | null }} [contact]
+ * @property {Record<string, string> | null} metadata
+ * @property {string | null} booking_id
+ */
+/**
+ * @typedef {object} Step
+ * @property {string} at
+ * @property {string} what
+ * @property {string} result
+ * @property {Record<string, unknown>} [values]
+ * @property {string | null} reason
+ * @property {string | null} text
+ * @property {string | null} by
+ * @property {string | null} key
+ */
+/** @typedef {{ account: string, reservation: Reservation }} Listed */
+/** @typedef {Listed & { version: number | null, history: Step[] }} Detail */
+/** @typedef {{ result: string, differences: string[], there?: Reservation }} Answer */
+
+/** An open outcome is read again after this time. */
+const AGAIN_MS = 5000;
+
+/** The id of the open reservation, or nothing. */
+let wanted = "";
+/** @type {Detail | undefined} */
+let shown;
+/** @type {Answer | undefined} What the booking system said about it. */
+let answer;
+/** @type {() => void} Tells the list that the reservation has changed. */
+let changed = () => {};
+let timer = 0;
+
+/** @param {string} status */
+export const badge = (status) => element("span", word(status), { className: `badge ${status}` });
+
+/** @type {(member: string, value: unknown) => string} */
+function valueOf(member, value) {
+    if (value == null) return word("empty");
+    return member.endsWith("_at") ? when(`${value}`) : `${value}`;
+}
+
+/** The members that a refresh can take over. */
+const FOLLOWED = /** @type {const} */ (["quantity", "starts_at", "ends_at", "booking_id"]);
+
+/** @type {(values: Record<string, unknown>) => string[]} */
+const linesOf = (values) =>
+    [...FOLLOWED, "note"]
+        .filter((name) => name in values)
+        .map((name) => `${word(name)}: ${valueOf(name, values[name])}`);
+
+/** @param {Step} step */
+function why({ reason, text }) {
+    return [reason && reason !== "other" && word(reason), text].filter(Boolean).join(": ");
+}
+
+/** @param {Step} step */
+function historyItem(step) {
+    const { at, what, result, values, by } = step;
+    const name = `${what}_${result}`;
+    const title = Object.hasOwn(WORDS, name) ? word(name) : word("operatorSaid", { said: result });
+    const look = what === "operator" || ["cancel_done", "close_done"].includes(name) ? "" : result;
+    const item = element("li", undefined, { className: look });
+    // The title of a refresh says all that its reason does.
+    const lines = [...linesOf(values ?? {}), result !== "refresh" && why(step)];
+    item.append(
+        element("strong", title),
+        ...lines.flatMap((line) => (line ? [element("div", line)] : [])),
+        element("small", [when(at), by].filter(Boolean).join(" · ")),
+    );
+    return item;
+}
+
+/**
+ * What the desk must know before it reads the values.
+ * @param {Detail} detail
+ */
+function notice({ reservation: { status }, history }) {
+    const refusal = history.find(({ what, result }) => what === "create" && result === "refused");
+    if (refusal) return [word("is_rejected", { why: why(refusal) })];
+    const open = history.find(({ result }) => ["pending", "released"].includes(result));
+    if (!open || (open.result === "released" && status !== "released")) return [];
+    const text = word(open.what === "create" ? `is_${status}` : "is_changing");
+    return [text, " ", element("a", word("showKey"), { href: `./#${open.key}` })];
+}
+
+/** @type {(answer: Answer, here: Reservation) => HTMLElement[]} */
+function answerLines({ result, differences, there }, here) {
+    const members = differences.map((member) => word(member)).join(", ");
+    const says = element("p", word(`says_${result}`, { members }));
+    if (!there || result !== "differs") return [says];
+    const changes = FOLLOWED.filter((name) => here[name] !== there[name]).map((name) => {
+        return element(
+            "p",
+            `${word(name)}: ${valueOf(name, here[name])} → ${valueOf(name, there[name])}`,
+        );
+    });
+    const follow = element("button", word("follow"), {
+        type: "button",
+        onclick: () => refresh(true),
+    });
+    return [says, ...changes, follow];
+}
+
+export function drawDetail() {
+    $("detail").hidden = !shown;
+    if (!shown) return;
+    const { account, reservation: one, history } = shown;
+    $("name").textContent = one.reserved_by;
+    $("status").replaceChildren(badge(one.status));
+    $("notice").replaceChildren(...notice(shown));
+    const { item_code, quantity, starts_at, ends_at, note, client_reference, booking_id, id } = one;
+    const { email, phone } = one.contact ?? {};
+    const ours = { item_code, quantity, starts_at, ends_at, note, email, phone };
+    const facts = [
+        ...Object.entries({ ...ours, client_reference, account, booking_id, id })
+            .filter(([, value]) => value)
+            .map(([name, value]) => [word(name), valueOf(name, value)]),
+        ...Object.entries(one.metadata ?? {}),
+    ];
+    $("facts").replaceChildren(
+        ...facts.flatMap(([dt, dd]) => [element("dt", dt), element("dd", dd)]),
+    );
+    $("actions").hidden = one.status !== "confirmed" || history.some(isOpen);
+    $("answer").replaceChildren(...(answer ? answerLines(answer, one) : []));
+    $("history").replaceChildren(...history.map(historyItem));
+}
+
+/** @param {Step} step */
+const isOpen = ({ result }) => result === "pending";
+
+/** What cannot be read is not shown, because it may be outdated. */
+async function read() {
+    const id = wanted;
+    const reading = id ? ask(`reservations/${encodeURIComponent(id)}`) : Promise.resolve();
+    /** @type {Detail | undefined} */
+    const detail = await reading.catch((error) => {
+        if (id === wanted) say(error.message);
+    });
+    if (id !== wanted) return;
+    /** @param {Detail} [one] */
+    const state = (one) => `${one?.version} ${one?.reservation.status}`;
+    if (detail && shown?.reservation.id === id && state(detail) !== state(shown)) changed();
+    shown = detail;
+    drawDetail();
+    clearTimeout(timer);
+    if (detail?.history.some(isOpen)) timer = setTimeout(read, AGAIN_MS);
+}
+
+/**
+ * Opens the reservation with this id, or closes the open one.
+ * @type {(id: string, onChange: () => unknown) => Promise<void>}
+ */
+export async function showDetail(id, onChange) {
+    // No button may act on the reservation that was open before.
+    [wanted, answer, changed] = [id, undefined, onChange];
+    /** @type {HTMLDialogElement} */ ($("confirm")).close();
+    $("detail").inert = true;
+    if (id) say("");
+    await read();
+    if (id !== wanted) return;
+    $("detail").inert = false;
+    if (shown) $("name").focus();
+}
+
+/**
+ * Sends an action for the open reservation, and reads it again, whatever the outcome.
+ * @type {(action: string, body: object, done: (result: any) => void) => Promise<void>}
+ */
+async function act(action, body, done) {
+    const id = wanted;
+    const buttons = $("detail").querySelectorAll("#actions button, #answer button");
+    for (const button of buttons) button.setAttribute("disabled", "");
+    say("");
+    answer = undefined;
+    try {
+        const result = await ask(`reservations/${encodeURIComponent(id)}/${action}`, body);
+        if (id === wanted) done(result);
+    } catch (error) {
+        say(/** @type {Error} */ (error).message);
+    }
+    await read();
+    for (const button of buttons) button.removeAttribute("disabled");
+}
+
+/** @param {boolean} follow_changes */
+const refresh = (follow_changes) => act("refresh", { follow_changes }, (said) => (answer = said));
+
+async function cancel() {
+    if (!shown) return;
+    const { version, reservation: one } = shown;
+    const form = /** @type {HTMLFormElement} */ ($("cancellation"));
+    form.reset();
+    const what = [`${one.quantity} × ${one.item_code}`, one.starts_at && when(one.starts_at)];
+    const lines = [one.reserved_by, what.filter(Boolean).join(" · "), word("forGood")];
+    $("question").textContent = lines.join("\n");
+    if (!(await agreed("confirm"))) return;
+    // The version makes sure that the reservation is still as it was seen.
+    const body = { version, reason: form.reason.value, here_only: form.here_only.checked };
+    await act("cancel", body, ({ state }) => say(word(`now_${state}`), state === "cancelled"));
+}
+
+$("ask").addEventListener("click", () => refresh(false));
+$("cancel").addEventListener("click", cancel);
+$("keep").addEventListener("click", () => /** @type {HTMLDialogElement} */ ($("confirm")).close());
+$("close").addEventListener("click", () => (location.hash = ""));

@@ -1,0 +1,102 @@
+// What both pages of the console do: sign in, call the operator API, report, and ask first.
+import { explainProblem } from "./causes.js";
+import { $, language, ROOT, save, saved, switchLanguage, t } from "./page.js";
+
+let token = saved("token");
+
+/** @type {(text: string, good?: boolean) => void} */
+export function say(text, good = false) {
+    $("message").textContent = text;
+    $("message").className = good ? "good" : "";
+}
+
+/**
+ * Before the sign-in only its form is shown, so nobody types a token into another field.
+ * @param {boolean} yes
+ */
+export function showSignedIn(yes) {
+    $("login").hidden = yes;
+    $("main").hidden = !yes;
+    $("search").hidden = !yes;
+}
+
+/**
+ * Calls the operator API: with a body by POST. An error has a message for the reader.
+ * @type {(path: string, body?: object, signal?: AbortSignal) => Promise<any>}
+ */
+export async function ask(path, body, signal) {
+    const headers = new Headers(token ? { Authorization: `Bearer ${token}` } : {});
+    const isFile = body instanceof Blob;
+    if (body) headers.set("Content-Type", isFile ? "application/octet-stream" : "application/json");
+    const post = body && { method: "POST", body: isFile ? body : JSON.stringify(body) };
+    const request = fetch(`${ROOT}/operator/${path}`, { headers, signal, ...post });
+    const response = await request.catch(() => Promise.reject(new Error(t("away"))));
+    const answer = await response.json().catch(() => null);
+    if (response.ok && answer) return answer;
+    if ([401, 403].includes(response.status)) showSignedIn(false);
+    if (response.status === 401 && !token) throw new Error(t("signInFirst"));
+    const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
+    if (response.status === 404) throw new Error(t(missing));
+    throw new Error(answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`);
+}
+
+/**
+ * A query without the empty values.
+ * @param {Record<string, string | number>} values
+ */
+export function query(values) {
+    const given = Object.entries(values).filter(([, value]) => value !== "");
+    return `${new URLSearchParams(given.map(([name, value]) => [name, `${value}`]))}`;
+}
+
+/**
+ * Shows a dialog, and tells whether it was closed by its button `yes`.
+ * @type {(id: string) => Promise<boolean>}
+ */
+export function agreed(id) {
+    const dialog = /** @type {HTMLDialogElement} */ ($(id));
+    dialog.returnValue = "no";
+    dialog.showModal();
+    dialog.scrollTop = 0;
+    return new Promise((resolve) => {
+        dialog.addEventListener("close", () => resolve(dialog.returnValue === "yes"), {
+            once: true,
+        });
+    });
+}
+
+/** @param {Record<string, string[]>} texts */
+function translate(texts) {
+    document.documentElement.lang = language;
+    document.title = t("title");
+    $("language").textContent = t("other");
+    for (const place of document.body.querySelectorAll("*")) {
+        const { text, label, placeholder } = /** @type {HTMLElement} */ (place).dataset;
+        if (text) place.textContent = t(text, texts);
+        if (label) place.setAttribute("aria-label", t(label, texts));
+        if (placeholder) place.setAttribute("placeholder", t(placeholder, texts));
+    }
+}
+
+/**
+ * Fills in the texts of the page, and lets its sign-in and its language button work.
+ * @param {Record<string, string[]>} texts
+ * @param {{ signedIn: () => void, translated: () => void }} then
+ */
+export function start(texts, { signedIn, translated }) {
+    translate(texts);
+    const login = /** @type {HTMLFormElement} */ ($("login"));
+    login.addEventListener("submit", (event) => {
+        event.preventDefault();
+        token = `${new FormData(login).get("token")}`.trim();
+        save("token", token);
+        login.hidden = true;
+        login.reset();
+        signedIn();
+    });
+    $("language").addEventListener("click", () => {
+        switchLanguage();
+        translate(texts);
+        translated();
+    });
+}

@@ -1,0 +1,206 @@
+//! The reservations of all accounts, for a support desk.
+
+use entity::tables::reservation::{Cursor, Selection};
+use entity::timestamp::Timestamp;
+use jobs::engine::representation::ReservationBody;
+use jobs::operator::cancel::{NotDone, cancel};
+use jobs::operator::story::{Listed, Matches, Story, search_text};
+use poem::{Request, Result};
+use poem_openapi::param::{self, Path};
+use poem_openapi::payload::Json;
+use poem_openapi::{Object, OpenApi};
+
+use super::{LIST_LIMIT, check_reason, operator, problem, refused};
+use crate::openapi::parameters::Query;
+use crate::problem::{Code, Problem};
+use crate::reservations::StatusFilter;
+use crate::reservations::read::{self, ClientReference, ItemCode, LIST_PARAMETERS};
+use crate::reservations::refresh::{self, RefreshResult};
+use crate::storage::storage_problem;
+
+pub(crate) struct ReservationsApi;
+
+#[derive(Debug, Object)]
+#[oai(rename = "AccountReservationList")]
+struct ListBody {
+    items: Vec<Listed>,
+    /// Send it as `cursor` to get the next page; absent on the last page.
+    next_cursor: Option<String>,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "Search", deny_unknown_fields)]
+struct SearchBody {
+    /// A name or parts of it, an e-mail address, a telephone number, an order number or an id.
+    text: String,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "RefreshRequest", deny_unknown_fields)]
+struct RefreshRequestBody {
+    /// Take over the quantity, the times and the id that the booking system shows.
+    #[oai(default)]
+    follow_changes: bool,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "Refresh")]
+struct RefreshBody {
+    result: RefreshResult,
+    /// The members that the booking system shows otherwise, or that were taken over.
+    differences: Vec<String>,
+    /// With `differs`, what `follow_changes` would make of the reservation, if anything.
+    #[oai(skip_serializing_if_is_none)]
+    there: Option<ReservationBody>,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "Cancellation", deny_unknown_fields)]
+struct CancelBody {
+    /// For the audit.
+    reason: String,
+    /// The version of the reservation as you saw it.
+    version: i64,
+    /// Cancel nothing in the booking system, because the booking is known to be gone.
+    #[oai(default)]
+    here_only: bool,
+    /// Only check that it can be cancelled.
+    #[oai(default)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "Cancelled")]
+struct CancelledBody {
+    /// `cancelled`, or `pending` if the outcome is not known yet and the release job goes on.
+    state: String,
+    /// False after a dry run.
+    done: bool,
+}
+
+#[OpenApi]
+impl ReservationsApi {
+    /// List confirmed and cancelled reservations
+    ///
+    /// Newest first; with `starts_from` or `starts_before`, in the order of their starts.
+    #[oai(path = "/reservations", method = "get", operation_id = "listReservations")]
+    #[expect(clippy::too_many_arguments, reason = "one for each parameter of the query")]
+    async fn list(
+        &self,
+        request: &Request,
+        /// Only reservations of this account.
+        account: param::Query<Option<String>>,
+        /// Only reservations in this state.
+        status: Query<StatusFilter>,
+        /// Only reservations with exactly this order number.
+        client_reference: Query<ClientReference>,
+        /// Only reservations of exactly this item.
+        item_code: Query<ItemCode>,
+        /// Only reservations that start at this time or later.
+        starts_from: Query<Timestamp>,
+        /// Only reservations that start before this time.
+        starts_before: Query<Timestamp>,
+        /// Greatest number of reservations; 100 if absent, at most 500.
+        limit: param::Query<Option<u32>>,
+        /// `next_cursor` of the previous page.
+        cursor: Query<Cursor>,
+    ) -> Result<Json<ListBody>> {
+        let (service, _) = operator(request, &[&LIST_PARAMETERS[..], &["account"]].concat())?;
+        let selection = Selection {
+            account: account.0,
+            status: status.0.map(Into::into),
+            client_reference: client_reference.0.map(|order| order.0),
+            item_code: item_code.0.map(|code| code.0),
+            starts_from: starts_from.0,
+            starts_before: starts_before.0,
+            after: cursor.0,
+        };
+        let limit = u64::from(limit.0.unwrap_or(100)).clamp(1, LIST_LIMIT);
+        let (page, next_cursor) = read::page(&service, selection, limit).await?;
+        Ok(Json(ListBody { items: page.iter().map(Into::into).collect(), next_cursor }))
+    }
+
+    /// Find reservations by what a guest knows
+    ///
+    /// Also finds refused and pending requests while their keys are stored. It changes nothing: it
+    /// is a `POST` so that no name stands in an address.
+    #[oai(path = "/search", method = "post", operation_id = "searchReservations")]
+    async fn search(&self, request: &Request, body: Json<SearchBody>) -> Result<Json<Matches>> {
+        let (service, _) = operator(request, &[])?;
+        let text = search_text(&body.text).map_err(|rule| refused(format!("`text` {rule}.")))?;
+        Ok(Json(service.operator.search(&text).await.map_err(problem)?))
+    }
+
+    /// Show a reservation as it is now, and its history
+    #[oai(path = "/reservations/:id", method = "get", operation_id = "getReservation")]
+    async fn get(&self, request: &Request, id: Path<String>) -> Result<Json<Story>> {
+        let (service, _) = operator(request, &[])?;
+        let story = service.operator.story(&id).await.map_err(problem)?;
+        Ok(Json(story.ok_or_else(|| not_done(NotDone::NotFound))?))
+    }
+
+    /// Ask the booking system about a reservation
+    ///
+    /// As a caller's refresh: if the booking system shows the booking as cancelled or expired, the
+    /// reservation is cancelled here.
+    #[oai(path = "/reservations/:id/refresh", method = "post", operation_id = "refreshReservation")]
+    async fn refresh(
+        &self,
+        request: &Request,
+        id: Path<String>,
+        body: Json<RefreshRequestBody>,
+    ) -> Result<Json<RefreshBody>> {
+        let (service, caller) = operator(request, &[])?;
+        let seen = service.operator.booked(&id).await.map_err(not_done)?;
+        let (found, there) =
+            refresh::refresh_seen(&service, seen.into(), caller.name, body.follow_changes).await?;
+        let (result, differences) = (found.result, found.differences);
+        let there = there.filter(|_| result == RefreshResult::Differs);
+        Ok(Json(RefreshBody { result, differences, there: there.as_ref().map(Into::into) }))
+    }
+
+    /// Cancel a reservation
+    ///
+    /// As a caller's `DELETE`. With `here_only`, it fails if the booking system still shows the
+    /// booking. If nothing was cancelled, the `cause` of the problem says why.
+    #[oai(path = "/reservations/:id/cancel", method = "post", operation_id = "cancelReservation")]
+    async fn cancel(
+        &self,
+        request: &Request,
+        id: Path<String>,
+        body: Json<CancelBody>,
+    ) -> Result<Json<CancelledBody>> {
+        let (service, caller) = operator(request, &[])?;
+        let CancelBody { reason, version, here_only, dry_run } = body.0;
+        check_reason(&reason)?;
+        let seen = service.operator.cancellable(&id, Some(version), here_only).await;
+        let seen = seen.map_err(not_done)?;
+        if dry_run {
+            return Ok(Json(CancelledBody { state: "cancelled".into(), done: false }));
+        }
+        let (tasks, within) = (service.settler.tasks().clone(), service.answer_within);
+        // The work goes on if the operator hangs up.
+        let work = tasks.spawn(async move {
+            if here_only {
+                service.operator.cancel_here(&seen, reason, caller.name).await.map(|()| true)
+            } else {
+                cancel(&service.settler, &seen, reason, caller.name).await
+            }
+        });
+        let is_cancelled = match tokio::time::timeout(within, work).await {
+            Ok(Ok(outcome)) => outcome.map_err(not_done)?,
+            Ok(Err(_panicked)) => return Err(Problem::internal().into()),
+            Err(_elapsed) => false,
+        };
+        let state = if is_cancelled { "cancelled" } else { "pending" };
+        Ok(Json(CancelledBody { state: state.into(), done: true }))
+    }
+}
+
+fn not_done(why: NotDone) -> Problem {
+    match why {
+        NotDone::NotFound => Problem::new(Code::NotFound, "There is no reservation with this id."),
+        NotDone::Because(cause) => refused(format!("Nothing was done: {cause}.")).cause(&cause),
+        NotDone::Store(error) => storage_problem(&error),
+    }
+}

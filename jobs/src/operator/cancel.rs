@@ -1,0 +1,147 @@
+//! An operator cancels a reservation: in the booking system, as its caller's `DELETE` would, or
+//! here only.
+
+use entity::database::StoreError;
+use entity::tables::operator_action::{self, OperatorAction};
+use entity::tables::reservation::{self, Reservation, Status};
+
+use super::refresh::{Refreshed, Refresher};
+use super::story::id_of;
+use super::{Cause, Operator, OperatorError};
+use crate::booking::NoEffect;
+use crate::engine::cancel::Cancelled;
+use crate::engine::settle::Settler;
+
+/// The words for the audit.
+const REQUESTED: &str = "cancel requested";
+pub(super) const CANCELLED_HERE: &str = "cancelled here";
+
+/// Why a reservation stays as it is.
+#[derive(Debug, thiserror::Error)]
+pub enum NotDone {
+    #[error("there is no reservation with this id")]
+    NotFound,
+    #[error(transparent)]
+    Because(#[from] Cause),
+    /// A cancellation may have been claimed. Then the release job carries it out.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+impl NotDone {
+    #[must_use]
+    pub fn busy() -> Self {
+        let text = "the reservation is not settled yet, or a change or a cancellation of it is not";
+        Cause::new("reservation_busy", text).into()
+    }
+}
+
+impl Operator {
+    /// Finds a reservation that has or had a booking.
+    #[doc(hidden)]
+    pub async fn booked(&self, id: &str) -> Result<Reservation, NotDone> {
+        let id = id_of(id);
+        let key = self.keys.find_by_reference(&id).await?.filter(|key| key.reservation_id == id);
+        match reservation::find_any(self.keys.db(), &id).await? {
+            Some(reservation) => Ok(reservation),
+            None if key.is_some() => {
+                let text = "no booking of this reservation is confirmed";
+                Err(Cause::new("never_confirmed", text).into())
+            }
+            None => Err(NotDone::NotFound),
+        }
+    }
+
+    /// Finds a reservation that may be cancelled now, and that still has the `version` that the
+    /// operator saw. Before a cancellation `here_only`, it asks the booking system if it can.
+    #[doc(hidden)]
+    pub async fn cancellable(
+        &self,
+        id: &str,
+        version: Option<i64>,
+        here_only: bool,
+    ) -> Result<Reservation, NotDone> {
+        let seen = self.booked(id).await?;
+        if seen.status == Status::Cancelled {
+            let text = "the reservation is cancelled already";
+            return Err(Cause::new("cancelled_already", text).into());
+        }
+        if version.is_some_and(|version| version != seen.version) {
+            let text = "the reservation has changed since it was read";
+            return Err(Cause::new("reservation_changed", text).into());
+        }
+        if seen.busy_for_ms.is_some() || self.keys.find_unsettled_change(&seen.id).await?.is_some()
+        {
+            return Err(NotDone::busy());
+        }
+        let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
+        if here_only && self.settings.capabilities.lookup {
+            // The operator may know more than a system that does not answer, but not more than one
+            // that shows the booking.
+            let stands = match Refresher::new(self.keys.clone(), booking).compare(&seen).await? {
+                Refreshed::Same => true,
+                Refreshed::Differs(members) => {
+                    !members.contains(&"booking_id") && !members.contains(&"status")
+                }
+                Refreshed::Busy => return Err(NotDone::busy()),
+                _ => false,
+            };
+            if stands {
+                let text = "the booking system still has this booking, so cancel it there too";
+                return Err(Cause::new("booking_stands", text).into());
+            }
+        }
+        Ok(seen)
+    }
+
+    /// Cancels the reservation as it was `seen`, and sends nothing to the booking system.
+    #[doc(hidden)]
+    pub async fn cancel_here(
+        &self,
+        seen: &Reservation,
+        reason: String,
+        operator: String,
+    ) -> Result<(), NotDone> {
+        let action = OperatorAction { said: CANCELLED_HERE.into(), reason, operator };
+        let is_stored = self.keys.follow_cancellation(seen, &action).await?;
+        if is_stored { Ok(()) } else { Err(NotDone::busy()) }
+    }
+}
+
+/// Cancels the booking and its reservation. Returns false if the outcome is not known yet: the
+/// release job goes on.
+///
+/// The audit row comes first, so no crash leaves a cancellation that nobody answers for. The future
+/// must run to its end, like that of any worker.
+pub async fn cancel(
+    settler: &Settler,
+    seen: &Reservation,
+    reason: String,
+    operator: String,
+) -> Result<bool, NotDone> {
+    let action = OperatorAction { said: REQUESTED.into(), reason, operator };
+    operator_action::announce(settler.keys().db(), seen, &action).await?;
+    let cause = match settler.cancel(seen).await? {
+        Cancelled::Done => return Ok(true),
+        Cancelled::Pending => return Ok(false),
+        Cancelled::Busy => return Err(NotDone::busy()),
+        Cancelled::Refused(refusal) => {
+            let text = "the booking system refused the cancellation";
+            match refusal.reason_text.or(refusal.detail) {
+                Some(why) => Cause::about("refused_because", &why, format!("{text}: {why}")),
+                None => Cause::new("cancellation_refused", text),
+            }
+        }
+        Cancelled::NotSent(NoEffect::NoConnection) => {
+            Cause::new("no_connection", "there was no connection to the booking system")
+        }
+        Cancelled::NotSent(NoEffect::Busy { .. }) => {
+            Cause::new("booking_system_busy", "the booking system was too busy")
+        }
+        Cancelled::NotSent(NoEffect::Misconfigured { status }) => {
+            let text = format!("the booking system did not accept our call (status {status})");
+            Cause::about("call_not_accepted", &status, text)
+        }
+    };
+    Err(cause.into())
+}

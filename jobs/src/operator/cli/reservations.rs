@@ -1,0 +1,232 @@
+//! `reservation-ctl reservations`
+
+use std::error::Error;
+use std::fmt::Write as _;
+use std::time::Duration;
+
+use chrono::{DateTime, SecondsFormat, Utc};
+use clap::Subcommand;
+use entity::tables::reservation::{self, Cursor, Selection, Status};
+use entity::timestamp::Timestamp;
+use program::terminal::{print_error, printable};
+use serde_json::{Value, json};
+use tokio_util::task::TaskTracker;
+
+use super::{Action, Settings, operator_name};
+use crate::config::{self, account};
+use crate::engine::settle::Settler;
+use crate::engine::settle::journal::Journal;
+use crate::operator::cancel::{NotDone, cancel};
+use crate::operator::story::{Listed, Matches, Story, search_text};
+use crate::operator::{Operator, OperatorError};
+use crate::process::telemetry::worker_id;
+
+#[derive(Debug, Subcommand)]
+pub enum ReservationsCommand {
+    /// List reservations: newest first, by their start, or those that a search finds
+    List {
+        /// A name, an e-mail address, a telephone number, an order number or an id; also finds
+        /// refused and pending requests
+        #[arg(long, value_name = "TEXT", value_parser = search_text, conflicts_with = "Filters")]
+        search: Option<String>,
+        #[command(flatten)]
+        filters: Filters,
+    },
+    /// Show a reservation as it is now, and its history
+    Show {
+        /// Id of the reservation
+        id: String,
+    },
+    /// Cancel a reservation, in the booking system and here
+    Cancel {
+        /// Id of the reservation
+        id: String,
+        /// Cancel nothing in the booking system, because the booking is known to be gone
+        #[arg(long)]
+        here_only: bool,
+        #[command(flatten)]
+        action: Action,
+    },
+}
+
+#[derive(Debug, clap::Args)]
+pub struct Filters {
+    /// Only those that start at this time or later, such as 2031-05-01T00:00:00+09:00
+    #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
+    starts_from: Option<Timestamp>,
+    /// Only those that start before this time
+    #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
+    starts_before: Option<Timestamp>,
+    /// Only those of this item
+    #[arg(long)]
+    item_code: Option<String>,
+    /// Only those of this account
+    #[arg(long, value_parser = account)]
+    account: Option<String>,
+    /// Only those in this state: confirmed or cancelled
+    #[arg(long, value_parser = status)]
+    status: Option<Status>,
+    /// Number of reservations at most
+    #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
+    limit: u32,
+    /// Go on where the page before has ended
+    #[arg(long)]
+    cursor: Option<Cursor>,
+}
+
+fn status(text: &str) -> Result<Status, &'static str> {
+    text.parse().map_err(|_| "must be confirmed or cancelled")
+}
+
+/// Runs the command and returns its text for standard output.
+pub(super) async fn run(
+    operator: &Operator,
+    command: &ReservationsCommand,
+    settings: Settings<'_>,
+) -> Result<String, Box<dyn Error>> {
+    match command {
+        ReservationsCommand::List { search: Some(text), .. } => {
+            let Matches { items, more, closed_in } = operator.search(text).await?;
+            for account in closed_in {
+                print_error(format_args!("the account {account} has closed this order for good"));
+            }
+            if more {
+                print_error("more reservations match; add a first name, or use the order number");
+            }
+            Ok(table(&items))
+        }
+        ReservationsCommand::List { filters, .. } => list(operator, filters).await,
+        ReservationsCommand::Show { id } => {
+            Ok(show(&operator.story(id).await?.ok_or(NotDone::NotFound)?))
+        }
+        ReservationsCommand::Cancel { id, here_only, action } => {
+            let seen = operator.cancellable(id, None, *here_only).await?;
+            let (reason, by) = (action.reason.clone(), operator_name());
+            match (action.dry_run, here_only) {
+                (true, _) => {}
+                (false, true) => operator.cancel_here(&seen, reason, by).await?,
+                (false, false) => {
+                    let (settler, journal) = worker(operator, settings)?;
+                    let is_done = cancel(&settler, &seen, reason, by).await;
+                    journal.close().await;
+                    if !is_done? {
+                        return Err("the outcome is not known yet; the release job goes on, and \
+                             `reservations show` tells the result"
+                            .into());
+                    }
+                }
+            }
+            let only = if *here_only { " here only" } else { "" };
+            let done = action.would(&format!("is cancelled{only}"));
+            Ok(format!("the reservation {} {done}\n", seen.id))
+        }
+    }
+}
+
+/// A worker takes its turns itself, so it needs the booking system without the operator's gate.
+fn worker(
+    operator: &Operator,
+    Settings { booking, .. }: Settings<'_>,
+) -> Result<(Settler, Journal), Box<dyn Error>> {
+    let url = booking.booking_url.clone().ok_or(OperatorError::NoBookingSystem)?;
+    let system = config::booking_system(booking, url, None)?;
+    let (keys, settings) = (operator.keys.clone(), operator.settings.clone());
+    let journal = Journal::start(keys.db().clone(), worker_id());
+    let (gate, tasks) = (config::gate(booking), TaskTracker::new());
+    // No caller has a 202 from this process.
+    let retry_accepted_for = Duration::ZERO;
+    let settler =
+        Settler::of_parts(keys, system, gate, settings, retry_accepted_for, journal.clone(), tasks);
+    Ok((settler, journal))
+}
+
+async fn list(operator: &Operator, filters: &Filters) -> Result<String, Box<dyn Error>> {
+    let selection = Selection {
+        account: filters.account.clone(),
+        status: filters.status,
+        client_reference: None,
+        item_code: filters.item_code.clone(),
+        starts_from: filters.starts_from,
+        starts_before: filters.starts_before,
+        after: filters.cursor.clone(),
+    };
+    if !selection.fits_its_cursor() {
+        return Err("--cursor belongs to a list with other filters".into());
+    }
+    let (page, next) =
+        reservation::select(operator.keys.db(), selection, filters.limit.into()).await?;
+    if let Some(next) = next {
+        print_error(format_args!("there are more: add --cursor {next}"));
+    }
+    Ok(table(&page.iter().map(Listed::from).collect::<Vec<_>>()))
+}
+
+fn table(items: &[Listed]) -> String {
+    let head = ["ID", "STATUS", "START", "QUANTITY", "ITEM", "ACCOUNT", "ORDER", "GUEST"];
+    let row = |Listed { account, reservation: one, .. }: &Listed| {
+        vec![
+            one.id.clone(),
+            plain(&json!(one.status)),
+            one.starts_at.map_or_else(|| "-".into(), time),
+            one.quantity.to_string(),
+            one.item_code.clone(),
+            account.clone(),
+            one.client_reference.clone().unwrap_or_else(|| "-".into()),
+            one.reserved_by.clone(),
+        ]
+    };
+    columns([head.map(String::from).to_vec()].into_iter().chain(items.iter().map(row)).collect())
+}
+
+fn show(Story { now: Listed { account, reservation: one, .. }, history }: &Story) -> String {
+    let contact = one.contact.as_ref();
+    let facts = [
+        ("id", json!(one.id)),
+        ("status", json!(one.status)),
+        ("guest", json!(one.reserved_by)),
+        ("item", json!(one.item_code)),
+        ("quantity", json!(one.quantity)),
+        ("start", json!(one.starts_at)),
+        ("end", json!(one.ends_at)),
+        ("note", json!(one.note)),
+        ("e-mail", json!(contact.map(|contact| &contact.email))),
+        ("phone", json!(contact.map(|contact| &contact.phone))),
+        ("metadata", json!(one.metadata)),
+        ("order number", json!(one.client_reference)),
+        ("account", json!(account)),
+        ("booking id", json!(one.booking_id)),
+    ];
+    let facts = facts.iter().filter(|(_, value)| !value.is_null());
+    let facts = facts.map(|(name, value)| vec![(*name).to_owned(), plain(value)]);
+    let steps = history.iter().map(|step| {
+        let values = step.values.as_ref().map(|values| values.0.to_string());
+        let by = step.by.as_ref().map(|by| format!("by {by}"));
+        let key = step.key.as_ref().filter(|_| step.result == "pending");
+        let more = [values, step.reason.clone(), step.text.clone(), by];
+        let more = more.into_iter().flatten().chain(key.map(|key| format!("key {key}")));
+        let more = more.collect::<Vec<_>>().join("; ");
+        vec![time(step.at), step.what.clone(), step.result.clone(), more]
+    });
+    format!("{}\n{}", columns(facts.collect()), columns(steps.collect()))
+}
+
+fn plain(value: &Value) -> String {
+    value.as_str().map_or_else(|| value.to_string(), Into::into)
+}
+
+fn time(at: DateTime<Utc>) -> String {
+    at.to_rfc3339_opts(SecondsFormat::Secs, true)
+}
+
+/// Aligns the cells. What a guest wrote must not act on the terminal.
+fn columns(mut rows: Vec<Vec<String>>) -> String {
+    rows.iter_mut().flatten().for_each(|cell| *cell = printable(cell).into_owned());
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
+    let widths: Vec<_> = (0..rows.first().map_or(0, Vec::len)).filter_map(width).collect();
+    let mut text = String::new();
+    for row in &rows {
+        let cells = row.iter().zip(&widths).map(|(cell, &width)| format!("{cell:width$}"));
+        let _ = writeln!(text, "{}", cells.collect::<Vec<_>>().join("  ").trim_end());
+    }
+    text
+}

@@ -1,0 +1,235 @@
+//! Tells a support desk what a reservation is now, and how it came to be so.
+
+use std::collections::BTreeSet;
+
+use chrono::{DateTime, Utc};
+use entity::database::StoreError;
+use entity::key::{Operation, Record, State};
+use entity::lifecycle::OrderId;
+use entity::tables::operator_action;
+use entity::tables::reservation::{self, Reservation, Status};
+use entity::timestamp::Timestamp;
+use poem_openapi::Object;
+use poem_openapi::types::Any;
+use serde_json::{Map, Value};
+use uuid::Uuid;
+
+use super::cancel::CANCELLED_HERE;
+use super::refresh::{FOLLOWED, REFRESHED};
+use super::{Operator, OperatorError};
+use crate::engine::representation::ReservationBody;
+
+/// A search returns at most this many reservations.
+const MATCHES: usize = 50;
+
+/// A reservation as it is now.
+#[derive(Debug, Object)]
+#[oai(rename = "AccountReservation")]
+pub struct Listed {
+    pub account: String,
+    pub reservation: ReservationBody,
+    /// Send it with a cancellation: the reservation must still be as you saw it. Absent until it is
+    /// booked.
+    pub version: Option<i64>,
+}
+
+/// The reservations that a search has found: first those with this order number or id, then the
+/// newest.
+#[derive(Debug, Object)]
+#[oai(rename = "Matches")]
+pub struct Matches {
+    pub items: Vec<Listed>,
+    /// More than these 50 match.
+    pub more: bool,
+    /// The accounts that have cancelled the order with this number, which closes it for good.
+    pub closed_in: Vec<String>,
+}
+
+/// A reservation and its history.
+#[derive(Debug, Object)]
+#[oai(rename = "ReservationDetail")]
+pub struct Story {
+    #[oai(flatten)]
+    pub now: Listed,
+    /// Oldest first. Of the requests whose keys have expired, only the creation and the last one
+    /// are known.
+    pub history: Vec<Step>,
+}
+
+/// A request for a reservation, or what an operator did.
+#[derive(Debug, Default, Object)]
+#[oai(rename = "ReservationEvent")]
+pub struct Step {
+    pub at: DateTime<Utc>,
+    /// `create`, `change`, `cancel`, `close` (its order) or `operator`.
+    pub what: String,
+    /// `done`, `refused`, `pending`, `released` or `erased`; for an operator, what the audit
+    /// says.
+    pub result: String,
+    /// The quantity, times and note that it asked for or took over, as far as they are stored.
+    #[oai(skip_serializing_if_is_none)]
+    pub values: Option<Any<Value>>,
+    /// The `reason` of a refusal.
+    pub reason: Option<String>,
+    /// The words of a refusal, or the operator's reason.
+    pub text: Option<String>,
+    /// The operator.
+    pub by: Option<String>,
+    /// The reference of its key, while that is stored.
+    pub key: Option<String>,
+}
+
+impl From<&Reservation> for Listed {
+    fn from(reservation: &Reservation) -> Self {
+        let (account, version) = (reservation.account.clone(), Some(reservation.version));
+        Self { account, reservation: reservation.into(), version }
+    }
+}
+
+impl Listed {
+    fn of_key(creation: &Record) -> Result<Self, OperatorError> {
+        let account = creation.account.clone();
+        Ok(Self { account, reservation: creation.try_into()?, version: None })
+    }
+}
+
+/// Checks the text of a search, and returns what it must be as the end of a sentence.
+pub fn search_text(text: &str) -> Result<String, String> {
+    reservation::client_reference(text.trim())
+}
+
+/// People copy an id in upper case, or with spaces around it.
+pub(super) fn id_of(typed: &str) -> String {
+    Uuid::parse_str(typed.trim()).map(|id| id.to_string()).unwrap_or_default()
+}
+
+impl Operator {
+    /// Finds reservations of all accounts by a name, an e-mail address, a telephone number, an
+    /// order number or an id.
+    #[doc(hidden)]
+    pub async fn search(&self, text: &str) -> Result<Matches, OperatorError> {
+        let ids = entity::search::search(self.keys.db(), text, MATCHES + 1).await?;
+        let mut items = Vec::new();
+        for id in ids.iter().take(MATCHES) {
+            // The key first: one that is finalized between the two reads has a reservation.
+            let key = self.keys.find_by_reference(id).await?;
+            match (reservation::find_any(self.keys.db(), id).await?, key) {
+                (Some(reservation), _) => items.push(Listed::from(&reservation)),
+                (None, Some(key)) => items.push(Listed::of_key(&key)?),
+                (None, None) => {}
+            }
+        }
+        let closed_in = entity::search::closed_in(self.keys.db(), text).await?;
+        Ok(Matches { items, more: ids.len() > MATCHES, closed_in })
+    }
+
+    /// `None` if there is no such reservation, not even in a key.
+    #[doc(hidden)]
+    pub async fn story(&self, id: &str) -> Result<Option<Story>, OperatorError> {
+        let (db, id) = (self.keys.db(), id_of(id));
+        let keys = self.keys.of_reservation(&id).await?;
+        let reservation = reservation::find_any(db, &id).await?;
+        let creation = keys.iter().find(|key| key.operation == Operation::Create);
+        let now: Listed = match (&reservation, creation) {
+            (Some(reservation), _) => reservation.into(),
+            (None, Some(creation)) => Listed::of_key(creation)?,
+            (None, None) => return Ok(None),
+        };
+        let mut first = creation.map_or_else(Step::default, Step::of_key);
+        match &reservation {
+            // The key may have expired, be erased, or have been read before it was finalized.
+            Some(_) => (first.result, first.reason, first.text) = ("done".into(), None, None),
+            None if first.result == "erased" => first.result = "refused".into(),
+            None => {}
+        }
+        let mut history = Vec::<Step>::new();
+        for reference in keys.iter().map(|key| &key.reference).chain([&id]).collect::<BTreeSet<_>>()
+        {
+            history.extend(self.actions(reference).await?);
+        }
+        if let Some(number) = now.reservation.client_reference.clone() {
+            let order = OrderId { account: now.account.clone(), number };
+            history.extend(self.keys.order_closed_at_ms(&order).await?.map(|at_ms| Step {
+                at: Timestamp::from_millis(at_ms).into(),
+                what: "close".into(),
+                result: "done".into(),
+                ..Step::default()
+            }));
+        }
+        let later = keys.iter().filter(|key| key.operation != Operation::Create);
+        history.extend(later.map(Step::of_key));
+        history.extend(reservation.and_then(|reservation| untold(&reservation, &history)));
+        history.sort_by_key(|step| step.at);
+        history.insert(0, Step { at: now.reservation.created_at, what: "create".into(), ..first });
+        Ok(Some(Story { now, history }))
+    }
+
+    async fn actions(&self, reference: &str) -> Result<Vec<Step>, StoreError> {
+        let step = |action: operator_action::Model| {
+            let values = (action.said == FOLLOWED).then(|| serde_json::from_str(&action.reason));
+            let values = values.and_then(Result::ok).map(Any);
+            Step {
+                at: Timestamp::from_millis(action.at_ms).into(),
+                what: "operator".into(),
+                result: action.said,
+                text: values.is_none().then_some(action.reason),
+                values,
+                by: Some(action.operator),
+                ..Step::default()
+            }
+        };
+        let actions = operator_action::of_reference(self.keys.db(), reference).await?;
+        Ok(actions.into_iter().map(step).collect())
+    }
+}
+
+/// The last change or the cancellation, if only the reservation itself still tells of it.
+fn untold(reservation: &Reservation, history: &[Step]) -> Option<Step> {
+    let at: DateTime<Utc> = Timestamp::from_millis(reservation.updated_at_ms).into();
+    let (what, words) = match reservation.status {
+        Status::Cancelled => ("cancel", &[REFRESHED, CANCELLED_HERE][..]),
+        Status::Confirmed if reservation.updated_at_ms == reservation.created_at_ms => return None,
+        Status::Confirmed => ("change", &[FOLLOWED][..]),
+    };
+    let tells = |step: &Step| {
+        (step.what == what && step.at == at) || (words.contains(&&*step.result) && step.at >= at)
+    };
+    let step = Step { at, what: what.into(), result: "done".into(), ..Step::default() };
+    (!history.iter().any(tells)).then_some(step)
+}
+
+impl Step {
+    fn of_key(key: &Record) -> Self {
+        let mut refusal = Value::Null;
+        let result = match &key.state {
+            State::InProgress { .. } | State::OutcomeUnknown { .. } => "pending",
+            State::Released { .. } => "released",
+            State::Completed { response, .. } if response.status < 300 => "done",
+            State::Completed { response, .. } if response.status == 410 => "erased",
+            State::Completed { response, .. } => {
+                refusal = serde_json::from_slice(&response.body).unwrap_or_default();
+                "refused"
+            }
+        };
+        let member = |name: &str| refusal[name].as_str().map(str::to_owned);
+        // The later sentences of a `detail` advise the caller's program.
+        let own_words = || Some(member("detail")?.split_inclusive(". ").next()?.trim().to_owned());
+        let mut values: Map<String, Value> =
+            serde_json::from_slice(&key.request).unwrap_or_default();
+        values.retain(|name, _| ["quantity", "starts_at", "ends_at", "note"].contains(&&**name));
+        Self {
+            at: Timestamp::from_millis(key.created_at_ms).into(),
+            what: match key.operation {
+                Operation::Create => "create".into(),
+                Operation::Change => "change".into(),
+                Operation::Cancel => "cancel".into(),
+            },
+            result: result.into(),
+            values: (!values.is_empty()).then(|| Any(values.into())),
+            reason: member("reason"),
+            text: member("reason_text").or_else(own_words),
+            by: None,
+            key: Some(key.reference.clone()),
+        }
+    }
+}
