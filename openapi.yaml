@@ -3280,10 +3280,8 @@ x-webhooks:
       responses:
         "2XX":
           description: "The event is delivered. Respond within 15 seconds."
-        "410":
-          description: "The server switches the webhook off."
         default:
-          description: "The server tries again later, and obeys `Retry-After`."
+          description: "410 switches the webhook off. Anything else is retried."
       security: []
       summary: "Receive an event"
       tags:

@@ -70,8 +70,7 @@ pub(super) fn add_to(document: &mut Value) {
         "requestBody": {"required": true, "content": {"application/json": {"schema": schema}}},
         "responses": {
             "2XX": {"description": "The event is delivered. Respond within 15 seconds."},
-            "410": {"description": "The server switches the webhook off."},
-            "default": {"description": "The server tries again later, and obeys `Retry-After`."},
+            "default": {"description": "410 switches the webhook off. Anything else is retried."},
         },
     });
 }
