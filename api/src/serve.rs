@@ -10,7 +10,7 @@ use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
 use jobs::booking::octo::Items;
-use jobs::booking::rest::Mapping;
+use jobs::booking::rest::{Mapping, refuse_bookings_of_sandbox};
 use jobs::config::{self as shared, AcceptedArgs, BookingArgs, Protocol};
 use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
@@ -77,6 +77,10 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let mut work =
         Work::start(keys, system, booking, &settings.keys, accepted, &mut stop_signal).await?;
     if sandbox.is_none() {
+        let lookup = work.settler.settings().capabilities.lookup;
+        let system = work.settler.gated_booking(jobs::gate::Priority::Settling);
+        let refusal = refuse_bookings_of_sandbox(work.settler.keys(), &*system, lookup);
+        stop_signal.unless("the booking system", refusal).await?;
         let mapping = booking.rest.mapping().map(AsRef::as_ref);
         stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;
     }
@@ -92,7 +96,11 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         Some((url, _)) => say(format_args!(
             "Sandbox     {url} (a booking system to try with; BOOKING_URL names a real one)"
         )),
-        None => say(format_args!("Booking     {}", booking_url.origin().ascii_serialization())),
+        None => say(format_args!(
+            "Booking     {} (time zone rules {})",
+            booking_url.as_str().trim_end_matches('/'),
+            jobs::booking::zone::version()
+        )),
     }
     say(format_args!("Try         {}", try_it(api_address, open, &item_to_try(&settings.booking))));
     if !open && !has_token {

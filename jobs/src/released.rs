@@ -12,7 +12,7 @@ use entity::lifecycle::{Keys, LeasedKey};
 use entity::tables::reservation::Details;
 use tokio_util::task::TaskTracker;
 
-use crate::booking::adapter::{Adapter, Fault, Habits, Lookup, Sent};
+use crate::booking::adapter::{Adapter, Applied, Fault, Habits, Lookup, Sent};
 use crate::booking::{
     Booking, CheckError, Context, Created, LeaseLasts, NewBooking, Refusal, Standing,
 };
@@ -265,7 +265,7 @@ impl<A: Adapter + 'static> BookingSystem for A {
     }
 
     async fn change_with(&self, context: &Context<'_>, key: &str, details: &Details) -> SendResult {
-        Adapter::change(self, context, key, details).await.into()
+        Adapter::change(self, context, key, details).await.map(drop).into()
     }
 
     async fn cancel(&self, reference: &str, key: &str) -> SendResult {
@@ -273,7 +273,7 @@ impl<A: Adapter + 'static> BookingSystem for A {
     }
 
     async fn cancel_with(&self, context: &Context<'_>, key: &str) -> SendResult {
-        Adapter::cancel(self, context, key).await.into()
+        Adapter::cancel(self, context, key).await.map(drop).into()
     }
 
     async fn look_up(&self, reference: &str) -> LookupResult {
@@ -339,11 +339,11 @@ impl Adapter for Foreign {
     }
 
     async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
-        self.0.change_with(context, key, details).await.into()
+        Sent::from(self.0.change_with(context, key, details).await).map(|()| Applied::default())
     }
 
     async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
-        self.0.cancel_with(context, key).await.into()
+        Sent::from(self.0.cancel_with(context, key).await).map(|()| Applied::default())
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
@@ -370,7 +370,7 @@ impl From<Fault> for NoEffect {
             }
             Fault::EarlierChangeUndecided => Self::Busy { retry_after_s: 1 },
             Fault::NotAccepted { status } => Self::Misconfigured { status },
-            Fault::NotInCatalogue => Self::Misconfigured { status: 404 },
+            Fault::NotInCatalogue | Fault::Missing => Self::Misconfigured { status: 404 },
             Fault::Expression => Self::Misconfigured { status: 0 },
             _ => Self::NoConnection,
         }
@@ -387,6 +387,9 @@ impl From<Fault> for Unknown {
             Fault::ContentCoding(name) => Self::ContentCoding(name),
             Fault::NotShown => Self::NotShown,
             Fault::Undecided
+            | Fault::Exists
+            | Fault::Missing
+            | Fault::OtherBooking
             | Fault::EarlierChangeUndecided
             | Fault::NotListedYet
             | Fault::ListIncomplete
@@ -416,6 +419,18 @@ impl From<Unknown> for Fault {
             Unknown::ContentCoding(name) => Self::ContentCoding(name),
             Unknown::Undecided => Self::Undecided,
             Unknown::NotShown => Self::NotShown,
+        }
+    }
+}
+
+impl<T> Sent<T> {
+    fn map<U>(self, convert: impl FnOnce(T) -> U) -> Sent<U> {
+        match self {
+            Self::Done { status, result } => Sent::Done { status, result: convert(result) },
+            Self::Refused(refusal) => Sent::Refused(refusal),
+            Self::Spent => Sent::Spent,
+            Self::NoEffect(why) => Sent::NoEffect(why),
+            Self::Unknown(why) => Sent::Unknown(why),
         }
     }
 }

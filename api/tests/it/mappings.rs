@@ -20,6 +20,13 @@ tests!("needs json-server": both [
     no_process_speaks_another_language_than_its_database,
     a_moved_booking_that_no_search_shows_yet_is_not_cancelled,
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping,
+    the_bookings_of_the_sandbox_do_not_pass_as_those_of_another_system,
+    an_absent_booking_is_cancelled_with_a_note_unless_the_system_keeps_them,
+    a_change_stores_the_new_id_of_its_booking,
+    a_booking_with_fewer_places_is_logged,
+    callers_get_the_details_of_a_mapping,
+    the_check_takes_no_other_refusal_for_deduplication,
+    the_check_names_a_wrong_address,
     the_check_passes_and_leaves_nothing,
     the_check_fails_if_the_file_claims_too_much,
     the_check_cancels_its_booking_after_a_signal,
@@ -27,6 +34,8 @@ tests!("needs json-server": both [
 ]);
 
 const PERIOD: &str = r#"{"starts_at":"2031-07-01T10:00:00Z","ends_at":"2031-07-01T11:00:00Z"}"#;
+
+const KEEPS: (&str, &str) = ("format = 1", "format = 1\nkeeps_cancelled = true");
 
 fn request(guest: &str) -> Value {
     let period = serde_json::from_str(PERIOD).unwrap();
@@ -457,6 +466,7 @@ async fn the_check_fails_if_the_file_claims_too_much(case: &Case) {
             true,
         ),
         (("query.reference", "query.refrence"), "the system ignores the filter", true),
+        (KEEPS, "remove `keeps_cancelled`", true),
         (
             ("row.reference | default(none)", "row.refrence | default(none)"),
             "does not give our reference",
@@ -561,4 +571,113 @@ async fn the_check_works_for_every_protocol(case: &Case) {
         .run()
         .await;
     assert!(exit.status == Some(1) && exit.stderr.contains("does not deduplicate"), "{exit:?}");
+}
+
+async fn the_bookings_of_the_sandbox_do_not_pass_as_those_of_another_system(case: &Case) {
+    let listen = format!("127.0.0.1:{}", free_port());
+    let sandboxed = case.program("api").set("SANDBOX_LISTEN", listen).start().await;
+    sandboxed.post(&case.key(), &case.body()).await.expect_created();
+    sandboxed.kill_9();
+    let upstream = case.upstream().await;
+    let refused = case.api(&upstream).run().await;
+    let stderr = &refused.expect_refusal().stderr;
+    assert!(stderr.contains("reservations of the sandbox"), "{stderr}");
+    case.database.execute(stderr.split_once("run: ").unwrap().1.trim()).await;
+    case.api(&upstream).start().await;
+}
+
+async fn an_absent_booking_is_cancelled_with_a_note_unless_the_system_keeps_them(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let keeping = server.program(case, "api", &[KEEPS]).start().await;
+    let id = keeping.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+    keeping.kill_9();
+    case.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+    server.call("PATCH", "/bookings/1", &json!({"reference": "edited by the guest"})).await;
+    keeping.restart().await;
+    keeping.delete(&id).await.expect_problem(502, "booking-system-misconfigured");
+    assert_eq!(keeping.get(&format!("/reservations/{id}")).await.json()["status"], "confirmed");
+    keeping.kill_9();
+
+    let service = server.program(case, "api", &[]).start().await;
+    service.delete(&id).await.expect_no_content();
+    let audit = format!("SELECT said AS name FROM operator_action WHERE reference = '{id}'");
+    assert_eq!(case.database.texts(&audit).await, ["booking not found"]);
+    assert!(service.log().contains("whose booking was not found"));
+}
+
+async fn a_change_stores_the_new_id_of_its_booking(case: &Case) {
+    let server = JsonServer::start(case).await;
+    // The id changes with the quantity.
+    let edits = [
+        ("= row.id", "= row.id ~ '-' ~ row.people"),
+        ("{booking_id}", "{row.id}"),
+        ("{booking_id}", "{row.id}"),
+    ];
+    check(case, &server, &edits).await.expect_success();
+    let service = server.program(case, "api", &edits).start().await;
+    let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+    let changed = service.patch(&id, &case.key(), "*", &json!({"quantity": 3})).until_final().await;
+    let read = service.get(&format!("/reservations/{id}")).await;
+    assert_eq!([&changed.json()["booking_id"], &read.json()["booking_id"]], ["1-3"; 2]);
+}
+
+async fn a_booking_with_fewer_places_is_logged(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let edits = [("json.people = \"= quantity\"", "json.people = \"= quantity - 2\"")];
+    let service = server.program(case, "api", &edits).start().await;
+    let body = changed(&request("taro"), json!({"quantity": 4}));
+    service.settle(&case.key(), &body).await.expect_reserved();
+    eventually("the warning is logged", async || {
+        service.log().contains("other values than were asked for").then_some(())
+    })
+    .await;
+}
+
+async fn callers_get_the_details_of_a_mapping(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let details =
+        "[details]\nroom = \"= item.room\"\ncodes = \"= row.tickets | pluck('code')\"\n[change]";
+    let service = server.program(case, "api", &[("[change]", details)]).start().await;
+    let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+    let booking = async || service.get(&format!("/reservations/{id}/booking")).await;
+    booking().await.expect_problem(503, "booking-system-unavailable");
+    server.call("PATCH", "/bookings/1", &json!({"tickets": [{"code": "T1"}]})).await;
+    let shown = json!({"booking_id": "1", "status": "confirmed", "quantity": 1});
+    let shown = changed(&shown, json!({"details": {"room": 101, "codes": ["T1"]}}));
+    assert_eq!(booking().await.json(), changed(&shown, serde_json::from_str(PERIOD).unwrap()));
+}
+
+async fn the_check_takes_no_other_refusal_for_deduplication(case: &Case) {
+    for (meaning, status) in [("refused", 1), ("exists", 0)] {
+        let server = JsonServer::start(case).await;
+        // json-server answers a second row with the same id with 500.
+        let rule = format!(
+            "{{ status = 500, when = \"= 'duplicate' in text\", is = \"{meaning}\" }}, \
+             {{ status = 201"
+        );
+        let edits = [
+            ("deduplicates = false", "deduplicates = \"forever\""),
+            ("json.room =", "json.id = \"= reference\"\njson.room ="),
+            ("{ status = 201", &*rule),
+        ];
+        let exit = check(case, &server, &edits).await;
+        assert_eq!(exit.status, Some(status), "{exit:?}");
+        assert_eq!(exit.stderr.contains("does not prove"), status == 1, "{exit:?}");
+        assert!(exit.stdout.contains("Jörg"), "{exit:?}");
+    }
+}
+
+async fn the_check_names_a_wrong_address(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let check = async |url: &str| {
+        let setup = case.program("jobs").set("BOOKING_URL", url).set("BOOKING_TIMEOUT", "10s");
+        setup.arguments(["booking", "check"]).run().await
+    };
+    // json-server answers every path with a 404 in JSON, as our protocol does for "absent".
+    let wrong_path = format!("http://127.0.0.1:{}/wrong", server.gateway.port);
+    let exit = check(&wrong_path).await;
+    assert!(exit.stdout.contains(&format!("NOT PROVEN: {wrong_path}")), "{exit:?}");
+    let closed = format!("http://127.0.0.1:{}", free_port());
+    let exit = check(&closed).await;
+    assert!(exit.stderr.contains(&format!("{closed}: Connection refused")), "{exit:?}");
 }

@@ -249,3 +249,68 @@ fn a_rush_of_300_callers_gets_the_100_seats() {
         );
     });
 }
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn an_order_that_the_token_cannot_see_is_not_cancelled() {
+    run(Engine::Sqlite, "hidden", async |case| {
+        let pretix = Pretix::with_product("23.00", 3).await;
+        let service = pretix.program(case, "api", &[]).start().await;
+        let id = service.settle(&case.key(), &request(1)).await.expect_reserved().id();
+        service.kill_9();
+        case.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+        service.restart().await;
+        pretix.show_event(false).await;
+        let hidden = service.delete(&id).await;
+        pretix.show_event(true).await;
+        hidden.expect_problem(502, "booking-system-misconfigured");
+        assert_eq!(pretix.orders().await.len(), 1);
+        service.delete(&id).until_final().await.expect_no_content();
+        assert!(pretix.orders().await.is_empty());
+    });
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn the_mistakes_of_an_operator_are_no_final_refusals() {
+    run(Engine::Sqlite, "mistakes", async |case| {
+        let mut pretix = Pretix::with_product("0.00", 3).await;
+        // In an event in German, pretix would also answer in German.
+        pretix.call("PATCH", "settings/", &json!({"locales": ["de", "en"], "locale": "de"})).await;
+        let without_quota = json!({"name": {"en": "New"}, "default_price": "0.00"});
+        let variations = json!({"has_variations": true, "variations": [{"value": {"en": "S"}}]});
+        for product in [changed(&without_quota, variations), without_quota] {
+            pretix.product = pretix.call("POST", "items/", &product).await["id"].as_u64().unwrap();
+            let service = pretix.service(case).start().await;
+            let reply = service.post(&case.key(), &request(1)).await;
+            reply.expect_problem(502, "booking-system-misconfigured");
+            service.kill_9();
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn a_guest_gets_the_link_and_the_codes_of_the_tickets() {
+    run(Engine::Sqlite, "link", async |case| {
+        let pretix = Pretix::with_product("23.00", 3).await;
+        let service = pretix.service(case).start().await;
+        let id = service.settle(&case.key(), &request(2)).await.expect_reserved().id();
+        let booking = async || service.get(&format!("/reservations/{id}/booking")).await.json();
+        let [order] = &pretix.orders().await[..] else { panic!("one order") };
+        let codes = [&order["positions"][0]["secret"], &order["positions"][1]["secret"]];
+        assert!(order["url"].as_str().unwrap().contains(order["secret"].as_str().unwrap()));
+        assert_eq!(booking().await["details"], json!({"url": order["url"], "tickets": codes}));
+        service.delete(&id).until_final().await.expect_no_content();
+        let cancelled = booking().await;
+        assert_eq!((&cancelled["status"], cancelled.get("details")), (&json!("cancelled"), None));
+    });
+}
+
+/// The search in pretix's list of orders reads these digits as letters.
+#[test]
+fn staff_can_search_for_every_order_code() {
+    let file = include_str!("../../../mappings/pretix.toml");
+    let alphabet = file.lines().find(|line| line.starts_with("alphabet")).unwrap();
+    assert!(!alphabet.contains(['2', '4', '5', '6', '8']), "{alphabet}");
+}

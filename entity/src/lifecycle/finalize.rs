@@ -229,7 +229,7 @@ impl Keys {
 statement!(
     CHANGE = WRITE_RESERVATION,
     "UPDATE reservation SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version \
-     = $6, updated_at_ms = $7, {NOTE_CHANGE}, \
+     = $6, updated_at_ms = $7, booking_id = $9, {NOTE_CHANGE}, \
      busy_until_ms = {{now}} + $8 WHERE id{{by_bytes}} = $1 AND version = $6 - 1 AND status = \
      'confirmed'"
 );
@@ -272,6 +272,7 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
                 after.version.into(),
                 after.updated_at_ms.into(),
                 (*busy_for_ms).into(),
+                after.booking_id.clone().into(),
             ];
             Ok(tx.execute(&CHANGE, values).await? > 0)
         }

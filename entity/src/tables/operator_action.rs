@@ -64,6 +64,14 @@ statement!(WRITE as Sql, {
 });
 
 impl OperatorAction {
+    /// Writes a row about a reservation in a commit of its own.
+    #[doc(hidden)]
+    pub async fn note(&self, db: &Database, id: &str, account: &str) -> Result<(), StoreError> {
+        let tx = db.begin().await?;
+        self.write(&tx, Subject { reference: id, account, attempt: 0 }).await?;
+        tx.commit().await
+    }
+
     pub(crate) async fn write<'a>(
         &self,
         tx: &Transaction<'_>,

@@ -129,7 +129,7 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::CHANGE
 UPDATE reservation
-  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE id COLLATE "C" = $1
   AND version = $6 - 1
   AND status = 'confirmed';

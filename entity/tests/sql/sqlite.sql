@@ -128,7 +128,7 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::CHANGE
 UPDATE reservation
-  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, busy_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $8
+  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, busy_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $8
   WHERE id = $1
   AND version = $6 - 1
   AND status = 'confirmed';

@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use entity::tables::reservation::Details;
+use serde_json::{Map, Value};
 
+use super::shown::Shown;
 use super::{Booking, CheckError, Context, Created, NewBooking, Refusal, Standing};
 pub use crate::released::adapter_of as of;
 
@@ -51,6 +53,19 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
     /// cancellation from other ends.
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault>;
 
+    /// Reads the booking of a reservation for its caller. `None`: there is none.
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
+        match self.standing(context).await? {
+            Standing::Booked(booking) => Ok(Some(Inspected::new(booking, BookingState::Booked))),
+            Standing::Ended { booking_id } => {
+                let booking = Booking { booking_id, shown: Shown::default() };
+                Ok(Some(Inspected::new(booking, BookingState::Cancelled)))
+            }
+            Standing::NotFound => Ok(None),
+            Standing::Other | Standing::Unknown(_) => Err(Fault::Undecided),
+        }
+    }
+
     /// Reads all that the booking of `reference` says about its reservation, for an operator.
     /// `None` if it does not say enough.
     async fn describe(&self, _reference: &str) -> Option<Details> {
@@ -74,7 +89,7 @@ pub struct Habits {
 
 /// Result of a request that creates, changes or cancels a booking.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Sent<T = ()> {
+pub enum Sent<T = Applied> {
     Done {
         status: u16,
         result: T,
@@ -86,6 +101,50 @@ pub enum Sent<T = ()> {
     NoEffect(Fault),
     /// The request may have had an effect, or may still have one.
     Unknown(Fault),
+}
+
+/// What a change or a cancellation found out besides.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+#[non_exhaustive]
+pub struct Applied {
+    /// The id of the changed booking, if the system has shown it. Some systems give it a new one.
+    pub booking_id: Option<String>,
+    /// No cancellation was sent, because a search did not find the booking.
+    pub was_absent: bool,
+}
+
+impl Applied {
+    pub(crate) const fn to(booking_id: Option<String>) -> Self {
+        Self { booking_id, was_absent: false }
+    }
+}
+
+/// A booking as the booking system shows it now.
+#[derive(Clone, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Inspected {
+    pub booking_id: String,
+    pub state: BookingState,
+    pub shown: Shown,
+    /// Tickets, vouchers and links of a booking that stands. They are secrets, so this type has no
+    /// `Debug`.
+    pub details: Option<Map<String, Value>>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BookingState {
+    Booked,
+    /// The system has not decided yet.
+    Pending,
+    Cancelled,
+    Expired,
+    Refused,
+}
+
+impl Inspected {
+    pub(crate) fn new(booking: Booking, state: BookingState) -> Self {
+        Self { booking_id: booking.booking_id, state, shown: booking.shown, details: None }
+    }
 }
 
 /// Result of a lookup by reference.
@@ -152,6 +211,15 @@ pub enum Fault {
     /// The booking system has not decided yet.
     #[error("no decision yet")]
     Undecided,
+    /// The booking system says that the reference was used before.
+    #[error("a reference that was used before")]
+    Exists,
+    /// The booking system keeps what is cancelled, so a confirmed booking cannot be absent.
+    #[error("the booking system does not show this booking, not even as cancelled")]
+    Missing,
+    /// A booking with another id stands under our reference. Only a person knows what it is.
+    #[error("a booking with another id stands under the reference")]
+    OtherBooking,
     /// The supplier still decides about an earlier change.
     #[error("no decision yet about an earlier change")]
     EarlierChangeUndecided,
@@ -184,6 +252,26 @@ pub enum Fault {
 impl Fault {
     pub(super) const fn unreadable(cause: &'static str) -> Self {
         Self::Unreadable(Some(cause))
+    }
+
+    /// Tells a caller why a call gave no result. Only the log has the address and the line of the
+    /// mapping.
+    #[must_use]
+    pub fn for_caller(&self) -> String {
+        match self {
+            Self::NoConnection(_) | Self::NotBuilt | Self::LeaseTooShort => {
+                "The request did not reach the booking system.".into()
+            }
+            Self::Busy { .. } | Self::NoTurn { .. } => "The booking system is too busy.".into(),
+            Self::NotAccepted { .. } => {
+                "The booking system does not accept this service's calls.".into()
+            }
+            Self::Expression => "This service's mapping cannot build the request.".into(),
+            Self::Missing => {
+                "The booking system does not show this booking, not even as cancelled.".into()
+            }
+            other => format!("A question to the booking system got no clear answer: {other}."),
+        }
     }
 }
 

@@ -10,7 +10,7 @@ use reqwest::{Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
 use crate::booking::adapter::{Fault, Sent};
-use crate::booking::{content_coding, proxy, traffic, transcript};
+use crate::booking::{charset, content_coding, proxy, traffic, transcript};
 use crate::process::telemetry::{self, TRACE};
 
 /// A longer response is unreadable, both before and after decoding.
@@ -147,13 +147,8 @@ impl Client {
         }
         let headers = response.headers().clone();
         let body = read_limited(response, limit_bytes).await.map_err(Failed::Unknown)?;
-        let mut body =
-            content_coding::decode(&headers, body, limit_bytes).map_err(Failed::Unknown)?;
-        // Some systems begin their JSON with a byte order mark. RFC 8259, section 8.1, lets us
-        // ignore it, but serde_json does not.
-        if body.starts_with("\u{feff}".as_bytes()) {
-            body.drain(.."\u{feff}".len());
-        }
+        let body = content_coding::decode(&headers, body, limit_bytes).map_err(Failed::Unknown)?;
+        let body = charset::to_utf8(&headers, body);
         let json = json && serde_json::from_slice::<serde::de::IgnoredAny>(&body).is_ok();
         Ok(Reply { status: status.as_u16(), headers, retry_after_s, json, body })
     }
@@ -274,9 +269,13 @@ fn is_json(headers: &HeaderMap) -> bool {
 pub(crate) fn retry_after_s(headers: &HeaderMap) -> u64 {
     let value =
         headers.get(header::RETRY_AFTER).and_then(|v| v.to_str().ok()).unwrap_or_default().trim();
-    let digits = !value.is_empty() && value.bytes().all(|b| b.is_ascii_digit());
+    // Some systems send a fraction, although RFC 9110 has none.
+    let (whole, fraction) = value.split_once('.').unwrap_or((value, ""));
+    let digits =
+        !whole.is_empty() && whole.bytes().chain(fraction.bytes()).all(|b| b.is_ascii_digit());
     let seconds = if digits {
-        Some(value.parse().unwrap_or(u64::MAX))
+        let rounded_up = u64::from(fraction.bytes().any(|digit| digit != b'0'));
+        Some(whole.parse().unwrap_or(u64::MAX).saturating_add(rounded_up))
     } else {
         let date = headers.get(header::DATE).and_then(|v| v.to_str().ok()).and_then(http_date);
         // Their clock may differ from ours, so compare with their `Date` (RFC 9110, section
@@ -414,6 +413,8 @@ mod tests {
         let in_seconds = |s: i64| httpdate::fmt_http_date(at(s));
         for (value, seconds) in [
             ("7", 7),
+            ("7.0", 7),
+            ("299.997", 300),
             ("0", 1),
             ("soon", 1),
             ("-5", 1),

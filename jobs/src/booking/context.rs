@@ -23,6 +23,10 @@ pub struct Context<'a> {
     /// The reservation was made or changed less than `BOOKING_TIMEOUT` + `ABSENT_AFTER` ago, so a
     /// search may not show its booking yet.
     pub is_recent: bool,
+    /// An earlier request of this key may have had an effect.
+    pub was_sent: bool,
+    /// The reservation was changed at least once.
+    pub(crate) was_changed: bool,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -39,6 +43,8 @@ impl<'a> Context<'a> {
             extras: &NO_EXTRAS,
             booking_id: None,
             is_recent: false,
+            was_sent: false,
+            was_changed: false,
             lease_lasts: &|| true,
         }
     }
@@ -52,7 +58,8 @@ impl<'a> Context<'a> {
         reservation: Option<&'a Reservation>,
     ) -> Self {
         match reservation {
-            Some(Reservation { details, extras, booking_id, .. }) => Self {
+            Some(Reservation { details, extras, booking_id, version, .. }) => Self {
+                was_changed: *version > 1,
                 details: Some(details),
                 changed_to: request,
                 extras,

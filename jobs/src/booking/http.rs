@@ -8,7 +8,7 @@ use reqwest::{Method, RequestBuilder};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::booking::adapter::{Adapter, Fault, Lookup, Sent};
+use crate::booking::adapter::{Adapter, Applied, BookingState, Fault, Inspected, Lookup, Sent};
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::{
@@ -124,7 +124,7 @@ impl Adapter for HttpBookingSystem {
             Err(failed) => failed.into(),
             Ok(reply @ Reply { status: 200 | 204, .. }) => done(&reply, reference),
             Ok(Reply { status: status @ (404 | 410), json: true, .. }) => {
-                Sent::Done { status, result: () }
+                Sent::Done { status, result: Applied::default() }
             }
             // A gateway's error page says nothing about the booking.
             Ok(reply @ Reply { status: 410, .. }) => Sent::Unknown(reply.inconclusive()),
@@ -147,6 +147,23 @@ impl Adapter for HttpBookingSystem {
         }
     }
 
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
+        let reply = self.get(context.reference).await?;
+        if let Some(end) = end_of(&reply.body).filter(|_| matches!(reply.status, 200 | 404)) {
+            return Ok(Some(Inspected::new(booking(&reply.body, context.reference, true)?, end)));
+        }
+        let booking = match found(&reply, context.reference) {
+            Lookup::Found(booking) => booking,
+            Lookup::Unknown(why) => return Err(why),
+            _ => return Ok(None),
+        };
+        let body: Value = serde_json::from_slice(&reply.body)
+            .map_err(|_| Fault::unreadable("the body is not valid JSON"))?;
+        // A system may have had a member of this name all along, such as a text.
+        let details = body["details"].as_object().cloned();
+        Ok(Some(Inspected { details, ..Inspected::new(booking, BookingState::Booked) }))
+    }
+
     async fn describe(&self, reference: &str) -> Option<Details> {
         let reply = self.get(reference).await.ok()?;
         booking(&reply.body, reference, true).ok().filter(|_| reply.status == 200)?;
@@ -163,6 +180,9 @@ fn found(reply: &Reply, reference: &str) -> Lookup {
             Err(why) => Lookup::Unknown(why),
         },
         Reply { status: 404, json: true, .. } => Lookup::NotFound,
+        &Reply { status: status @ (401 | 403 | 404 | 405 | 407), .. } => {
+            Lookup::Unknown(Fault::NotAccepted { status })
+        }
         &Reply { status: 429, retry_after_s, .. } => Lookup::Unknown(Fault::Busy { retry_after_s }),
         _ => Lookup::Unknown(reply.inconclusive()),
     }
@@ -171,14 +191,19 @@ fn found(reply: &Reply, reference: &str) -> Lookup {
 /// Whether the optional `status` of a booking says that it no longer stands. Other words say
 /// nothing: a system may have had such a member all along.
 fn has_ended(body: &[u8]) -> bool {
+    end_of(body).is_some()
+}
+
+fn end_of(body: &[u8]) -> Option<BookingState> {
     #[derive(Deserialize)]
     struct State {
         status: String,
     }
-    let is_end = |status: &str| {
-        ["cancelled", "canceled", "expired"].iter().any(|end| status.eq_ignore_ascii_case(end))
-    };
-    serde_json::from_slice(body).is_ok_and(|State { status }| is_end(&status))
+    match serde_json::from_slice::<State>(body).ok()?.status.to_ascii_lowercase().as_str() {
+        "cancelled" | "canceled" => Some(BookingState::Cancelled),
+        "expired" => Some(BookingState::Expired),
+        _ => None,
+    }
 }
 
 /// A change or cancellation with a successful status. 200 comes with the booking: a gateway may
@@ -186,7 +211,10 @@ fn has_ended(body: &[u8]) -> bool {
 fn done(reply: &Reply, reference: &str) -> Sent {
     match booking(&reply.body, reference, true) {
         Err(why) if reply.status != 204 => Sent::Unknown(why),
-        Ok(_) | Err(_) => Sent::Done { status: reply.status, result: () },
+        read => Sent::Done {
+            status: reply.status,
+            result: Applied::to(read.ok().map(|booking| booking.booking_id)),
+        },
     }
 }
 

@@ -3,6 +3,7 @@
 
 #[doc(hidden)]
 pub mod adapter;
+mod charset;
 pub(crate) mod client;
 mod content_coding;
 mod context;
@@ -15,6 +16,8 @@ mod secrets;
 pub mod shown;
 pub(crate) mod traffic;
 pub(crate) mod transcript;
+#[doc(hidden)]
+pub mod zone;
 
 use entity::tables::reservation::Details;
 
@@ -75,7 +78,7 @@ pub enum Created {
 pub fn is_booking_id(text: &str) -> bool {
     (1..=255).contains(&text.chars().count())
         && !text.trim().is_empty()
-        && !text.contains(char::is_control)
+        && !text.contains(|c: char| c.is_control() || c == char::REPLACEMENT_CHARACTER)
 }
 
 /// Whether two ids are the same. A UUID is the same in capitals (RFC 9562, section 4); any other id
@@ -120,7 +123,7 @@ mod tests {
         for good in ["B", "BK-1", "予約 1", &"x".repeat(255)] {
             assert!(is_booking_id(good), "{good:?}");
         }
-        for bad in ["", " ", "\u{3000}", "BK\n1", "\u{0}", &"x".repeat(256)] {
+        for bad in ["", " ", "\u{3000}", "BK\n1", "\u{0}", "B\u{fffd}", &"x".repeat(256)] {
             assert!(!is_booking_id(bad), "{bad:?}");
         }
     }

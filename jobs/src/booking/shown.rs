@@ -1,5 +1,7 @@
 //! Compares a booking with a change: did the change take effect?
 
+use std::ops::Range;
+
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde_json::{Map, Value};
@@ -18,6 +20,7 @@ pub struct Shown {
 /// to before `until_us`, in microseconds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct ShownTime {
+    at_us: i64,
     from_us: i64,
     until_us: i64,
 }
@@ -61,6 +64,47 @@ impl Shown {
                 Some(Value::String(text)) => Some(Some(text.clone())),
                 _ => None,
             },
+        }
+    }
+
+    /// Lets a time that is shown as the beginning of this `day` stand for all of it.
+    pub(super) fn widen(&mut self, member: &str, day: &Range<i64>) {
+        let time = if member == "starts_at" { &mut self.starts_at } else { &mut self.ends_at };
+        if let Some(Some(time)) = time
+            && time.at_us == day.start
+        {
+            (time.from_us, time.until_us) = (day.start, day.end);
+        }
+    }
+
+    /// The quantity, the start and the end, as far as they are shown.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn quantity_and_period(&self) -> (Option<i64>, Option<Timestamp>, Option<Timestamp>) {
+        let at = |time: Option<Option<ShownTime>>| time.flatten()?.at();
+        (self.quantity, at(self.starts_at), at(self.ends_at))
+    }
+
+    /// The values to send for a change from `before` to `after`. A member that it leaves alone
+    /// keeps the shown value, because staff may have changed it.
+    pub(super) fn kept(&self, before: &Details, after: &Details) -> Details {
+        let time = |shown: Option<Option<ShownTime>>, old: Option<Timestamp>, new| match shown {
+            Some(shown) if old == new && !ShownTime::is(shown, new) => {
+                shown.and_then(ShownTime::at)
+            }
+            _ => new,
+        };
+        let quantity = self.quantity.and_then(|shown| i32::try_from(shown).ok());
+        let quantity = quantity.filter(|shown| *shown > 0 && before.quantity == after.quantity);
+        let note = self.note.as_ref().filter(|shown| {
+            before.note == after.note && !is_same_text(shown.as_deref(), after.note.as_deref())
+        });
+        Details {
+            quantity: quantity.unwrap_or(after.quantity),
+            starts_at: time(self.starts_at, before.starts_at, after.starts_at),
+            ends_at: time(self.ends_at, before.ends_at, after.ends_at),
+            note: note.unwrap_or(&after.note).clone(),
+            ..after.clone()
         }
     }
 
@@ -210,7 +254,11 @@ pub(super) fn is_same_text(one: Option<&str>, other: Option<&str>) -> bool {
 impl ShownTime {
     /// Any time of a period that begins then.
     pub(super) fn within(from: Timestamp, length_us: i64) -> Self {
-        Self { from_us: from.micros(), until_us: from.micros().saturating_add(length_us) }
+        Self {
+            at_us: from.micros(),
+            from_us: from.micros(),
+            until_us: from.micros().saturating_add(length_us),
+        }
     }
 
     pub(super) fn read(text: &str) -> Option<Self> {
@@ -219,13 +267,13 @@ impl ShownTime {
             .split_once('.')
             .map_or(0, |(_, after)| after.bytes().take_while(u8::is_ascii_digit).count());
         let step = 10_i64.pow(6 - u32::try_from(digits.min(6)).unwrap_or(6));
-        Some(Self { from_us: at - step / 2, until_us: at + step })
+        Some(Self { at_us: at, from_us: at - step / 2, until_us: at + step })
     }
 
     /// The time that it most likely stands for. If it is a whole day, `ours` keeps its time of day.
     fn instead_of(self, ours: Timestamp) -> Option<Timestamp> {
         const HOUR_US: i64 = 3_600_000_000;
-        let Self { from_us, until_us } = self;
+        let Self { from_us, until_us, .. } = self;
         let next = |step: i64, like: i64| from_us + (like - from_us).rem_euclid(step);
         let same_hour = next(24 * HOUR_US, ours.micros());
         let round = (0..=6).rev().map(|digits| next(10_i64.pow(digits), 0));
@@ -234,10 +282,14 @@ impl ShownTime {
         Timestamp::from_micros(times.find(|time| *time < until_us)?).ok()
     }
 
+    fn at(self) -> Option<Timestamp> {
+        Timestamp::from_micros(self.at_us).ok()
+    }
+
     fn is(shown: Option<Self>, time: Option<Timestamp>) -> bool {
         match (shown, time) {
             (None, None) => true,
-            (Some(Self { from_us, until_us }), Some(time)) => {
+            (Some(Self { from_us, until_us, .. }), Some(time)) => {
                 (from_us..until_us).contains(&time.micros())
             }
             (Some(_), None) | (None, Some(_)) => false,

@@ -87,6 +87,10 @@ impl Adapter for Gated {
         self.call(self.booking.standing(context)).await?
     }
 
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<adapter::Inspected>, Fault> {
+        self.call(self.booking.inspect(context)).await?
+    }
+
     async fn describe(&self, reference: &str) -> Option<Details> {
         self.call(self.booking.describe(reference)).await.ok()?
     }

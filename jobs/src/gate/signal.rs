@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use entity::tables::reservation::Details;
 
-use crate::booking::Standing;
 use crate::booking::adapter::{Fault, Lookup, Sent};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -117,7 +116,7 @@ impl CallResult for Lookup {
     }
 }
 
-impl CallResult for Result<Standing, Fault> {
+impl<T> CallResult for Result<T, Fault> {
     const KIND: Kind = Kind::Lookup;
 
     fn signal(&self, took: Duration) -> Signal {

@@ -12,6 +12,7 @@ use program::StopSignal;
 use program::terminal::show;
 
 use crate::booking::adapter::{Adapter, Fault, Lookup, Sent};
+use crate::booking::rest::Mapping;
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal, transcript};
 use crate::engine::settle::SettleSettings;
 use crate::process::boot_clock::BootInstant;
@@ -29,10 +30,10 @@ pub(crate) async fn run(
     settings: &SettleSettings,
     items: &[Details],
     book: Option<&(Details, Extras)>,
-    has_mapping: bool,
+    mapping: Option<&Mapping>,
     stop: &mut StopSignal,
 ) -> Result<(), Vec<String>> {
-    let check = Check { system, settings, has_mapping };
+    let check = Check { system, settings, mapping };
     let mut trials =
         book.map(|(details, extras)| [Trial::new(details, extras), Trial::new(details, extras)]);
     let (mut wrong, doubts) = transcript::record(async {
@@ -76,7 +77,7 @@ struct Check<'a> {
     system: &'a dyn Adapter,
     settings: &'a SettleSettings,
     /// A mapping lists the changes that the system can make, and sends no others.
-    has_mapping: bool,
+    mapping: Option<&'a Mapping>,
 }
 
 /// A reference that the check tries to book.
@@ -92,6 +93,8 @@ struct Trial {
     was_declined: bool,
     /// A lookup has shown it, so "not found" means that it is gone.
     was_found: bool,
+    /// A change was made, which may have given the booking a new id.
+    was_changed: bool,
 }
 
 impl Trial {
@@ -104,6 +107,7 @@ impl Trial {
             may_exist: false,
             was_declined: false,
             was_found: false,
+            was_changed: false,
         }
     }
 
@@ -172,7 +176,7 @@ impl Check<'_> {
         // A wrong rule may call a booking refused, so the lookup of the cleanup has to agree.
         trial.was_declined = matches!(result, Sent::Refused(_) | Sent::NoEffect(_));
         trial.note(&result);
-        if !matches!(result, Sent::Done { .. } | Sent::Unknown(Fault::Undecided)) {
+        if !matches!(result, Sent::Done { .. } | Sent::Unknown(Fault::Undecided | Fault::Exists)) {
             return Err(format!("the booking gave {}", said(&result)));
         }
         self.expect_booking(trial).await?;
@@ -183,6 +187,16 @@ impl Check<'_> {
             let result = self.create(trial, true).await;
             trial.note(&result);
             self.expect_booking(trial).await?;
+            // Any other refusal, such as "full" or 429, says nothing about the next repetition.
+            if !matches!(result, Sent::Done { .. } | Sent::Unknown(Fault::Exists)) {
+                let advice =
+                    self.of_mapping("; add a rule `exists`, or write `deduplicates = false`");
+                return Err(format!(
+                    "the repeated booking gave {}, which does not prove that the system \
+                     deduplicates{advice}",
+                    said(&result)
+                ));
+            }
             if !self.settings.capabilities.lookup && !matches!(result, Sent::Done { .. }) {
                 return Err(format!(
                     "without a lookup, a repeated request must return its booking, but it gave {}",
@@ -190,11 +204,24 @@ impl Check<'_> {
                 ));
             }
         }
+        if self.settings.capabilities.lookup {
+            step("Reading it for a caller");
+            match self.system.inspect(&trial.context()).await {
+                Ok(found) => step(match found.and_then(|found| found.details) {
+                    Some(details) => format!(
+                        "    details: {}",
+                        Vec::from_iter(details.into_iter().map(|(name, _)| name)).join(", ")
+                    ),
+                    None => "    no details".into(),
+                }),
+                Err(why) => return Err(format!("reading the booking gave {why}")),
+            }
+        }
         let (booked, mut is_refused) = (trial.details.clone(), false);
         for member in ["note", "quantity", "period"] {
             is_refused |= self.change(trial, member).await?;
         }
-        if is_refused && self.has_mapping && trial.details == booked {
+        if is_refused && self.mapping.is_some() && trial.details == booked {
             return Err(
                 "the system refused every change that [change] lists; check its address and its \
                  members"
@@ -258,12 +285,14 @@ impl Check<'_> {
     }
 
     const fn of_mapping(&self, advice: &'static str) -> &'static str {
-        if self.has_mapping { advice } else { "" }
+        if self.mapping.is_some() { advice } else { "" }
     }
 
     /// Asks once, and takes "not found" as it is: the check itself allows for lag.
     async fn look_up(&self, trial: &Trial) -> Lookup {
-        self.system.look_up(&Context { is_recent: false, ..trial.context() }).await
+        self.system
+            .look_up(&Context { is_recent: false, booking_id: None, ..trial.context() })
+            .await
     }
 
     /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in
@@ -325,6 +354,9 @@ impl Check<'_> {
             };
             let differences = differences(&booking).join(", ");
             trial.was_found = true;
+            if trial.was_changed {
+                trial.ids.clear();
+            }
             trial.ids.insert(booking.booking_id);
             if !differences.is_empty() {
                 return Err(format!(
@@ -365,7 +397,7 @@ impl Check<'_> {
         match self.system.change(&trial.context(), &key, &after).await {
             Sent::Done { .. } | Sent::Unknown(Fault::Undecided) => {
                 let _ = self.system.change(&trial.context(), &key, &after).await;
-                trial.details = after;
+                (trial.details, trial.was_changed) = (after, true);
             }
             refused @ Sent::Refused(_) => {
                 step(format_args!("    callers get {}", said(&refused)));
@@ -383,12 +415,29 @@ impl Check<'_> {
         if !matches!(first, Sent::Done { .. } | Sent::Unknown(Fault::Undecided)) {
             return Err(format!("the cancellation gave {}", said(&first)));
         }
-        if self.settings.capabilities.lookup
-            && !has_ended(&self.look_up_until(trial, "it has ended", has_ended).await)
-        {
-            return Err("a lookup does not show that the booking is cancelled".into());
+        let mut is_kept = false;
+        if self.settings.capabilities.lookup {
+            let found = self.look_up_until(trial, "it has ended", has_ended).await;
+            if !has_ended(&found) {
+                return Err("a lookup does not show that the booking is cancelled".into());
+            }
+            is_kept = found != Lookup::NotFound;
         }
         trial.ids.clear();
+        match (self.mapping.map(|mapping| mapping.keeps_cancelled), is_kept) {
+            (Some(true), false) => {
+                return Err(
+                    "[find] does not show the cancelled booking; remove `keeps_cancelled`".into()
+                );
+            }
+            (Some(false), true) => {
+                step("    The system keeps cancelled bookings: write `keeps_cancelled = true`")
+            }
+            (Some(false), false) => step(
+                "    The system hides cancelled bookings, so an absent one counts as cancelled",
+            ),
+            (Some(true), true) | (None, _) => {}
+        }
         match self.system.cancel(&trial.context(), &key).await {
             Sent::Done { .. } => Ok(()),
             // The engine then looks the booking up.

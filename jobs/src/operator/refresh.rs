@@ -9,6 +9,7 @@ use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
 use serde_json::{Map, Value, json};
 
+use crate::booking::adapter::{self, Adapter};
 use crate::booking::{BookingSystem, Context, Standing, Unknown, is_same_id};
 
 /// The words for the audit. The reason of a change that was followed is its new values, as JSON.
@@ -45,7 +46,7 @@ pub struct Options<'a> {
 #[derive(Debug, Clone)]
 pub struct Refresher {
     keys: Keys,
-    booking: Arc<dyn BookingSystem>,
+    booking: Arc<dyn Adapter>,
 }
 
 impl Refresher {
@@ -53,7 +54,7 @@ impl Refresher {
     /// [`Priority::Background`](crate::gate::Priority::Background).
     #[must_use]
     pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>) -> Self {
-        Self { keys, booking }
+        Self { keys, booking: adapter::of(booking) }
     }
 
     /// Asks the booking system, and changes nothing.
@@ -109,6 +110,7 @@ impl Refresher {
             .booking
             .standing(&Context::of(reservation.reference(), None, Some(reservation)))
             .await
+            .unwrap_or_else(|why| Standing::Unknown(why.into()))
         {
             Standing::Ended { booking_id } if is_ours(&booking_id) => Refreshed::Cancelled,
             Standing::Ended { .. } => Refreshed::Differs(vec!["booking_id", "status"]),

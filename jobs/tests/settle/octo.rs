@@ -573,3 +573,18 @@ async fn an_operator_learns_what_a_booking_says() {
         assert_eq!(described, expected, "{booked}");
     }
 }
+
+#[tokio::test]
+async fn a_change_of_the_note_keeps_the_units_that_staff_have_added() {
+    let mut supplier = Supplier::new().await;
+    let (before, after) = (details(1), Details { note: Some("hi".into()), ..details(1) });
+    let units = json!([{"uuid": "1", "unitId": "u"}, {"uuid": "2", "unitId": "u"}]);
+    let shown = booking("CONFIRMED", &json!({"unitItems": units}));
+    let (context, responses) = (Context::of(ID, Some(&before), None), [(200, &*shown); 2]);
+    let (sent, ()) = tokio::join!(
+        supplier.system.change_with(&context, "key", &after),
+        supplier.server.respond(&responses)
+    );
+    assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+    assert_eq!(supplier.last_body(), json!({"notes": "hi"}));
+}

@@ -13,6 +13,8 @@ use serde_json::{Value, json};
 
 use crate::booking::BookingSystem;
 
+mod habits;
+
 const ID: &str = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";
 const FILE: &str = r#"format = 1
 deduplicates = false
@@ -357,7 +359,7 @@ async fn a_change_sends_only_what_the_system_can_change() {
     };
     assert_eq!(refusal.detail.as_deref(), Some("The booking system cannot change `quantity`."));
     let (after, found) = (details(&json!({"note": "aisle"})), list(&[row(9, "booked")]));
-    let responses = [(200, &*found), (200, "{}")];
+    let responses = [(200, &*found), (200, "{}"), (200, &*found)];
     let (changed, ()) =
         tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses));
     assert_eq!(changed, SendResult::Done { status: 200, result: () });
@@ -470,7 +472,7 @@ async fn a_change_needs_no_contact_because_it_may_be_erased() {
     let (before, after, found) =
         (details(&json!({})), details(&json!({"note": "aisle"})), list(&[row(9, "booked")]));
     let (context, responses) =
-        (Context::of(ID, Some(&before), None), [(200, &*found), (200, "{}")]);
+        (Context::of(ID, Some(&before), None), [(200, &*found), (200, "{}"), (200, &*found)]);
     assert!(matches!(
         tokio::join!(system.change_with(&context, "key", &after), server.respond(&responses)).0,
         SendResult::Done { .. }
@@ -537,6 +539,17 @@ fn a_mistake_in_the_file_names_its_line() {
         ("absent_after = \"60s\"\n", "", "line 1: the file lacks `absent_after`"),
         ("deduplicates = false", "deduplicates = true", "line 2: `deduplicates` must be false"),
         ("format = 1", "format = 2", "line 1: `format` must be 1"),
+        (
+            "format = 1",
+            "format = 1\nkeeps_cancelled = \"yes\"",
+            "line 2: `keeps_cancelled` must be true",
+        ),
+        ("format = 1", "format = 1\ndetails = \"= row\"", "line 2: `details` must be a table"),
+        (
+            "format = 1",
+            "format = 1\ndetails.a = \"= secret.KEY\"",
+            "line 2: `details.a` uses `secret`",
+        ),
         ("\"60s\"", "“60s”", "line 3: the quotation marks here are typographic"),
         ("[items.A]", &reference("0123456789", 19), "line 6: `reference` has only 63 bits"),
         ("[items.A]", &reference("abcABC", 40), "line 7: `reference.alphabet` must have"),

@@ -134,6 +134,12 @@ impl Pretix {
         pretix
     }
 
+    /// Takes the event away from the team of the token, or gives it back. Its orders stay.
+    pub async fn show_event(&self, is_shown: bool) {
+        let team = format!("{}/teams/1/", Self::ORGANIZER);
+        call(self.port, "PATCH", &team, &self.token, &json!({"all_events": is_shown})).await;
+    }
+
     pub fn program(&self, case: &Case, program: &'static str, edits: Edits<'_>) -> Setup {
         let product = format!("product = {}\n", self.product);
         let setup = mapped(

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Days, FixedOffset, NaiveDate, TimeDelta, Utc};
-use chrono_tz::Tz;
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
@@ -13,6 +12,7 @@ use serde_json::{Value, json};
 use super::items::{Item, Items};
 use super::messages::{Availability, Product, ProductOption, Unit};
 use super::time;
+use crate::booking::zone::Zone;
 use crate::booking::{Reason, Refusal, is_same_id};
 
 /// What we know of a person. Suppliers that ask for more can never confirm a booking of ours.
@@ -28,7 +28,7 @@ pub(super) struct Catalogue(BTreeMap<String, Bookable>);
 #[derive(Debug, Clone)]
 pub(super) struct Bookable {
     pub(super) item: Item,
-    pub(super) time_zone: Option<Tz>,
+    pub(super) time_zone: Option<Zone>,
     /// The product starts at certain times. Otherwise one books a day.
     pub(super) has_start_times: bool,
     availability_required: bool,
@@ -109,7 +109,7 @@ fn bookable(item: &Item, products: &[Value]) -> Result<Bookable, String> {
     let max = [&option.restrictions, &unit.restrictions].iter().filter_map(|r| r.max_units).min();
     Ok(Bookable {
         item: item.clone(),
-        time_zone: product.time_zone.as_deref().and_then(|name| name.parse().ok()),
+        time_zone: product.time_zone.as_deref().and_then(Zone::named),
         has_start_times: product.availability_type.as_deref() != Some("OPENING_HOURS"),
         availability_required: product.availability_required.unwrap_or(true),
         min_units: min.unwrap_or(1),
@@ -198,11 +198,8 @@ impl Bookable {
                 || Refusal::before_sending(Reason::Other, "This item needs `starts_at`.".into());
             return if self.availability_required { Err(needed()) } else { Ok(None) };
         };
-        Ok(Some(match self.time_zone {
-            Some(zone) => (
-                starts_at.with_timezone(&zone).date_naive(),
-                starts_at.with_timezone(&zone).date_naive(),
-            ),
+        Ok(Some(match &self.time_zone {
+            Some(zone) => (zone.local(starts_at).date_naive(), zone.local(starts_at).date_naive()),
             // Somewhere on earth it may be the day before or after.
             None => {
                 let day = starts_at.date_naive();
@@ -233,9 +230,8 @@ impl Bookable {
         let Some(chosen) =
             exact.or_else(|| found.iter().find(|availability| self.contains(availability, at)))
         else {
-            let local = self
-                .time_zone
-                .map_or_else(|| at.fixed_offset(), |zone| at.with_timezone(&zone).fixed_offset());
+            let local =
+                self.time_zone.as_ref().map_or_else(|| at.fixed_offset(), |zone| zone.local(at));
             return refused(
                 Reason::NotAvailable,
                 match self.has_start_times {
@@ -286,7 +282,7 @@ impl Bookable {
     }
 
     fn start(&self, availability: &Availability) -> Option<DateTime<FixedOffset>> {
-        time::read(availability.local_date_time_start.as_deref()?, self.time_zone)
+        time::read(availability.local_date_time_start.as_deref()?, self.time_zone.as_ref())
     }
 
     /// Whether one books this day, or these opening hours, for any time in them. What starts at a
@@ -297,14 +293,14 @@ impl Bookable {
         if self.has_start_times && !all_day && availability.opening_hours.is_empty() {
             return false;
         }
-        let date = |time: DateTime<Utc>| match self.time_zone {
-            Some(zone) => time.with_timezone(&zone).date_naive(),
+        let date = |time: DateTime<Utc>| match &self.time_zone {
+            Some(zone) => zone.local(time).date_naive(),
             None => time.with_timezone(start.offset()).date_naive(),
         };
         let end = availability
             .local_date_time_end
             .as_deref()
-            .and_then(|end| time::read(end, self.time_zone));
+            .and_then(|end| time::read(end, self.time_zone.as_ref()));
         let is_open = end.is_none_or(|end| end <= start || (start <= at && at < end));
         // Opening hours may last past midnight. A pass for several days begins on its first.
         let is_night =

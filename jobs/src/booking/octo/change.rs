@@ -10,7 +10,7 @@ use super::catalogue::Wanted;
 use super::errors::{class, is_gone};
 use super::messages::Booking;
 use super::{OctoBookingSystem, state};
-use crate::booking::adapter::{Fault, Lookup, Sent};
+use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
 use crate::booking::shown::is_same_text;
 use crate::booking::{Context, Reason, Refusal};
 
@@ -24,14 +24,17 @@ impl OctoBookingSystem {
             Ok(None) => return Sent::Refused(Refusal::with_status(404)),
             Err(why) => return Sent::NoEffect(why),
         };
-        match state(&before) {
-            Lookup::Found(_) => {}
+        let shown = match state(&before) {
+            Lookup::Found(booking) => booking.shown,
             // The supplier still decides about an earlier change.
             Lookup::Unknown(_) => {
                 return Sent::NoEffect(Fault::EarlierChangeUndecided);
             }
             _ => return Sent::Refused(Refusal::with_status(200)),
-        }
+        };
+        let kept = context.details.map_or_else(|| details.clone(), |old| shown.kept(old, details));
+        // An item without dates takes no time, whatever its booking shows.
+        let details = &Details { starts_at: details.starts_at.and(kept.starts_at), ..kept };
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
             Err(why) => return Sent::NoEffect(why),
@@ -46,7 +49,7 @@ impl OctoBookingSystem {
         let is_noted =
             before.notes.is_some() && is_same_text(note(&before), details.note.as_deref());
         if more == 0 && !moves && is_noted {
-            return Sent::Done { status: 200, result: () };
+            return Sent::Done { status: 200, result: Applied::default() };
         }
         // Many suppliers ignore null.
         let mut body = json!({"notes": details.note.as_deref().unwrap_or_default()});
@@ -118,7 +121,7 @@ impl OctoBookingSystem {
                 %reference, "the supplier has changed the booking, but keeps its old note"
             );
         }
-        Sent::Done { status, result: () }
+        Sent::Done { status, result: Applied::default() }
     }
 
     /// Returns the status of the response, and the booking after the change.

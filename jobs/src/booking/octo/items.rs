@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use chrono_tz::Tz;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde::Deserialize;
@@ -11,6 +10,7 @@ use serde::Deserialize;
 use super::messages::Booking;
 use super::time;
 use crate::booking::is_same_id;
+use crate::booking::zone::Zone;
 use crate::process::text_file;
 
 /// The items by their `item_code`.
@@ -42,7 +42,7 @@ impl Items {
     pub(super) fn describe(
         &self,
         booking: &Booking,
-        time_zone: impl Fn(&str) -> Option<Tz>,
+        time_zone: impl Fn(&str) -> Option<Zone>,
     ) -> Option<Details> {
         let units = booking.units();
         let is = |shown: Option<&str>, id: &str| shown.is_some_and(|shown| is_same_id(shown, id));
@@ -55,8 +55,10 @@ impl Items {
         // A time that cannot be read must not be left out.
         let starts_at = match booking.booked().local_date_time_start {
             Some(text) => Some(
-                Timestamp::from_micros(time::read(&text, time_zone(item_code))?.timestamp_micros())
-                    .ok()?,
+                Timestamp::from_micros(
+                    time::read(&text, time_zone(item_code).as_ref())?.timestamp_micros(),
+                )
+                .ok()?,
             ),
             None => None,
         };

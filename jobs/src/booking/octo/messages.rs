@@ -85,6 +85,7 @@ pub(super) struct Booking {
     pub(super) product_id: Option<String>,
     pub(super) option_id: Option<String>,
     pub(super) contact: Option<Contact>,
+    pub(super) voucher: Option<Value>,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -98,6 +99,7 @@ pub(super) struct Contact {
 pub(super) struct UnitItem {
     pub(super) uuid: Option<String>,
     pub(super) unit_id: String,
+    pub(super) ticket: Option<Value>,
     pub(super) status: Option<String>,
 }
 

@@ -18,12 +18,14 @@ use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use reqwest::header::HeaderMap;
 use reqwest::{Method, RequestBuilder};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 use tokio::sync::Mutex;
 
 pub use items::{Item, Items};
 
-use crate::booking::adapter::{Adapter, Fault, Habits, Lookup, Sent};
+use crate::booking::adapter::{
+    Adapter, Applied, BookingState, Fault, Habits, Inspected, Lookup, Sent,
+};
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
@@ -257,7 +259,7 @@ impl Adapter for OctoBookingSystem {
         match Self::found(&reply, reference) {
             Some(Lookup::Found(_) | Lookup::Held) => Sent::Unknown(Fault::Undecided),
             Some(Lookup::Unknown(why)) => Sent::Unknown(why),
-            Some(_) => Sent::Done { status: reply.status, result: () },
+            Some(_) => Sent::Done { status: reply.status, result: Applied::default() },
             // The engine finds out by a lookup what became of it.
             None if is_gone(&reply) => Sent::Refused(Refusal::with_status(reply.status)),
             None => class(&reply),
@@ -282,10 +284,26 @@ impl Adapter for OctoBookingSystem {
         }
     }
 
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
+        let Some(found) = self.find(context.reference).await? else { return Ok(None) };
+        let state = match (state(&found), found.status.as_str()) {
+            (Lookup::Found(_), _) => BookingState::Booked,
+            (_, "CANCELLED") => BookingState::Cancelled,
+            (_, "EXPIRED") => BookingState::Expired,
+            (_, "REJECTED") => BookingState::Refused,
+            (Lookup::Unknown(why @ Fault::Unreadable(_)), _) => return Err(why),
+            _ => BookingState::Pending,
+        };
+        let details = tickets(&found).filter(|_| state == BookingState::Booked);
+        let booking = Booking { shown: shown(&found), booking_id: found.id };
+        Ok(Some(Inspected { details, ..Inspected::new(booking, state) }))
+    }
+
     async fn describe(&self, reference: &str) -> Option<Details> {
         let booking = self.find(reference).await.ok()??;
         let catalogue = self.catalogue().await.ok();
-        self.items.describe(&booking, |item_code| catalogue.as_ref()?.find(item_code)?.time_zone)
+        self.items
+            .describe(&booking, |item_code| catalogue.as_ref()?.find(item_code)?.time_zone.clone())
     }
 
     fn habits(&self) -> Habits {
@@ -320,6 +338,16 @@ fn created(status: u16, found: Lookup) -> Sent<Created> {
         Lookup::NotFound => Sent::Unknown(Fault::Undecided),
         Lookup::Unknown(why) => Sent::Unknown(why),
     }
+}
+
+/// The voucher of the booking and the tickets of its units, as the supplier has written them.
+fn tickets(booking: &messages::Booking) -> Option<Map<String, Value>> {
+    let tickets: Vec<_> = booking.units().iter().filter_map(|unit| unit.ticket.clone()).collect();
+    let tickets = (!tickets.is_empty()).then(|| tickets.into());
+    let members = [("voucher", booking.voucher.clone()), ("tickets", tickets)];
+    let details: Map<_, _> =
+        members.into_iter().filter_map(|(name, value)| Some((name.into(), value?))).collect();
+    (!details.is_empty()).then_some(details)
 }
 
 fn shown(booking: &messages::Booking) -> Shown {

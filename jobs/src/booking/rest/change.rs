@@ -3,15 +3,17 @@
 //! Both look the booking up first. Most systems name a booking by their own id, and some give the
 //! id of a deleted booking to the next one. A repeated request would then hit another guest.
 
+use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
+use super::find::SEVERAL;
 use super::mapping::Call;
 use super::rows::{Owner, Row};
 use super::rules::{Meaning, Response};
 use super::template::Scope;
 use super::{Purpose, RestBookingSystem, Unanswered};
-use crate::booking::adapter::{Adapter as _, Fault, Sent};
+use crate::booking::adapter::{Adapter as _, Applied, Fault, Sent};
 use crate::booking::{Context, Reason, Refusal};
 
 impl RestBookingSystem {
@@ -40,21 +42,34 @@ impl RestBookingSystem {
             return Err(refused(format!("The booking system cannot change `{fixed}`.")));
         }
         self.accepts(after, None)?;
-        let Some(row) = self.live_booking(context).await? else {
+        let Some(row) = ours(&self.existing(context).await?, context)?.cloned() else {
             return Err(refused("The booking system no longer has this booking.".into()));
         };
-        let scope = self.scope(context, Some(after));
-        let response = self.send_to(row, Purpose::Change, call, &scope, context, key).await?;
-        // Some systems accept a change and ignore it. A body that is no booking says nothing.
-        match response
-            .body
-            .map(|body| self.mapping.booking.owner(body, &self.form_of(context.reference), &scope))
-        {
-            Some(Ok(Owner::We(row))) if row.booking.shown.contradicts(before, after) => {
-                Ok(Sent::Unknown(Fault::NotShown))
+        let mut sent = row.booking.shown.kept(before, after);
+        // A search that lags shows the values before our own last change, and they would undo it.
+        if context.is_recent && context.was_changed {
+            let mut others = row.booking.shown.differences(before);
+            others.retain(|member| *member != "note" && old[member] == new[member]);
+            if !others.is_empty() {
+                return Err(Unanswered::NoEffect(Fault::NotListedYet));
             }
-            _ => Ok(Sent::Done { status: response.status, result: () }),
+            sent.note.clone_from(&after.note);
         }
+        let scope = self.scope(context, Some(&sent));
+        let response = self.send_to(&row, Purpose::Change, call, &scope, context, key).await?;
+        let (status, reference) = (response.status, self.form_of(context.reference));
+        // Some systems accept a change and ignore it. A body that is no booking says nothing.
+        let changed =
+            match response.body.map(|body| self.mapping.booking.owner(body, &reference, &scope)) {
+                Some(Ok(Owner::We(row))) if row.booking.shown.contradicts(before, after) => {
+                    return Ok(Sent::Unknown(Fault::NotShown));
+                }
+                Some(Ok(Owner::We(row))) => Some(*row),
+                // The booking may have a new id. The change is made, whatever this lookup says.
+                _ => self.find(context).await.ok().flatten(),
+            };
+        let booking_id = changed.filter(Row::stands).unwrap_or(row).booking.booking_id;
+        Ok(Sent::Done { status, result: Applied::to(Some(booking_id)) })
     }
 
     pub(super) async fn send_cancellation(
@@ -62,38 +77,47 @@ impl RestBookingSystem {
         context: &Context<'_>,
         key: &str,
     ) -> Result<Sent, Unanswered> {
-        let status = match self.live_booking(context).await? {
-            Some(row) => {
-                self.send_to(
-                    row,
-                    Purpose::Cancel,
-                    &self.mapping.cancel,
-                    &self.scope(context, context.details),
-                    context,
-                    key,
-                )
-                .await?
-                .status
-            }
-            None => 200,
+        let rows = self.existing(context).await?;
+        let Some(row) = ours(&rows, context)? else {
+            let result = Applied { was_absent: rows.is_empty(), ..Applied::default() };
+            return Ok(Sent::Done { status: 200, result });
         };
-        Ok(Sent::Done { status, result: () })
+        // Our earlier request may have cancelled ours, and staff may have made this one since.
+        if context.was_sent && context.booking_id.is_some() && !row.has_id(context.booking_id) {
+            return Err(Unanswered::NoEffect(Fault::OtherBooking));
+        }
+        let (call, scope) = (&self.mapping.cancel, self.scope(context, context.details));
+        let is_erased = context.details.is_some_and(|details| details.reserved_by == ERASED_NAME);
+        let response = match self.send_to(row, Purpose::Cancel, call, &scope, context, key).await {
+            // Nothing was sent. Without a stand-in, nobody could cancel this booking any more.
+            Err(Unanswered::NoEffect(Fault::Expression)) if is_erased => {
+                let contact = json!({"contact": {"email": "erased@example.invalid", "phone": "0"}});
+                let scope = scope.and(&Scope::of(&contact));
+                self.send_to(row, Purpose::Cancel, call, &scope, context, key).await?
+            }
+            result => result?,
+        };
+        if rows.len() > 1 {
+            return Err(Unanswered::Unknown(Fault::OtherBooking));
+        }
+        Ok(Sent::Done { status: response.status, result: Applied::default() })
     }
 
-    /// The booking, unless it has ended. Nothing with an effect has been sent if this fails.
-    async fn live_booking(&self, context: &Context<'_>) -> Result<Option<Row>, Unanswered> {
-        match self.find(context, context.booking_id).await {
-            Ok(None) if context.is_recent => Err(Unanswered::NoEffect(Fault::NotListedYet)),
-            Ok(found) => Ok(found.filter(Row::stands)),
+    /// As [`Self::find_all`]. Nothing with an effect has been sent if this fails.
+    async fn existing(&self, context: &Context<'_>) -> Result<Vec<Row>, Unanswered> {
+        match self.find_all(context).await {
+            Ok(rows) if !rows.is_empty() => Ok(rows),
+            Ok(_) if context.is_recent => Err(Unanswered::NoEffect(Fault::NotListedYet)),
+            Ok(_) if self.must_show(context) => Err(Unanswered::NoEffect(Fault::Missing)),
             Err(Unanswered::Unknown(why)) => Err(Unanswered::NoEffect(why)),
-            Err(other) => Err(other),
+            other => other,
         }
     }
 
     /// Returns the response if it means `done`.
     async fn send_to(
         &self,
-        row: Row,
+        row: &Row,
         purpose: Purpose,
         call: &Call,
         scope: &Scope,
@@ -108,4 +132,13 @@ impl RestBookingSystem {
             _ => Err(Unanswered::Unknown(Fault::Unreadable(None))),
         }
     }
+}
+
+/// The booking that stands. Of several, only the one with the stored id is ours.
+fn ours<'a>(rows: &'a [Row], context: &Context<'_>) -> Result<Option<&'a Row>, Unanswered> {
+    if rows.len() <= 1 {
+        return Ok(rows.first().filter(|row| row.stands()));
+    }
+    let named = rows.iter().find(|row| row.has_id(context.booking_id));
+    named.map(Some).ok_or(Unanswered::NoEffect(Fault::unreadable(SEVERAL)))
 }

@@ -69,6 +69,35 @@ pub async fn check_continuity(
     .into())
 }
 
+/// Refuses a server with a `BOOKING_URL` on a database that has seen only the built-in sandbox,
+/// unless `booking` has its bookings. `ensure` would show them as booked.
+///
+/// # Errors
+/// One line for the user.
+pub async fn refuse_bookings_of_sandbox(
+    keys: &Keys,
+    booking: &dyn BookingSystem,
+    answers_lookups: bool,
+) -> Result<(), Box<dyn Error>> {
+    let db = keys.db();
+    if booking_system::used(db).await?.is_some()
+        || reservation::latest_confirmed(db, 1).await?.is_empty()
+    {
+        return Ok(());
+    }
+    if !answers_lookups {
+        tracing::warn!("the reservations of this database look like those of the sandbox");
+        return Ok(());
+    }
+    if finds_bookings(keys, booking).await? {
+        return Ok(());
+    }
+    Err("this database has reservations of the sandbox, and the booking system at BOOKING_URL \
+         does not show them. Use another DATABASE_URL, or delete the folder data/. If they are \
+         real, run: INSERT INTO booking_system VALUES (1, '', NULL)"
+        .into())
+}
+
 /// Returns true also if there are none. The reservations of the sandbox count: `ensure` would show
 /// them as booked.
 async fn finds_bookings(keys: &Keys, booking: &dyn BookingSystem) -> Result<bool, Box<dyn Error>> {

@@ -1,21 +1,16 @@
 //! The filters of expressions. None of them turns a missing or absent value into a text or a
 //! number.
 
-use std::fmt::Write as _;
-
 use base64::Engine as _;
-use chrono::{
-    DateTime, NaiveDate, NaiveDateTime, NaiveTime, SecondsFormat, TimeDelta, TimeZone as _,
-    Timelike as _,
-};
-use chrono_tz::Tz;
-use minijinja::value::ValueKind;
-use minijinja::{Environment, Error, ErrorKind, Value, filters};
+use chrono::{DateTime, NaiveDate, NaiveDateTime, SecondsFormat, TimeDelta, Timelike as _, Utc};
+use minijinja::value::{Rest, ValueKind};
+use minijinja::{Environment, Error, ErrorKind, State, Value, filters};
 
-use super::language::failure;
+use super::language::{failure, failure_on};
 use super::remarks;
+use crate::booking::zone::Zone;
 
-pub(super) const FILTERS: [&str; 16] = [
+pub(super) const FILTERS: [&str; 17] = [
     "base64",
     "default",
     "first",
@@ -25,6 +20,7 @@ pub(super) const FILTERS: [&str; 16] = [
     "last",
     "length",
     "lower",
+    "pluck",
     "read_time",
     "replace",
     "split",
@@ -37,7 +33,8 @@ pub(super) const FILTERS: [&str; 16] = [
 pub(super) fn add_to(language: &mut Environment<'static>) {
     language
         .add_filter("base64", |text: &str| base64::engine::general_purpose::STANDARD.encode(text));
-    language.add_filter("default", filters::default);
+    language.add_filter("default", default);
+    language.add_filter("pluck", pluck);
     language.add_filter("first", |value: &Value| filters::first(defined(value)?));
     language.add_filter("float", |value: &Value| number(value).map(Value::from));
     language.add_filter("int", int);
@@ -61,13 +58,29 @@ fn defined(value: &Value) -> Result<&Value, Error> {
     if value.is_undefined() { Err(ErrorKind::UndefinedError.into()) } else { Ok(value) }
 }
 
+/// In a request, a default text also stands for none, which `~` would write as "None". In a
+/// response null stays null, because it may say that there is no further page.
+fn default(state: &State, value: &Value, arguments: Rest<Value>) -> Result<Value, Error> {
+    let is_text = arguments.first().is_none_or(|other| other.kind() == ValueKind::String);
+    let is_absent = value.is_none() && is_text && remarks::is_building();
+    filters::default(state, if is_absent { &Value::UNDEFINED } else { value }, arguments)
+}
+
+/// One member of each element. Unlike the library's `map`, it fails if an element lacks it.
+fn pluck(list: &Value, name: &str) -> Result<Vec<Value>, Error> {
+    if defined(list)?.kind() != ValueKind::Seq {
+        return Err(failure("`pluck` got no list"));
+    }
+    list.try_iter()?.map(|one| defined(&one.get_attr(name)?).cloned()).collect()
+}
+
 fn number(value: &Value) -> Result<f64, Error> {
     text_of(value)?
         .trim()
         .parse()
         .ok()
         .filter(|number: &f64| number.is_finite())
-        .ok_or_else(|| failure("`int` or `float` got no number"))
+        .ok_or_else(|| failure_on("`int` or `float` got no number", value))
 }
 
 /// Cuts a fraction off. Unlike the filter of the library, it never takes none or a word for 0.
@@ -77,7 +90,7 @@ fn int(value: &Value) -> Result<i64, Error> {
     let whole = text.trim().split('.').next().filter(|_| !text.contains(['e', 'E']));
     whole
         .and_then(|digits| digits.parse().ok())
-        .ok_or_else(|| failure("`int` got no number in plain digits"))
+        .ok_or_else(|| failure_on("`int` got no number in plain digits", value))
 }
 
 /// None stays none. The filters of the library would make it the text "None".
@@ -116,9 +129,9 @@ fn join(list: &Value, between: Option<&str>) -> Result<String, Error> {
     Ok(texts.join(between.unwrap_or_default()))
 }
 
-fn zone(name: &Value) -> Result<Tz, Error> {
+fn zone(name: &Value) -> Result<Zone, Error> {
     name.as_str()
-        .and_then(|name| name.parse().ok())
+        .and_then(Zone::named)
         .ok_or_else(|| failure("the zone is no name such as Europe/Berlin or UTC"))
 }
 
@@ -130,28 +143,17 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
     let at = value
         .as_str()
         .and_then(|text| DateTime::parse_from_rfc3339(text).ok())
-        .ok_or_else(|| failure("`time` got no time"))?;
-    let written = |at: DateTime<Tz>| {
-        let mut text = String::new();
-        write!(text, "{}", at.format(format))
-            .map(|()| text)
-            .map_err(|_| failure("the format has an unknown %"))
-    };
-    let at = at.with_timezone(&zone(zone_name)?);
-    let text = written(at)?;
-    let reads_the_same = |other: DateTime<Tz>| written(other).is_ok_and(|other| other == text);
+        .ok_or_else(|| failure_on("`time` got no time", value))?;
+    let (at, zone) = (at.to_utc(), zone(zone_name)?);
+    let text = zone.write(at, format).ok_or_else(|| failure("the format has an unknown %"))?;
+    let reads_the_same = |other| zone.write(other, format).is_some_and(|other| other == text);
     // A format without minutes, such as that of a day, is vague on purpose.
-    let minute = TimeDelta::minutes(1);
+    let (minute, local) = (TimeDelta::minutes(1), zone.local(at).naive_local());
     if !reads_the_same(at + minute) && !reads_the_same(at - minute) {
-        if at.second() != 0 && reads_the_same(at - TimeDelta::seconds(at.second().into())) {
+        if local.second() != 0 && reads_the_same(at - TimeDelta::seconds(local.second().into())) {
             remarks::unfit("The booking system takes only times in whole minutes.");
         }
-        if at
-            .timezone()
-            .from_local_datetime(&at.naive_local())
-            .earliest()
-            .is_some_and(|first| first != at && reads_the_same(first))
-        {
+        if zone.first(local).is_some_and(|first| first != at && reads_the_same(first)) {
             remarks::unfit(
                 "The booking system takes local times, and this one occurs twice because the \
                  clocks go back.",
@@ -161,21 +163,27 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
     Ok(text.into())
 }
 
-/// The reverse of [`time`]. Of a local time that occurs twice, it takes the first.
+/// The reverse of [`time`]. Of a local time that occurs twice, it takes the first. Of a day, it
+/// takes the beginning, and notes that any time of the day is meant.
 fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> {
     if value.is_none() {
         return Ok(value.clone());
     }
     let (text, zone) = (value.to_string(), zone(zone_name)?);
-    let local = || {
-        let day =
-            || NaiveDate::parse_from_str(&text, format).map(|day| day.and_time(NaiveTime::MIN));
-        let local = NaiveDateTime::parse_from_str(&text, format).or_else(|_| day()).ok()?;
-        Some(zone.from_local_datetime(&local).earliest()?.to_utc())
+    let day = || {
+        let day = NaiveDate::parse_from_str(&text, format).ok()?;
+        let (start, end) = (zone.start_of(day)?, zone.start_of(day.succ_opt()?)?);
+        remarks::day(start.timestamp_micros()..end.timestamp_micros());
+        Some(start)
     };
-    let at = DateTime::parse_from_str(&text, format).ok().map(|at| at.to_utc()).or_else(local);
+    let at: Option<DateTime<Utc>> = match DateTime::parse_from_str(&text, format) {
+        Ok(at) => Some(at.to_utc()),
+        Err(_) => {
+            NaiveDateTime::parse_from_str(&text, format).map_or_else(|_| day(), |at| zone.first(at))
+        }
+    };
     Ok(at
-        .ok_or_else(|| failure("`read_time` got no time in its format"))?
+        .ok_or_else(|| failure_on("`read_time` got no time in its format", value))?
         .to_rfc3339_opts(SecondsFormat::AutoSi, true)
         .into())
 }

@@ -11,35 +11,44 @@ use super::{Mistake, Purpose, RestBookingSystem, Unanswered};
 use crate::booking::adapter::{Adapter as _, Fault};
 use crate::booking::{Context, transcript};
 
+pub(super) const SEVERAL: &str = "several bookings have this reference";
+
 impl RestBookingSystem {
     /// The booking of the reference: the one that stands, or else one that has ended. `None`: there
     /// is certainly none.
-    ///
-    /// Of several that stand, it returns only the one with the id `among_several`.
-    pub(super) async fn find(
-        &self,
-        context: &Context<'_>,
-        among_several: Option<&str>,
-    ) -> Result<Option<Row>, Unanswered> {
+    pub(super) async fn find(&self, context: &Context<'_>) -> Result<Option<Row>, Unanswered> {
+        let mut rows = self.find_all(context).await?;
+        if rows.len() > 1 {
+            return Err(Unanswered::Unknown(Fault::unreadable(SEVERAL)));
+        }
+        Ok(rows.pop())
+    }
+
+    /// All bookings of the reference that stand, or else one that has ended.
+    pub(super) async fn find_all(&self, context: &Context<'_>) -> Result<Vec<Row>, Unanswered> {
         let scope = self.scope(context, context.details);
         let (meaning, response) = self
             .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
             .await?;
         let reference = self.form_of(context.reference);
         let (rows, complete) = match meaning {
-            Meaning::Absent => return Ok(None),
+            Meaning::Absent => return Ok(Vec::new()),
             Meaning::List { rows, complete } => {
                 let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
                 (rows.typed(&response.scope, "a list", list)?, complete.is_true(&response.scope)?)
             }
-            other => return self.only_row(other, &response, &reference, &scope).map(Some),
+            other => {
+                return self.only_row(other, &response, &reference, &scope).map(|row| vec![row]);
+            }
         };
         let (mut ours, mut unreadable, mut has_others) = (Vec::new(), None::<Mistake>, false);
+        let mut doubtful = None;
         for row in rows {
             match self.mapping.booking.owner(row, &reference, &scope) {
                 Ok(Owner::We(row)) => ours.push(*row),
                 Ok(Owner::Other) => has_others = true,
                 Ok(Owner::Nobody) => {}
+                Ok(Owner::Doubtful(mistake)) => doubtful = Some(mistake),
                 Err(mistake) => unreadable = Some(mistake),
             }
         }
@@ -49,24 +58,25 @@ impl RestBookingSystem {
                  the filter of [find]",
             );
         }
-        let (mut standing, mut ended): (Vec<_>, Vec<_>) = ours.into_iter().partition(Row::stands);
+        let (standing, mut ended): (Vec<_>, Vec<_>) = ours.into_iter().partition(Row::stands);
         if standing.len() > 1 {
-            transcript::note("several bookings have this reference");
+            transcript::note(SEVERAL);
             tracing::error!(
                 reference = context.reference,
                 "several bookings have this reference; cancel all but one in the booking system"
             );
-            let named =
-                standing.into_iter().find(|row| Some(&*row.booking.booking_id) == among_several);
-            return named.map(Some).ok_or_else(|| {
-                Unanswered::Unknown(Fault::unreadable("several bookings have this reference"))
-            });
         }
-        match (standing.pop(), unreadable) {
-            (Some(row), _) => Ok(Some(row)),
-            (None, Some(mistake)) => Err(mistake.into()),
-            (None, None) if complete => Ok(ended.pop()),
-            (None, None) => {
+        // A guest may quote our reference in the note of another booking. But unless a row shows
+        // that the mapping reads references right, such a row may be ours.
+        match unreadable.or(doubtful.filter(|_| ended.is_empty())) {
+            _ if !standing.is_empty() => Ok(standing),
+            Some(mistake) => Err(mistake.into()),
+            None if complete => {
+                // A change may have left a cancelled predecessor.
+                ended.sort_by_key(|row| row.has_id(context.booking_id));
+                Ok(Vec::from_iter(ended.pop()))
+            }
+            None => {
                 transcript::note("the list is not complete");
                 Err(Unanswered::Unknown(Fault::ListIncomplete))
             }
@@ -96,6 +106,7 @@ impl RestBookingSystem {
         }
         match owner? {
             Owner::We(row) => Ok(*row),
+            Owner::Doubtful(mistake) => Err(mistake.into()),
             Owner::Other | Owner::Nobody => {
                 transcript::note("`booking.reference` does not find our reference in this booking");
                 Err(Unanswered::Unknown(Fault::unreadable(

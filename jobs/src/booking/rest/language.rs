@@ -40,18 +40,35 @@ impl Object for Omit {}
 
 /// Why one of our own filters failed. Unlike the messages of the library, it never quotes a value.
 #[derive(Debug, thiserror::Error)]
-#[error("{0}")]
-struct Hint(&'static str);
+#[error("{what}")]
+struct Hint {
+    what: &'static str,
+    /// The text that the filter could not read.
+    input: Option<String>,
+}
 
 pub(super) fn failure(hint: &'static str) -> Error {
-    Error::from(ErrorKind::InvalidOperation).with_source(Hint(hint))
+    Error::from(ErrorKind::InvalidOperation).with_source(Hint { what: hint, input: None })
+}
+
+pub(super) fn failure_on(hint: &'static str, input: &Value) -> Error {
+    let input = input.as_str().map(str::to_owned);
+    Error::from(ErrorKind::InvalidOperation).with_source(Hint { what: hint, input })
+}
+
+fn hint(error: &Error) -> Option<&Hint> {
+    std::error::Error::source(error)?.downcast_ref()
+}
+
+/// The text that a filter could not read.
+pub(super) fn unread_text(error: &Error) -> Option<&str> {
+    hint(error)?.input.as_deref()
 }
 
 /// Says why an expression failed, without the values that it worked on. They may be secret or
 /// personal.
 pub(super) fn cause(error: &Error) -> String {
-    let hint = std::error::Error::source(error).and_then(|source| source.downcast_ref::<Hint>());
-    hint.map_or_else(|| error.kind().to_string(), ToString::to_string)
+    hint(error).map_or_else(|| error.kind().to_string(), ToString::to_string)
 }
 
 /// The error continues a sentence about the expression.
@@ -145,6 +162,7 @@ mod language_tests {
             let arguments = match *filter {
                 "time" | "read_time" => "('%F', 'UTC')",
                 "replace" => "('a', 'b')",
+                "pluck" => "('a')",
                 _ => "",
             };
             let cause = value_of(&format!("body.typo | {filter}{arguments}")).expect_err(filter);
@@ -200,6 +218,7 @@ mod language_tests {
             "none | base64",
             "none | split(' ')",
             "none | join",
+            "[{'a': 1}, {'b': 2}] | pluck('a')",
             "['a', body.typo] | join(' ')",
         ] {
             value_of(source).expect_err(source);
@@ -248,6 +267,9 @@ mod language_tests {
         for (source, expected) in [
             ("body.at | time('%d.%m.%Y %H:%M', 'Europe/Berlin')", "01.07.2031 12:00"),
             ("body.at | time('%s', 'UTC') | int", "1940666400"),
+            ("body.at | time('%s %Z %:z', 'Europe/Berlin')", "1940666400 CEST +02:00"),
+            ("'2031-01-15T19:00:00Z' | time('%R', 'America/Vancouver')", "12:00"),
+            ("'2031-04-25' | read_time('%F', 'Africa/Cairo')", "2031-04-24T22:00:00Z"),
             (
                 "'01.07.2031 12:00' | read_time('%d.%m.%Y %H:%M', 'Europe/Berlin')",
                 "2031-07-01T10:00:00Z",

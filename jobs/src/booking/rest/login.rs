@@ -16,13 +16,15 @@ use crate::process::boot_clock::BootInstant;
 
 /// All who waited for a login that failed get its result, instead of trying one after the other.
 const FAILURE_LASTS_MS: i64 = 1000;
+/// A token is kept this long if the response does not say (RFC 6749, section 5.1).
+const DEFAULT_SECONDS: u32 = 300;
 
 #[derive(Debug)]
 pub(super) struct Login {
     /// The base address, if it is not `BOOKING_URL`.
     pub(super) url: Option<Url>,
     request: Request,
-    seconds: Template,
+    seconds: Option<Template>,
 }
 
 impl Login {
@@ -32,9 +34,9 @@ impl Login {
             crate::process::values::base_address(node.text()?)
                 .map_err(|what| node.place.mistake(what))
         });
+        let seconds = table.optional("seconds");
         let seconds =
-            table.required("seconds", "how long the token lasts, such as \"= body.expires_in\"")?;
-        let seconds = Template::read_computed(seconds, &["body"], uses)?;
+            seconds.map(|node| Template::read_computed(node, &["body"], uses)).transpose()?;
         Ok(Self {
             url: url.transpose()?,
             request: Request::read(&mut table, &["secret"], uses)?,
@@ -115,10 +117,18 @@ impl Session {
             500.. => return Err(reply.inconclusive()),
             status => return Err(Fault::NotAccepted { status }),
         }
-        let seconds = login.seconds.typed(&response.scope, "a number of seconds", |value| {
-            as_text(value)?.parse::<u32>().ok()
+        let seconds = login.seconds.as_ref().and_then(|seconds| {
+            let read = |value| as_text(value)?.parse::<u32>().ok();
+            seconds
+                .typed(&response.scope, "a number of seconds", read)
+                .inspect_err(|mistake| {
+                    transcript::note(format_args!(
+                        "{mistake}; a token is kept for {DEFAULT_SECONDS} s"
+                    ));
+                })
+                .ok()
         });
-        let seconds = seconds.map_err(|mistake| super::unsent(&mistake))?;
+        let seconds = seconds.unwrap_or(DEFAULT_SECONDS);
         for value in response
             .body
             .iter()

@@ -7,21 +7,22 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::document::{self, Mistake, Node, Place, Table};
+use super::document::{self, Content, Mistake, Node, Place, Table};
 use super::items::Item;
 use super::login::Login;
 use super::reference::ReferenceForm;
 use super::request::{self, Headers, Request};
 use super::rows::{RowReader, SHOWN};
 use super::rules::{self, Rule};
-use super::template::Uses;
+use super::template::{Template, Uses};
 use crate::process::text_file;
 use crate::process::values::{duration, duration_or_zero};
 
-const TABLES: [&str; 13] = [
+const TABLES: [&str; 15] = [
     "format",
     "deduplicates",
     "absent_after",
+    "keeps_cancelled",
     "headers",
     "rules",
     "reference",
@@ -30,6 +31,7 @@ const TABLES: [&str; 13] = [
     "create",
     "find",
     "booking",
+    "details",
     "change",
     "cancel",
 ];
@@ -48,6 +50,8 @@ pub struct Mapping {
     pub(crate) deduplicates: Option<Duration>,
     /// Stands for `ABSENT_AFTER`.
     pub(crate) absent_after: Duration,
+    /// The system still shows a booking after its cancellation.
+    pub(crate) keeps_cancelled: bool,
     pub(super) headers: Headers,
     /// They follow the rules of each call.
     pub(super) rules: Vec<Rule>,
@@ -57,6 +61,8 @@ pub struct Mapping {
     pub(super) create: Call,
     pub(super) find: Call,
     pub(super) booking: RowReader,
+    /// What callers get of a booking, such as its tickets.
+    pub(super) details: Option<Template>,
     /// The call, and the members of a reservation that it can change.
     pub(super) change: Option<(Call, Vec<String>)>,
     pub(super) cancel: Call,
@@ -105,6 +111,11 @@ impl Mapping {
         let absent_after = duration_or_zero(absent_after.text()?)
             .map_err(|why| absent_after.place.mistake(format!("is wrong: {why}")))?;
 
+        let keeps_cancelled = file.optional("keeps_cancelled").map_or(Ok(false), |node| {
+            let value = node.scalar().and_then(Value::as_bool);
+            value.ok_or_else(|| node.place.mistake("must be true or false, without quotes"))
+        })?;
+
         let mut uses = Uses::default();
         let login = file.optional("login").map(|node| Login::read(node, &mut uses)).transpose()?;
         let credentials: &[&str] = if login.is_some() { &["secret", "login"] } else { &["secret"] };
@@ -118,6 +129,8 @@ impl Mapping {
             file.required("booking", "a table that says how to read a booking")?,
             &mut uses,
         )?;
+
+        let details = file.optional("details").map(|node| details(node, &mut uses)).transpose()?;
 
         let members = [&request::MEMBERS[..], &["rules"]].concat();
         let mut call = |table: &mut Table, meanings, names: &[&str]| {
@@ -186,6 +199,7 @@ impl Mapping {
         Ok(Self {
             deduplicates,
             absent_after,
+            keeps_cancelled,
             headers,
             rules,
             reference,
@@ -194,6 +208,7 @@ impl Mapping {
             create,
             find,
             booking,
+            details,
             change,
             cancel,
             secrets,
@@ -231,6 +246,14 @@ impl Call {
             .collect::<Result<_, _>>()?;
         Ok(Self { request, rules, sends })
     }
+}
+
+/// The expressions have no secrets, because callers see the result.
+fn details(node: Node, uses: &mut Uses) -> Result<Template, Mistake> {
+    if !matches!(node.content, Content::Table(_)) {
+        return Err(node.place.mistake("must be a table, with lines such as url = \"= row.url\""));
+    }
+    Template::read(node, &["row", "item"], uses)
 }
 
 fn deduplicates(node: &Node) -> Result<Option<Duration>, Mistake> {

@@ -30,18 +30,20 @@ use entity::timestamp::Timestamp;
 use serde_json::{Map, Value, json};
 
 pub use continuity::check_continuity;
+#[doc(hidden)]
+pub use continuity::refuse_bookings_of_sandbox;
 pub use document::Mistake;
 pub use mapping::Mapping;
 pub use settings::RestArgs;
 
-use crate::booking::adapter::{Adapter, Fault, Habits, Lookup, Sent};
+use crate::booking::adapter::{Adapter, Fault, Habits, Inspected, Lookup, Sent};
 use crate::booking::client::{Client, Failed, HttpSettings};
 use crate::booking::secrets::Secrets;
 use crate::booking::shown::Shown;
 use crate::booking::{
     Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, transcript,
 };
-use login::Session;
+use login::{Session, Token};
 use mapping::Call;
 use rows::{Row, State};
 use rules::{Meaning, Response};
@@ -202,6 +204,11 @@ impl RestBookingSystem {
         Scope::of(&names)
     }
 
+    /// Whether absence is an error: the booking was confirmed, and the system deletes none.
+    fn must_show(&self, context: &Context<'_>) -> bool {
+        self.mapping.keeps_cancelled && context.booking_id.is_some()
+    }
+
     /// `extras`: `None` for a change.
     fn accepts(&self, details: &Details, extras: Option<&Extras>) -> Result<(), Unanswered> {
         let unknown = || {
@@ -226,21 +233,25 @@ impl RestBookingSystem {
         context: &Context<'_>,
     ) -> Result<(&'a Meaning, Response), Unanswered> {
         transcript::hide(&self.secrets);
-        let secrets = &self.secret_scope;
+
         let (Some(session), Some(login)) = (&self.session, &self.mapping.login) else {
-            return self.send(purpose, call, scope, secrets, context).await;
+            return self.send(purpose, call, scope, None, context).await;
         };
         let mut may_repeat = true;
         loop {
             let token = session
-                .token(login, secrets, context.reference)
+                .token(login, &self.secret_scope, context.reference)
                 .await
                 .map_err(Unanswered::NoEffect)?;
-            let result = self.send(purpose, call, scope, &secrets.and(&token.scope), context).await;
-            if !matches!(result, Err(Unanswered::NoEffect(Fault::NotAccepted { .. }))) {
-                return result;
+            let result = self.send(purpose, call, scope, Some(&token), context).await;
+            match (&result, purpose) {
+                (Err(Unanswered::NoEffect(Fault::NotAccepted { .. })), _) => {
+                    session.forget(&token).await
+                }
+                // Without a rule for 401, only a lookup has certainly had no effect.
+                (Err(Unanswered::Unknown(Fault::Status { status: 401, .. })), Purpose::LookUp) => {}
+                _ => return result,
             }
-            session.forget(&token).await;
             if !std::mem::take(&mut may_repeat) {
                 return result;
             }
@@ -254,17 +265,13 @@ impl RestBookingSystem {
         purpose: Purpose,
         call: &'a Call,
         scope: &Scope,
-        credentials: &Scope,
+        token: Option<&Token>,
         context: &Context<'_>,
     ) -> Result<(&'a Meaning, Response), Unanswered> {
-        let build = || {
-            call.request.build(
-                &self.client,
-                &self.mapping.headers,
-                &scope.and(credentials),
-                context.reference,
-            )
-        };
+        let secrets = scope.and(&self.secret_scope);
+        let names = token.map_or_else(|| secrets.clone(), |token| secrets.and(&token.scope));
+        let build =
+            || call.request.build(&self.client, &self.mapping.headers, &names, context.reference);
         let (request, remarks) = remarks::collect(build);
         // A search or a cancellation may be vague about a time, and a booking may not.
         if let Some(why) =
@@ -286,6 +293,9 @@ impl RestBookingSystem {
             )?;
         let response = Response::of(&reply, scope);
         let status = response.status;
+        if let (401, Some(session), Some(token)) = (status, &self.session, token) {
+            session.forget(token).await;
+        }
         for rule in call.rules.iter().chain(&self.mapping.rules) {
             if !rule.matches(&response)? {
                 continue;
@@ -305,6 +315,7 @@ impl RestBookingSystem {
                     Unanswered::NoEffect(Fault::Busy { retry_after_s: response.retry_after_s })
                 }
                 Meaning::Misconfigured => Unanswered::NoEffect(Fault::NotAccepted { status }),
+                Meaning::Exists => Unanswered::Unknown(Fault::Exists),
                 Meaning::Undecided => Unanswered::Unknown(Fault::Undecided),
                 Meaning::Unknown => Unanswered::Unknown(reply.inconclusive()),
                 meaning => return Ok((meaning, response)),
@@ -356,10 +367,7 @@ impl Adapter for RestBookingSystem {
         let reference = uuid::Uuid::now_v7().to_string();
         let sample = self.mapping.item_codes().next().and_then(crate::booking::sample);
         let mistake = |what: String| Err(CheckError::Mistakes(vec![what]));
-        match self
-            .find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, None)
-            .await
-        {
+        match self.find(&Context { details: sample.as_ref(), ..Context::new(&reference) }).await {
             Ok(None) => Ok(()),
             Ok(Some(_)) => {
                 mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into())
@@ -397,12 +405,13 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
-        match self.find(context, None).await {
+        match self.find(context).await {
             // The booking exists, and the search lags. After a refused cancellation, "not found"
             // would count as cancelled.
             Ok(None) if context.is_recent && context.booking_id.is_some() => {
                 Lookup::Unknown(Fault::NotListedYet)
             }
+            Ok(None) if self.must_show(context) => Lookup::Unknown(Fault::Missing),
             Ok(None) => Lookup::NotFound,
             Ok(Some(row)) => match row.state {
                 State::Booked => Lookup::Found(row.booking),
@@ -416,7 +425,7 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
-        let Some(row) = self.find(context, None).await.map_err(inconclusive)? else {
+        let Some(row) = self.find(context).await.map_err(inconclusive)? else {
             return Ok(Standing::NotFound);
         };
         Ok(match row.state {
@@ -426,6 +435,20 @@ impl Adapter for RestBookingSystem {
             }
             State::Pending | State::Refused => Standing::Other,
         })
+    }
+
+    async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
+        let Some(row) = self.find(context).await.map_err(inconclusive)? else { return Ok(None) };
+        let mut details = None;
+        if let Some(template) = self.mapping.details.as_ref().filter(|_| row.state == State::Booked)
+        {
+            let scope =
+                self.scope(context, context.details).and(&Scope::of(&json!({"row": row.json})));
+            let table = template.typed(&scope, "a table", |value| value.as_object().cloned());
+            details = Some(table.map_err(|mistake| inconclusive(mistake.into()))?);
+        }
+        let details = details.filter(|details| !details.is_empty());
+        Ok(Some(Inspected { details, ..Inspected::new(row.booking, row.state) }))
     }
 
     fn form_of(&self, reference: &str) -> String {

@@ -1,7 +1,8 @@
-//! Collects the secrets and the unfit values of a request while it is built. A filter can return
-//! nothing but its value, so they travel beside it.
+//! Collects what filters notice: the secrets and the unfit values of a request, and the precision
+//! of a time in a response. A filter can return nothing but its value, so these travel beside it.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
+use std::ops::Range;
 
 use serde_json::Value;
 
@@ -15,6 +16,7 @@ pub(super) struct Remarks {
 
 tokio::task_local! {
     static REMARKS: RefCell<Remarks>;
+    static DAY: Cell<Option<Range<i64>>>;
 }
 
 pub(super) fn collect<T>(build: impl FnOnce() -> T) -> (T, Remarks) {
@@ -28,4 +30,17 @@ pub(super) fn secret(value: &Value) {
 /// `why` is a sentence for the caller.
 pub(super) fn unfit(why: &'static str) {
     let _ = REMARKS.try_with(|remarks| remarks.borrow_mut().unfit = Some(why));
+}
+
+pub(super) fn is_building() -> bool {
+    REMARKS.try_with(|_| ()).is_ok()
+}
+
+/// Returns the latest day that `read_time` has read, in microseconds.
+pub(super) fn with_day<T>(read: impl FnOnce() -> T) -> (T, Option<Range<i64>>) {
+    DAY.sync_scope(Cell::default(), || (read(), DAY.with(Cell::take)))
+}
+
+pub(super) fn day(day: Range<i64>) {
+    let _ = DAY.try_with(|latest| latest.set(Some(day)));
 }

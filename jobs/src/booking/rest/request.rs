@@ -1,10 +1,11 @@
 //! Builds the HTTP request of a call. The mapping gives values; this file encodes them.
 
+use percent_encoding::{AsciiSet, CONTROLS, utf8_percent_encode};
 use reqwest::header::{self, HeaderMap, HeaderName, HeaderValue};
 use reqwest::{Method, RequestBuilder};
 use serde_json::Value;
 
-use super::document::{Mistake, Node, Table};
+use super::document::{Mistake, Node, Place, Table};
 use super::remarks;
 use super::template::{Scope, Template, Uses, as_text};
 use crate::booking::client::Client;
@@ -19,8 +20,16 @@ const METHODS: [(&str, Method); 5] = [
     ("DELETE", Method::DELETE),
 ];
 
+#[rustfmt::skip]
+const SEGMENT: &AsciiSet = &CONTROLS
+    .add(b' ').add(b'"').add(b'#').add(b'%').add(b'/').add(b'<').add(b'>').add(b'?').add(b'\\')
+    .add(b'`').add(b'{').add(b'}');
+/// Many servers end a segment at `;`, and read `..;` as `..`.
+const CALLERS: &AsciiSet = &SEGMENT.add(b';');
+
 #[derive(Debug)]
 pub(super) struct Request {
+    place: Place,
     method: Method,
     /// The segments, each with its pieces.
     path: Vec<Vec<Template>>,
@@ -50,7 +59,7 @@ impl Request {
         if let (Some(_), Some(form)) = (&json, &form) {
             return Err(form.place.mistake("cannot stand beside `json`"));
         }
-        Ok(Self { method, path, query, headers, json, form })
+        Ok(Self { place: table.place.clone(), method, path, query, headers, json, form })
     }
 
     /// `common` are the headers of every call. For `trace` see [`Client::request`].
@@ -63,17 +72,19 @@ impl Request {
     ) -> Result<RequestBuilder, Mistake> {
         let segments =
             self.path.iter().map(|pieces| segment(pieces, scope)).collect::<Result<Vec<_>, _>>()?;
-        let mut request = client.request(
-            self.method.clone(),
-            &segments.iter().map(String::as_str).collect::<Vec<_>>(),
-            trace,
-        );
+        let (client, built) = client.request(self.method.clone(), &[], trace).build_split();
+        let mut built = built.map_err(|_| self.place.mistake("gives no valid request"))?;
+        let base = built.url().path();
+        let path = format!("{}/{}", base.strip_suffix('/').unwrap_or(base), segments.join("/"));
+        built.url_mut().set_path(&path);
         if let Some(query) = &self.query {
-            let (client, built) = request.build_split();
-            let mut built =
-                built.map_err(|_| query.place.mistake("belongs to no valid address"))?;
             built.url_mut().set_query(Some(&encoded(query, scope)?));
-            request = RequestBuilder::from_parts(client, built);
+        }
+        let mut request = RequestBuilder::from_parts(client, built);
+        // Some servers answer 411 without it.
+        let takes_body = matches!(self.method, Method::POST | Method::PUT | Method::PATCH);
+        if takes_body && self.json.is_none() && self.form.is_none() {
+            request = request.header(header::CONTENT_LENGTH, 0);
         }
         if let Some(json) = &self.json {
             request = request.json(&json.value(scope)?);
@@ -127,8 +138,7 @@ fn path(node: &Node, names: &[&str], uses: &mut Uses) -> Result<Vec<Vec<Template
     Ok(segments)
 }
 
-/// The client encodes the segment. It would drop `.` and `..`, as well as tabs and line ends, and
-/// so reach another address.
+/// Encodes one segment. `.` and `..` would reach another address, also in encoded form.
 fn segment(pieces: &[Template], scope: &Scope) -> Result<String, Mistake> {
     let mut segment = String::new();
     for piece in pieces {
@@ -136,7 +146,8 @@ fn segment(pieces: &[Template], scope: &Scope) -> Result<String, Mistake> {
         if matches!(text.as_str(), "" | "." | "..") || text.contains(char::is_control) {
             return Err(unfit(piece, "did not give a text that can be a part of a path"));
         }
-        segment += &text;
+        segment
+            .extend(utf8_percent_encode(&text, if piece.is_callers() { CALLERS } else { SEGMENT }));
     }
     Ok(segment)
 }

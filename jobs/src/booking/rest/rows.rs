@@ -5,22 +5,14 @@
 use serde_json::{Map, Value, json};
 
 use super::document::{Mistake, Node};
+use super::remarks;
 use super::template::{Scope, Template, Uses, as_text};
+pub(super) use crate::booking::adapter::BookingState as State;
 use crate::booking::shown::Shown;
-use crate::booking::{Booking, is_booking_id};
+use crate::booking::{Booking, is_booking_id, is_same_id};
 
 /// The members of a reservation that [`Shown`] compares.
 pub(super) const SHOWN: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum State {
-    Booked,
-    /// The system has not decided yet.
-    Pending,
-    Cancelled,
-    Expired,
-    Refused,
-}
 
 const STATES: [(&str, State); 5] = [
     ("booked", State::Booked),
@@ -31,7 +23,7 @@ const STATES: [(&str, State); 5] = [
 ];
 
 /// A booking under our reference.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Row {
     pub(super) booking: Booking,
     pub(super) state: State,
@@ -44,6 +36,10 @@ impl Row {
     pub(super) const fn stands(&self) -> bool {
         matches!(self.state, State::Booked | State::Pending)
     }
+
+    pub(super) fn has_id(&self, id: Option<&str>) -> bool {
+        id.is_some_and(|id| is_same_id(id, &self.booking.booking_id))
+    }
 }
 
 /// The reference in a row names its owner.
@@ -53,6 +49,8 @@ pub(super) enum Owner {
     Other,
     /// It has no reference.
     Nobody,
+    /// It has our reference, but not where the mapping says. The mistake says so.
+    Doubtful(Mistake),
 }
 
 #[derive(Debug)]
@@ -118,12 +116,12 @@ impl RowReader {
             // With a misspelt member and a default, every booking would be somebody else's, and the
             // service would book again.
             if mentions(&names["row"], &reference.to_ascii_lowercase()) {
-                return Err(self.reference.place.mistake(
+                return Ok(Owner::Doubtful(self.reference.place.mistake(
                     "does not give our reference, although the \
                      booking contains it; compare it with where [create] puts `reference`, and \
                      with \
                      the `row` of the rule",
-                ));
+                )));
             }
             return Ok(if named.is_empty() { Owner::Nobody } else { Owner::Other });
         }
@@ -132,28 +130,28 @@ impl RowReader {
             "booked, pending, cancelled, expired or refused",
             |value| STATES.iter().find(|(name, _)| value == *name).map(|(_, state)| *state),
         )?;
-        let mut shown = Map::new();
+        let (mut shown, mut days) = (Map::new(), Vec::new());
         for (name, template) in &self.shown {
             let (expected, fits): (&str, fn(&Value) -> bool) = match *name {
                 "quantity" => ("an integer", Value::is_i64),
                 "note" => ("a text or none", |value| value.is_string() || value.is_null()),
                 _ => ("a time with an offset, or none; see `read_time`", is_time),
             };
-            shown.insert(
-                (*name).to_owned(),
-                template.typed(&scope, expected, |value| fits(&value).then_some(value))?,
-            );
+            let (value, day) = remarks::with_day(|| {
+                template.typed(&scope, expected, |value| fits(&value).then_some(value))
+            });
+            shown.insert((*name).to_owned(), value?);
+            days.extend(day.map(|day| (*name, day)));
         }
-        let booking = Booking {
-            booking_id: booking_id(&self.id, &scope)?,
-            shown: Shown::read(Value::from(shown).to_string().as_bytes()),
-        };
+        let mut shown = Shown::read(Value::from(shown).to_string().as_bytes());
+        days.iter().for_each(|(name, day)| shown.widen(name, day));
+        let booking = Booking { booking_id: booking_id(&self.id, &scope)?, shown };
         Ok(Owner::We(Box::new(Row { booking, state, json: names["row"].take() })))
     }
 }
 
 /// Whether any text in the value contains this one, which is in small letters.
-fn mentions(value: &Value, reference: &str) -> bool {
+pub(super) fn mentions(value: &Value, reference: &str) -> bool {
     match value {
         Value::String(text) => {
             text.len() >= reference.len() && text.to_ascii_lowercase().contains(reference)

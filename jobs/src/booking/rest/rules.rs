@@ -1,6 +1,7 @@
 //! The rules that say what a response means. The first that matches decides. Without one, or after
 //! an error in one, nobody knows.
 
+use reqwest::header::{HeaderMap, HeaderName, SET_COOKIE};
 use serde_json::{Map, Value, json};
 
 use super::document::{Mistake, Node, Place};
@@ -38,6 +39,8 @@ pub(super) enum Meaning {
     },
     Absent,
     Done,
+    /// The reference was used before.
+    Exists,
     /// A lookup has to tell.
     Undecided,
     Refused {
@@ -122,7 +125,8 @@ impl Rule {
             },
             "absent" => Meaning::Absent,
             "done" => Meaning::Done,
-            "exists" | "undecided" => Meaning::Undecided,
+            "exists" => Meaning::Exists,
+            "undecided" => Meaning::Undecided,
             "refused" => Meaning::Refused {
                 reason: table.optional("reason").map(|node| node.choice(&REASONS)).transpose()?,
                 text: table
@@ -174,6 +178,15 @@ fn proves(status: u16, word: &str) -> bool {
     }
 }
 
+/// All lines of a header (RFC 9110, section 5.3): any of them may name a further page.
+fn joined(headers: &HeaderMap, name: &HeaderName) -> String {
+    let lines = headers.get_all(name).iter().map(|line| String::from_utf8_lossy(line.as_bytes()));
+    let mut lines: Vec<_> = lines.collect();
+    // A proxy may repeat a line, such as that with the id. Cookies cannot be joined.
+    lines.dedup();
+    if name == SET_COOKIE { lines.pop().unwrap_or_default().into_owned() } else { lines.join(", ") }
+}
+
 /// A response as rules see it.
 pub(super) struct Response {
     pub(super) status: u16,
@@ -188,11 +201,11 @@ pub(super) struct Response {
 impl Response {
     /// `booking` has the names of the booking that the request was about.
     pub(super) fn of(reply: &Reply, booking: &Scope) -> Self {
-        let header =
-            |(name, value): (&reqwest::header::HeaderName, &reqwest::header::HeaderValue)| {
-                (name.as_str().to_owned(), String::from_utf8_lossy(value.as_bytes()).into())
-            };
-        let headers: Map<_, _> = reply.headers.iter().map(header).collect();
+        let headers: Map<_, _> = reply
+            .headers
+            .keys()
+            .map(|name| (name.to_string(), joined(&reply.headers, name).into()))
+            .collect();
         let mut names = json!(
             {
                 "status": reply.status,

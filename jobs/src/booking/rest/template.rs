@@ -28,6 +28,13 @@ impl Scope {
     pub(super) fn and(&self, other: &Self) -> Self {
         Self(merge_maps([self.0.clone(), other.0.clone()]))
     }
+
+    /// Whether the text is a part of one that the caller has sent.
+    fn is_callers(&self, text: &str) -> bool {
+        let sent = CALLERS_TEXTS.iter().filter_map(|name| self.0.get_attr(name).ok());
+        let sent = sent.filter_map(|value| serde_json::to_value(value).ok());
+        sent.into_iter().any(|value| super::rows::mentions(&value, &text.to_ascii_lowercase()))
+    }
 }
 
 /// The names that expressions use, such as `item.room`, each with one of its places.
@@ -183,8 +190,17 @@ impl Template {
                 };
                 members.iter().filter_map(member).collect::<Result<_, _>>()?
             }
-            Form::Expression { compiled, is_secret, .. } => {
-                let value = compiled.eval(scope.0.clone()).map_err(|error| language::cause(&error));
+            Form::Expression { compiled, is_secret, is_callers } => {
+                let value = compiled.eval(scope.0.clone()).map_err(|error| {
+                    let unread = language::unread_text(&error).filter(|_| *is_callers);
+                    if unread.is_some_and(|text| scope.is_callers(text)) {
+                        super::remarks::unfit(
+                            "A text of this request is not the number or the time that the booking \
+                             system needs.",
+                        );
+                    }
+                    language::cause(&error)
+                });
                 let value = value
                     .and_then(|value| json(&value, &mut { VALUE_LIMIT }).map_err(str::to_owned));
                 let Some(value) =

@@ -176,6 +176,12 @@ impl<'a> Attempt<'a> {
         let reference = &self.record.reference;
         let pass = |kind| self.settler.0.unclaimed_logs.pass(kind, BootInstant::now());
         match NoEffect::from(why.clone()) {
+            // Neither the address nor the token is wrong.
+            NoEffect::Misconfigured { .. } if !matches!(why, Fault::NotAccepted { .. }) => {
+                if let Some(left_out) = pass("not sent") {
+                    tracing::error!(%reference, %why, left_out, "a request was not sent");
+                }
+            }
             NoEffect::Misconfigured { .. } => {
                 if let Some(left_out) = pass("misconfigured") {
                     tracing::error!(

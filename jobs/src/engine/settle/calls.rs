@@ -44,6 +44,7 @@ impl Attempt<'_> {
         let is_recent = age_ms < self.timing().settles_after_ms();
         Context {
             is_recent,
+            was_sent: !self.situation().may_unclaim(),
             lease_lasts,
             ..Context::of(self.booking_reference(), request, self.before.as_deref())
                 .or_extras(&self.extras)

@@ -7,13 +7,14 @@ use std::sync::Arc;
 
 use entity::key::Operation;
 use entity::lifecycle::Effect;
+use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 
 use super::Outcome;
 use super::attempt::Attempt;
-use crate::booking::Refusal;
-use crate::booking::adapter::{Fault, Lookup, Sent};
+use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
 use crate::booking::shown::Change;
+use crate::booking::{Refusal, is_same_id};
 use crate::engine::representation;
 use crate::gate::Turn;
 use crate::process::boot_clock::BootInstant;
@@ -29,7 +30,7 @@ struct Update {
 
 /// Result of sending the change once.
 enum Round {
-    Applied,
+    Applied(Applied),
     Refused(Refusal),
     Ended(Outcome),
     /// It had no effect, and waits for another turn.
@@ -59,7 +60,7 @@ impl Attempt<'_> {
         loop {
             let Some(turn) = self.turn_to_send().await else { return self.stop().await };
             match self.round(turn, change.as_ref()).await {
-                Round::Applied => return self.store_change(change).await,
+                Round::Applied(applied) => return self.store_change(change, applied).await,
                 Round::Refused(refusal) => return self.store_refusal(refusal).await,
                 Round::Ended(outcome) => return outcome,
                 Round::Undecidable => {
@@ -82,12 +83,16 @@ impl Attempt<'_> {
             None => self.send_cancellation(turn).await,
         };
         match result {
-            Sent::Done { .. } => Round::Applied,
+            Sent::Done { result, .. } => Round::Applied(result),
             Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 self.refused_or_applied(change, refusal, before.may_unclaim(), began).await
             }
             Sent::NoEffect(why) if before.may_unclaim() => {
                 self.after_no_effect(why).await.map_or(Round::LinedUp, Round::Ended)
+            }
+            Sent::NoEffect(why @ (Fault::OtherBooking | Fault::Missing)) => {
+                self.log_unknown("change", &why);
+                Round::Undecidable
             }
             Sent::Refused(_) | Sent::Spent | Sent::NoEffect(_) => Round::Inconclusive,
             // An earlier copy had its time. What a lookup shows now is what the booking will show.
@@ -136,11 +141,15 @@ impl Attempt<'_> {
                 Some(Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_)),
                 change,
             ) => {
-                return if change.is_some() { Round::Refused(refusal) } else { Round::Applied };
+                return if change.is_some() {
+                    Round::Refused(refusal)
+                } else {
+                    Round::Applied(Applied::default())
+                };
             }
             (Some(Lookup::Found(booking)), Some(change)) => {
                 return match booking.shown.compare(&change.before.details, &change.details) {
-                    Change::Applied => Round::Applied,
+                    Change::Applied => Round::Applied(Applied::to(Some(booking.booking_id))),
                     Change::NotApplied => Round::Refused(refusal),
                     // Nothing else was sent that could have had an effect, so the refusal stands.
                     Change::Undecidable if first => Round::Refused(refusal),
@@ -155,9 +164,13 @@ impl Attempt<'_> {
         Round::Inconclusive
     }
 
-    async fn store_change(&mut self, change: Option<Update>) -> Outcome {
+    async fn store_change(&mut self, change: Option<Update>, applied: Applied) -> Outcome {
         let (id, at_ms) = (self.record.reservation_id.clone(), self.record.created_at_ms);
         let Some(Update { before, details }) = change else {
+            // After a request of ours, a system that deletes its bookings shows none.
+            if applied.was_absent && self.situation().may_unclaim() && !self.note_absence().await {
+                return self.stop().await;
+            }
             return self.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await;
         };
         let busy_for_ms = self
@@ -166,13 +179,29 @@ impl Attempt<'_> {
         // An earlier release may have claimed the key, without the reference.
         let details =
             Details { client_reference: before.details.client_reference.clone(), ..details };
+        let new_id = applied.booking_id.filter(|id| !is_same_id(id, &before.booking_id));
         let after = Reservation {
             details,
+            booking_id: new_id.unwrap_or_else(|| before.booking_id.clone()),
             version: before.version + 1,
             updated_at_ms: at_ms,
             ..Arc::unwrap_or_clone(before)
         };
         self.finalize(representation::changed(&after), Effect::Change { after, busy_for_ms }).await
+    }
+
+    /// Notes that a reservation is cancelled although its booking was not found. The note comes
+    /// first, so a crash leaves two notes rather than none. Returns false if it is not stored.
+    async fn note_absence(&self) -> bool {
+        let reservation = &self.record.reservation_id;
+        tracing::warn!(%reservation, "cancelling a reservation whose booking was not found");
+        let action = OperatorAction {
+            said: "booking not found".into(),
+            reason: "no cancellation was sent; check that the booking is gone".into(),
+            operator: format!("account {}", self.record.account),
+        };
+        let stored = action.note(self.settler.keys().db(), reservation, &self.record.account).await;
+        stored.inspect_err(|error| tracing::warn!(%error, "cannot write the audit")).is_ok()
     }
 
     /// The reservation before the change. `None`: it cannot be read now.

@@ -264,6 +264,13 @@ pub(crate) fn booked(
     (details, extras): (Details, Extras),
     booking: Booking,
 ) -> (Arc<StoredResponse>, Effect) {
+    // Booking systems shorten texts.
+    let mut others = booking.shown.differences(&details);
+    others.retain(|member| *member != "note");
+    if !others.is_empty() {
+        let (reference, members) = (&record.reference, others.join(", "));
+        tracing::warn!(%reference, members, "the booking shows other values than were asked for");
+    }
     let new = Reservation::new(
         record.reservation_id.clone(),
         record.account.clone(),

@@ -142,17 +142,22 @@ impl CallEntry {
     fn unknown(why: &Fault) -> Self {
         let words = match (why, Unknown::from(why.clone())) {
             (_, Unknown::Status(status)) => return Self::new("unknown", Some(status)),
-            (Fault::Unreadable(_), _) => why.to_string(),
-            (_, released) => released.to_string(),
+            (Fault::Unreadable(_) | Fault::ContentCoding(_), _) => why.to_string(),
+            (_, class) if Fault::from(class.clone()) == *why => class.to_string(),
+            (_, class) => format!("{class}: {why}"),
         };
         Self { class: "unknown", result: format!("unknown: {words}"), status: None }
     }
 
     fn no_effect(why: &Fault) -> Self {
-        match NoEffect::from(why.clone()) {
+        let entry = match NoEffect::from(why.clone()) {
             NoEffect::NoConnection => Self::new("no connection", None),
             NoEffect::Misconfigured { status } => Self::new("not accepted", Some(status)),
             NoEffect::Busy { .. } => Self::new("busy", Some(429)),
+        };
+        match why {
+            Fault::NoConnection(_) | Fault::NotAccepted { .. } | Fault::Busy { .. } => entry,
+            _ => Self { result: format!("not sent: {why}"), status: None, ..entry },
         }
     }
 }

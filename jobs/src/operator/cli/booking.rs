@@ -10,8 +10,9 @@ use program::terminal::{print_error, show};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
-use crate::booking::{adapter, sample};
-use crate::config::{self, BookingArgs, KeyArgs};
+use crate::booking::adapter::{self, Lookup};
+use crate::booking::{Context, sample};
+use crate::config::{self, BookingArgs, KeyArgs, Protocol};
 use crate::operator::booking_check;
 
 #[derive(Debug, Subcommand)]
@@ -47,7 +48,7 @@ pub async fn run(
         .booking_url
         .clone()
         .ok_or("BOOKING_URL is not set: name the address of your booking system")?;
-    let origin = url.origin().ascii_serialization();
+    let address = url.as_str().trim_end_matches('/').to_owned();
     let (system, settings) =
         (config::booking_system(booking, url, None)?, config::settle_settings(booking, keys));
     // With 1, a system that never gets the quantity would seem to have booked it.
@@ -66,7 +67,7 @@ pub async fn run(
         .collect();
     match book {
         Some(item) => show(&format!(
-            "This check makes REAL bookings of {item} at {origin}, changes them and cancels them."
+            "This check makes REAL bookings of {item} at {address}, changes them and cancels them."
         )),
         None if !settings.capabilities.lookup => {
             return Err(
@@ -80,7 +81,7 @@ pub async fn run(
         &settings,
         &items,
         request.as_ref(),
-        booking.rest.mapping().is_some(),
+        booking.rest.mapping().map(AsRef::as_ref),
         stop,
     )
     .await
@@ -89,6 +90,14 @@ pub async fn run(
         return Err("the check failed".into());
     }
     if book.is_none() {
+        // The check of OCTO has read the products.
+        let probe = takes_any_path(booking, &address, items.first());
+        if booking.protocol() != Protocol::Octo && stop.unless("the booking system", probe).await? {
+            return Ok(format!(
+                "NOT PROVEN: {address} says that an unused reference is absent, but so does a \
+                 wrong path.\nOnly --book ITEM shows whether BOOKING_URL is right."
+            ));
+        }
         return Ok(
             "OK: the system answers lookups.\nNot verified: that a lookup finds a booking, and all \
              that writes. Add --book ITEM.".into()
@@ -117,13 +126,26 @@ pub async fn run(
     ))
 }
 
+/// Whether a lookup below a path that does not exist also says "no such booking".
+async fn takes_any_path(
+    booking: &BookingArgs,
+    address: &str,
+    details: Option<&Details>,
+) -> Result<bool, Box<dyn Error>> {
+    let wrong = config::booking_system(booking, format!("{address}/no-such-path").parse()?, None)?;
+    let reference = uuid::Uuid::now_v7().to_string();
+    let context = Context { details, ..Context::new(&reference) };
+    Ok(adapter::of(wrong).look_up(&context).await == Lookup::NotFound)
+}
+
 fn request(
     item_code: &str,
     quantity: u16,
     with: Map<String, Value>,
 ) -> Result<(Details, Extras), String> {
-    let mut request =
-        json!({"item_code": item_code, "quantity": quantity, "reserved_by": "Connection Check"});
+    // The name is not ASCII, because some systems return it in another character set.
+    let name = "Connection Check Jörg";
+    let mut request = json!({"item_code": item_code, "quantity": quantity, "reserved_by": name});
     for (name, value) in &with {
         request[name] = value.clone();
     }

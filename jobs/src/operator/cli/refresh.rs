@@ -103,11 +103,15 @@ pub(super) async fn run(
 impl Counts {
     /// Returns the words for a finding that a person should see.
     fn add(&mut self, found: Refreshed, would: &str) -> Option<String> {
-        // An unreadable answer may concern these reservations alone, and must not keep every run
-        // from reaching the others.
+        // An unreadable answer or a 404 may concern these reservations alone, and must not keep
+        // every run from reaching the others.
         let is_outage = matches!(
             found,
-            Refreshed::Unanswered(Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(_))
+            Refreshed::Unanswered(
+                Unknown::TimedOut
+                    | Unknown::Disconnected
+                    | Unknown::Status(401 | 407 | 408 | 429 | 500..)
+            )
         );
         self.unanswered_in_a_row = if is_outage { self.unanswered_in_a_row + 1 } else { 0 };
         let (count, words) = match found {
@@ -150,9 +154,12 @@ mod tests {
 
     #[test]
     fn only_an_outage_ends_a_run() {
-        for (why, gives_up) in
-            [(Unknown::TimedOut, true), (Unknown::Status(503), true), (Unknown::Unreadable, false)]
-        {
+        for (why, gives_up) in [
+            (Unknown::TimedOut, true),
+            (Unknown::Status(503), true),
+            (Unknown::Status(404), false),
+            (Unknown::Unreadable, false),
+        ] {
             let mut counts = Counts::default();
             for _ in 0..GIVE_UP_AFTER {
                 counts.add(Refreshed::Unanswered(why.clone()), "");

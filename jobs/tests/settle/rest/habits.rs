@@ -1,0 +1,254 @@
+//! What ordinary systems and their staff do to a mapping.
+
+use entity::lifecycle::ERASED_NAME;
+use entity::tables::reservation::Reservation;
+use jobs::booking::adapter::{self, Fault, Sent};
+use tokio::io::AsyncWriteExt as _;
+
+use super::*;
+
+const KEEPS: (&str, &str) = ("format = 1", "format = 1\nkeeps_cancelled = true");
+/// The mapping also sends and reads a start.
+const TIMED: [(&str, &str); 4] = [
+    ("name = ", "at = \"= starts_at\", name = "),
+    ("[change]", "starts_at = \"= row.at\"\n[change]"),
+    ("[\"note\"]", "[\"note\", \"starts_at\"]"),
+    ("version = ", "at = \"= starts_at\", version = "),
+];
+
+fn reservation(members: &Value) -> Reservation {
+    Reservation::new(ID.into(), "shop".into(), details(members), "1".into(), 0)
+}
+
+fn row_with(id: u32, members: &Value) -> Value {
+    let mut row = row(id, "booked");
+    row.as_object_mut().unwrap().extend(members.as_object().unwrap().clone());
+    row
+}
+
+impl Mapped {
+    /// Looks up, and gets 200 with these lines in its head.
+    async fn look_up_raw(&mut self, head: &str, body: &[u8]) -> LookupResult {
+        let respond = async {
+            let head = format!("HTTP/1.1 200 OK\r\n{head}Content-Length: {}\r\n\r\n", body.len());
+            let mut stream = self.server.next_request().await;
+            stream.write_all(&[head.as_bytes(), body].concat()).await.unwrap();
+        };
+        tokio::join!(self.system.look_up(ID), respond).0
+    }
+
+    async fn change(
+        &mut self,
+        context: &Context<'_>,
+        after: &Value,
+        responses: &[(u16, &str)],
+    ) -> SendResult {
+        let after = details(after);
+        tokio::join!(
+            self.system.change_with(context, "key", &after),
+            self.server.respond(responses)
+        )
+        .0
+    }
+
+    fn last_body(&self) -> Value {
+        let request = self.server.seen().pop().unwrap();
+        serde_json::from_str(request.split_once("\r\n\r\n").unwrap().1).unwrap()
+    }
+}
+
+#[tokio::test]
+async fn a_system_that_keeps_cancelled_bookings_cannot_lose_one() {
+    let (mut mapped, ours) = (Mapped::with(&[KEEPS]).await, reservation(&json!({})));
+    let (context, none) = (Context::of(ID, None, Some(&ours)), list(&[]));
+    let absent = [(200, &*none)];
+    assert!(matches!(mapped.cancel(&context, &absent).await, SendResult::NoEffect(_)));
+    let changed = mapped.change(&context, &json!({"note": "aisle"}), &absent).await;
+    assert!(matches!(changed, SendResult::NoEffect(_)), "{changed:?}");
+    // After a refused cancellation, "not found" would count as cancelled.
+    let (found, ()) =
+        tokio::join!(mapped.system.look_up_with(&context), mapped.server.respond(&absent));
+    assert!(matches!(found, LookupResult::Unknown(_)), "{found:?}");
+    assert_eq!(mapped.look_up(&absent).await, LookupResult::NotFound, "it was never confirmed");
+}
+
+#[tokio::test]
+async fn every_line_of_a_header_counts() {
+    let complete = ("body.next is none", "'next' not in headers.link");
+    let (mut mapped, none) = (Mapped::with(&[complete]).await, list(&[]));
+    let (next, last) = ("Link: </2>; rel=\"next\"\r\n", "Link: </9>; rel=\"last\"\r\n");
+    let found = mapped.look_up_raw(&format!("{next}{last}"), none.as_bytes()).await;
+    assert!(matches!(found, LookupResult::Unknown(_)), "{found:?}");
+    assert_eq!(mapped.look_up_raw(last, none.as_bytes()).await, LookupResult::NotFound);
+}
+
+#[tokio::test]
+async fn a_booking_with_another_id_is_left_to_a_person() {
+    let (mut mapped, ours) = (Mapped::with(&[]).await, reservation(&json!({})));
+    let mut context = Context::of(ID, None, Some(&ours));
+    let both = list(&[row(2, "booked"), row(1, "booked")]);
+    let first = mapped.cancel(&context, &[(200, &both), (200, "{}")]).await;
+    assert!(matches!(first, SendResult::Unknown(_)), "{first:?}");
+
+    context.was_sent = true;
+    let copy = list(&[row(1, "cancelled"), row(2, "booked")]);
+    assert!(matches!(mapped.cancel(&context, &[(200, &copy)]).await, SendResult::NoEffect(_)));
+    assert_eq!(mapped.targets(), ["GET /v1/search", "DELETE /v1/bookings/1", "GET /v1/search"]);
+}
+
+#[tokio::test]
+async fn a_change_keeps_what_staff_have_changed() {
+    let (three, five) = ("2031-07-01T15:00:00Z", "2031-07-01T17:00:00Z");
+    let (mut mapped, mut ours) =
+        (Mapped::with(&TIMED).await, reservation(&json!({"starts_at": three})));
+    let (moved, after) = (
+        row_with(1, &json!({"at": five, "note": "hi"})),
+        json!({"starts_at": three, "note": "hi"}),
+    );
+    let (found, changed) = (list(&[row_with(1, &json!({"at": five}))]), moved.to_string());
+    let mut context = Context::of(ID, None, Some(&ours));
+    context.is_recent = true;
+    let result = mapped.change(&context, &after, &[(200, &found), (200, &changed)]).await;
+    assert!(matches!(result, SendResult::Done { .. }), "{result:?}");
+    assert_eq!(mapped.last_body(), json!({"at": five, "note": "hi", "version": 4}));
+
+    // Right after a change of ours, the other time may be the one before it.
+    ours.version = 2;
+    let mut context = Context::of(ID, None, Some(&ours));
+    context.is_recent = true;
+    assert!(matches!(
+        mapped.change(&context, &after, &[(200, &found)]).await,
+        SendResult::NoEffect(_)
+    ));
+}
+
+#[tokio::test]
+async fn a_change_tells_the_new_id_of_the_booking() {
+    let Mapped { system, mut server } = Mapped::with(&[]).await;
+    let (system, ours) = (adapter::of(Arc::new(system)), reservation(&json!({})));
+    let (context, after) = (Context::of(ID, None, Some(&ours)), details(&json!({"note": "hi"})));
+    let new = row_with(2, &json!({"note": "hi"}));
+    let (before, shown, both) =
+        (list(&[row(1, "booked")]), new.to_string(), list(&[row(1, "cancelled"), new]));
+    for responses in
+        [&[(200, &*before), (200, &*shown)][..], &[(200, &before), (200, "{}"), (200, &both)]]
+    {
+        let (sent, ()) =
+            tokio::join!(system.change(&context, "key", &after), server.respond(responses));
+        let Sent::Done { result, .. } = sent else { panic!("{sent:?}") };
+        assert_eq!(result.booking_id.as_deref(), Some("2"));
+    }
+}
+
+#[tokio::test]
+async fn a_day_stands_for_all_its_times() {
+    let day = ("= row.at", "= row.at | read_time('%F', 'Africa/Cairo')");
+    let mut mapped = Mapped::with(&[&TIMED[..], &[day]].concat()).await;
+    let ours = reservation(&json!({"starts_at": "2031-04-24T13:00:00Z"}));
+    let (context, after) =
+        (Context::of(ID, None, Some(&ours)), json!({"starts_at": "2031-04-25T12:00:00Z"}));
+    let found = list(&[row_with(1, &json!({"at": "2031-04-24"}))]);
+    for (shown, is_done) in [("2031-04-25", true), ("2031-04-24", false), ("2031-04-26", false)] {
+        let changed = row_with(1, &json!({"at": shown})).to_string();
+        let result = mapped.change(&context, &after, &[(200, &found), (200, &changed)]).await;
+        assert_eq!(matches!(result, SendResult::Done { .. }), is_done, "{shown}: {result:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_odd_name_leaves_a_list_readable() {
+    let mut mapped = Mapped::with(&[]).await;
+    let text = list(&[row_with(1, &json!({"name": "NAME"}))]);
+    let (before, after) = text.split_once("NAME").unwrap();
+    for (head, name) in [
+        ("Content-Type: application/json; charset=ISO-8859-1\r\n", &b"J\xf6rg"[..]),
+        ("", br"Ann \ud83c"),
+    ] {
+        let found =
+            mapped.look_up_raw(head, &[before.as_bytes(), name, after.as_bytes()].concat()).await;
+        assert!(matches!(found, LookupResult::Found(_)), "{head}: {found:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_post_without_a_body_says_so_and_a_semicolon_stays_in_its_segment() {
+    let edits = [
+        ("/rooms/{item.room}/", "/rooms;v=1/{reserved_by}"),
+        ("json = { ref", "query = { ref"),
+        (", seats = \"= [{'room': item.room}] * quantity\"", ", n = \"= quantity ~ item.room\""),
+    ];
+    let mut mapped = Mapped::with(&edits).await;
+    mapped.create(&json!({"reserved_by": "..;a"}), &[(500, "")]).await;
+    let request = mapped.server.seen().remove(0);
+    assert!(
+        request.starts_with("POST /v1/rooms;v=1/..%3Ba?")
+            && request.contains("content-length: 0\r\n"),
+        "{request}"
+    );
+}
+
+#[tokio::test]
+async fn a_cancellation_says_why_its_lookup_did_not_help() {
+    let Mapped { system, mut server } = Mapped::with(&[]).await;
+    let (system, context) = (adapter::of(Arc::new(system)), Context::new(ID));
+    for (body, expected) in [
+        (json!({"rows": [], "next": "page 2"}).to_string(), Fault::ListIncomplete),
+        (" ".repeat((1 << 20) + 1), Fault::Unreadable(Some("the body is too long"))),
+    ] {
+        let responses = [(200, &*body)];
+        let (sent, ()) = tokio::join!(system.cancel(&context, "key"), server.respond(&responses));
+        assert_eq!(sent, Sent::NoEffect(expected));
+    }
+}
+
+#[tokio::test]
+async fn any_401_ends_a_token_and_its_lifetime_is_optional() {
+    let no_rule = ("{ status = 401, is = \"misconfigured\" }, ", "");
+    let mut mapped =
+        Mapped::with(&[("= secret.KEY", "= login.access_token"), LOGIN, no_rule]).await;
+    let (token, absent) = ((200, r#"{"access_token": "t"}"#), (404, "{}"));
+    // Without a rule, nobody knows whether it has booked, so it is not sent again.
+    let created = mapped.create(&json!({}), &[token, (401, "")]).await;
+    assert_eq!(created, SendResult::Unknown(Unknown::Status(401)));
+    for responses in [&[token, absent][..], &[absent], &[(401, ""), token, absent]] {
+        assert_eq!(mapped.look_up(responses).await, LookupResult::NotFound);
+    }
+    assert_eq!(mapped.targets().iter().filter(|target| *target == "POST /v1/token").count(), 3);
+}
+
+#[tokio::test]
+async fn a_default_text_stands_for_an_absent_note() {
+    let mut mapped = Mapped::with(&[("note or omit", "note | default('') ~ '!'")]).await;
+    mapped.create(&json!({}), &[(500, "")]).await;
+    assert_eq!(mapped.last_body()["note"], "!");
+}
+
+#[tokio::test]
+async fn a_text_that_is_no_number_is_the_mistake_of_whoever_wrote_it() {
+    let caller = json!({"note": "seven"});
+    let sent = Mapped::with(&[("note or omit", "note | int")]).await.create(&caller, &[]).await;
+    assert!(matches!(sent, SendResult::Refused(_)), "{sent:?}");
+    let edits = [("note or omit", "[note, item.room | int]"), ("room = 7", "room = \"blue\"")];
+    let sent = Mapped::with(&edits).await.create(&caller, &[]).await;
+    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+}
+
+#[tokio::test]
+async fn the_booking_of_an_erased_person_can_be_cancelled() {
+    let by_email = ("\"DELETE\"", "\"DELETE\"\nquery.by = \"= contact.email\"");
+    let (mut mapped, ours) =
+        (Mapped::with(&[by_email]).await, reservation(&json!({"reserved_by": ERASED_NAME})));
+    let found = list(&[row(1, "booked")]);
+    let sent =
+        mapped.cancel(&Context::of(ID, None, Some(&ours)), &[(200, &found), (200, "{}")]).await;
+    assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+    assert_eq!(mapped.targets()[1], "DELETE /v1/bookings/1?by=erased%40example.invalid");
+}
+
+#[tokio::test]
+async fn our_reference_in_another_note_matters_only_without_our_own_row() {
+    let (mut mapped, quoting) = (Mapped::with(&[]).await, json!({"ref": "theirs", "note": ID}));
+    let with_ours = list(&[quoting.clone(), row(1, "cancelled")]);
+    assert!(matches!(mapped.look_up(&[(200, &with_ours)]).await, LookupResult::Refused(_)));
+    assert!(matches!(mapped.look_up(&[(200, &list(&[quoting]))]).await, LookupResult::Unknown(_)));
+}
