@@ -209,6 +209,25 @@ const OPERATIONS: &[(&str, &[Row])] = &[
             ),
         ],
     ),
+    (
+        "getBooking",
+        &[
+            (200, "The booking as the booking system shows it now."),
+            (404, "`not-found`"),
+            (409, "`reservation-busy`: the reservation is still being created."),
+            (422, "`booking-rejected`: the reservation is rejected or released."),
+            (
+                502,
+                "`booking-system-misconfigured`: the booking system does not accept the lookup or \
+                 does not show the booking, or the details are too large.",
+            ),
+            (
+                503,
+                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
+                 retry.",
+            ),
+        ],
+    ),
     ("getReservation", &[(200, "The reservation."), UNCHANGED, (404, "`not-found`")]),
     ("listReservations", &[(200, "One page of reservations, newest first."), UNCHANGED]),
     ("getIdempotencyKey", &[(200, "The key."), (404, "`not-found`")]),
@@ -301,8 +320,9 @@ pub(super) fn add(operation: &mut Value, own: &[Row], body: &Value) {
         .flatten()
         .any(|parameter| parameter["name"] == "Idempotency-Key");
     let is_order = operation["operationId"] == ENSURE;
-    let with_tag =
-        operation["tags"][0] == "Reservations" && operation["operationId"] != "refreshReservation";
+    let with_tag = operation["tags"][0] == "Reservations"
+        && operation["operationId"] != "refreshReservation"
+        && operation["operationId"] != "getBooking";
     let rows = [
         (EVERY_OPERATION, true),
         (WITH_TOKEN, operation["security"] != json!([])),

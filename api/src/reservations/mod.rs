@@ -1,5 +1,6 @@
 //! The operations on reservations: create, ensure, change, cancel, refresh, read and list.
 
+mod booking;
 mod change;
 mod create;
 pub mod fields;
@@ -19,6 +20,7 @@ use crate::idempotency::response::KeyedResponse;
 use crate::openapi::parameters::{EntityTags, Header, KeyParameter, Query};
 use crate::openapi::responses::Tagged;
 use crate::openapi::schemas::{ReservationBody, ReservationListBody};
+use booking::BookingBody;
 use fields::{Change, Creation, Order, OrderNumber};
 use read::{ClientReference, ItemCode, Limit};
 use refresh::{Follow, RefreshBody};
@@ -180,6 +182,21 @@ impl ReservationsApi {
             body: read::get(request, &caller, &id.0).await?,
             if_none_match: if_none_match.0,
         })
+    }
+
+    /// Read the booking and its tickets
+    ///
+    /// Asks the booking system, and returns what it shows now. `details` has the tickets, vouchers
+    /// or links. Some systems issue them late: ask again. They are secrets, and are never stored.
+    #[oai(path = "/reservations/:id/booking", method = "get", operation_id = "getBooking")]
+    async fn booking(
+        &self,
+        request: &Request,
+        caller: Caller,
+        /// Id of the reservation.
+        id: Path<String>,
+    ) -> Result<BookingBody> {
+        Ok(booking::get(request, &caller, &id.0).await?)
     }
 
     /// List reservations

@@ -39,6 +39,12 @@ impl Booking {
         random.truncate(12);
         Self { booking_id: format!("BK-{random}"), request }
     }
+
+    /// One code per place. A huge quantity must not make a huge response.
+    pub(super) fn tickets(&self) -> Vec<String> {
+        let places = 1..=self.request.values.quantity.min(100);
+        places.map(|place| format!("{}-{place}", self.booking_id)).collect()
+    }
 }
 
 impl NewBooking {

@@ -140,9 +140,12 @@ async fn find(
     Data(ledger): Data<&SharedLedger>,
 ) -> Result<Response> {
     let found = on_ledger(ledger, move |ledger| ledger.find(&reference)).await.map_err(storage)?;
-    let Some(Entry { booking, cancelled: true }) = found else {
-        return Ok(booking_or_404(found.map(|entry| entry.booking).as_ref()));
-    };
+    let Some(Entry { booking, cancelled }) = found else { return Ok(booking_or_404(None)) };
+    if !cancelled {
+        let mut shown = json!(booking);
+        shown["details"] = json!({"tickets": booking.tickets()});
+        return Ok(response(StatusCode::OK, &shown));
+    }
     // Not 200: release 0.3.0 ignores `status`, and would take the booking for one that stands.
     let (booking_id, reference) = (booking.booking_id, booking.request.reference);
     let shown = json!(

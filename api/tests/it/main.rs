@@ -81,6 +81,7 @@ mod strict_body;
 mod sweeps;
 mod systemd;
 mod telemetry;
+mod tickets;
 mod time_zones;
 mod tokens;
 mod unknown_outcome;

@@ -116,10 +116,17 @@ impl Booking {
     pub(super) fn to_json(&self, now_ms: i64) -> Value {
         let status = self.status(now_ms);
         let at = |ms: Option<i64>| ms.map(|ms| Timestamp::from_millis(ms).to_string());
+        let ticket = |code: &str| {
+            let options = json!([{"deliveryFormat": "QRCODE", "deliveryValue": code}]);
+            let ticket = json!({
+                "redemptionMethod": "DIGITAL", "utcRedeemedAt": null, "deliveryOptions": options,
+            });
+            (status == "CONFIRMED").then_some(ticket)
+        };
         let unit = |uuid: &String| {
             json!({"uuid": uuid, "resellerReference": null, "supplierReference": null,
                 "unitId": "person", "status": status,
-                "utcRedeemedAt": null, "contact": {}, "ticket": null})
+                "utcRedeemedAt": null, "contact": {}, "ticket": ticket(uuid)})
         };
         json!({
             "id": self.id, "uuid": self.uuid, "testMode": true,
@@ -145,7 +152,7 @@ impl Booking {
                 "emailAddress": self.email_address,
                 "phoneNumber": self.phone_number
             },
-            "deliveryMethods": ["VOUCHER"], "voucher": null,
+            "deliveryMethods": ["VOUCHER", "TICKET"], "voucher": ticket(&self.id),
             "unitItems": self.units.iter().map(unit).collect::<Vec<_>>(),
         })
     }

@@ -1,0 +1,167 @@
+//! `GET /reservations/{id}/booking`. Tickets are secrets, so nothing here stores or logs a value of
+//! the booking.
+
+use std::collections::BTreeMap;
+
+use chrono::{DateTime, Utc};
+use entity::tables::reservation::{Reservation, Status};
+use entity::timestamp::Timestamp;
+use jobs::booking::adapter::{self, BookingState, Fault, Inspected};
+use jobs::booking::{Context, NoEffect};
+use jobs::engine::representation::{self, JSON, Representation};
+use jobs::gate::Priority;
+use poem::{IntoResponse, Request, Response};
+use poem_openapi::payload::Json;
+use poem_openapi::registry::{MetaResponses, Registry};
+use poem_openapi::{ApiResponse, Enum, Object};
+use serde::Serialize;
+use serde_json::Value;
+
+use crate::auth::Caller;
+use crate::found::Found;
+use crate::idempotency::precondition::is_settled;
+use crate::idempotency::problems::reservation_busy;
+use crate::problem::{Code, Problem};
+use crate::query::QueryParameters;
+use crate::state::Service;
+
+/// The most bytes of `details`, as JSON.
+const DETAILS_LIMIT: usize = 256 << 10;
+
+/// State of a booking in the booking system.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
+#[oai(rename_all = "snake_case")]
+#[serde(rename_all = "snake_case")]
+pub enum BookingStatus {
+    Confirmed,
+    Pending,
+    Cancelled,
+    Expired,
+    Rejected,
+}
+
+/// A booking as the booking system shows it now. A member that it does not show is absent.
+#[derive(Serialize, Object)]
+#[oai(rename = "CurrentBooking")]
+pub struct BookingBody {
+    /// The id in the booking system.
+    booking_id: String,
+    /// Its state there.
+    status: BookingStatus,
+    /// The booked quantity.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    quantity: Option<i64>,
+    /// The booked start.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    starts_at: Option<DateTime<Utc>>,
+    /// The booked end.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    ends_at: Option<DateTime<Utc>>,
+    /// Tickets, vouchers or links of a confirmed booking. The members depend on the booking system.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    details: Option<BTreeMap<String, Value>>,
+}
+
+/// Not [`Json`], which would write times otherwise than every other response does.
+impl IntoResponse for BookingBody {
+    fn into_response(self) -> Response {
+        Response::builder().content_type(JSON).body(Representation::of(&self).body)
+    }
+}
+
+impl ApiResponse for BookingBody {
+    fn meta() -> MetaResponses {
+        Json::<Self>::meta()
+    }
+
+    fn register(registry: &mut Registry) {
+        <Json<Self> as ApiResponse>::register(registry);
+    }
+}
+
+impl From<Inspected> for BookingBody {
+    fn from(found: Inspected) -> Self {
+        let (quantity, starts_at, ends_at) = found.shown.quantity_and_period();
+        let time = |at: Option<Timestamp>| DateTime::from_timestamp_micros(at?.micros());
+        Self {
+            booking_id: found.booking_id,
+            status: match found.state {
+                BookingState::Booked => BookingStatus::Confirmed,
+                BookingState::Pending => BookingStatus::Pending,
+                BookingState::Cancelled => BookingStatus::Cancelled,
+                BookingState::Expired => BookingStatus::Expired,
+                BookingState::Refused => BookingStatus::Rejected,
+            },
+            quantity,
+            starts_at: time(starts_at),
+            ends_at: time(ends_at),
+            details: found.details.map(BTreeMap::from_iter),
+        }
+    }
+}
+
+pub(super) async fn get(
+    request: &Request,
+    caller: &Caller,
+    id: &str,
+) -> Result<BookingBody, Problem> {
+    QueryParameters::read(request, &[])?;
+    let service = Service::of(request)?;
+    let reservation = match Found::find(&service, caller.account(), id).await? {
+        Found::Permanent(reservation) => reservation,
+        Found::KeyOnly(record) if is_settled(&record) => {
+            let detail = "The reservation is rejected or released, so it has no booking.";
+            let instance = representation::location(&service.public_base, id);
+            return Err(Problem::new(Code::BookingRejected, detail).instance(instance));
+        }
+        Found::KeyOnly(_) => return Err(reservation_busy(None)),
+    };
+    if !service.settler.settings().capabilities.lookup {
+        return Err(misconfigured("The booking system answers no lookups, so it cannot be asked."));
+    }
+    let body = ask(&service, &reservation).await.map_err(|why| {
+        tracing::warn!(reservation = id, %why, "cannot read the booking");
+        unanswered(why)
+    })?;
+    if serde_json::to_vec(&body.details).map_or(true, |json| json.len() > DETAILS_LIMIT) {
+        return Err(misconfigured("The details of this booking have more than 256 KiB."));
+    }
+    Ok(body)
+}
+
+async fn ask(service: &Service, reservation: &Reservation) -> Result<BookingBody, Fault> {
+    // A guest waits for the ticket, so the call does not go last as a refresh does.
+    let system = adapter::of(service.settler.gated_booking(Priority::New));
+    let context = Context::of(reservation.reference(), None, Some(reservation));
+    let found = tokio::time::timeout(service.answer_within, system.inspect(&context)).await;
+    match found.unwrap_or(Err(Fault::TimedOut))? {
+        Some(found) => Ok(found.into()),
+        // Many systems delete what is cancelled.
+        None if reservation.status == Status::Cancelled => Ok(BookingBody {
+            booking_id: reservation.booking_id.clone(),
+            status: BookingStatus::Cancelled,
+            quantity: None,
+            starts_at: None,
+            ends_at: None,
+            details: None,
+        }),
+        // A search that lags looks the same as a booking that staff have deleted.
+        None => Err(Fault::Missing),
+    }
+}
+
+fn unanswered(why: Fault) -> Problem {
+    let detail = why.for_caller();
+    match NoEffect::from(why) {
+        NoEffect::Misconfigured { .. } => misconfigured(&detail),
+        NoEffect::Busy { retry_after_s } => {
+            Problem::new(Code::BookingSystemBusy, detail).retry_after_s(retry_after_s)
+        }
+        NoEffect::NoConnection => Problem::new(Code::BookingSystemUnavailable, detail)
+            .retry_after_s(rand::random_range(1..=3)),
+    }
+}
+
+fn misconfigured(detail: &str) -> Problem {
+    Problem::new(Code::BookingSystemMisconfigured, detail).retry_after_s(rand::random_range(5..=15))
+}
