@@ -8,7 +8,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use entity::key::{KeyState, Record};
 use entity::lifecycle::{Keys, LeasedKey};
+use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
 use tokio_util::task::TaskTracker;
 
@@ -21,6 +23,9 @@ use crate::engine::settle::journal::Journal;
 use crate::engine::settle::policy::Trigger;
 use crate::engine::settle::{Outcome, Promise, SettleSettings, Settler};
 use crate::gate::{CallResult, Concurrency, Gate, GateSettings, Kind, Signal, Ticket};
+use crate::operator::booking_list::{Export, ExportError, ExportFormat, Forms, examine_with};
+use crate::operator::many::{Decision, Evidence};
+use crate::operator::{Cause, Contradiction, Finding, Operator, OperatorError};
 use crate::process::boot_clock::BootInstant;
 
 /// One kind of booking system. An adapter keeps no state about bookings: every process must reach
@@ -564,4 +569,79 @@ impl Settler {
         let _is_made = ticket.as_mut().is_some_and(|ticket| !ticket.has_turn()) && promise.make();
         self.run_claim(leased, claim_sent_at, trigger, ticket, promise).await
     }
+}
+
+impl Operator {
+    /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit. The key must
+    /// still be as it was `seen`. `force`: even if the booking system says otherwise.
+    pub async fn resolve(
+        &self,
+        seen: &Record,
+        finding: &Finding,
+        action: &OperatorAction,
+        force: bool,
+    ) -> Result<KeyState, OperatorError> {
+        self.settle(seen, finding, Some(action), force).await.map_err(|why| why.error)
+    }
+
+    /// Makes the checks of [`Operator::resolve`] and changes nothing.
+    pub async fn preview(
+        &self,
+        seen: &Record,
+        finding: &Finding,
+        force: bool,
+    ) -> Result<KeyState, OperatorError> {
+        self.settle(seen, finding, None, force).await.map_err(|why| why.error)
+    }
+
+    /// Does what the operator decided for a key. Without a reason and the operator's name it makes
+    /// the same checks and changes nothing.
+    pub async fn decide(
+        &self,
+        seen: &Record,
+        decision: &Decision,
+        by: Option<(&str, &str)>,
+    ) -> Result<KeyState, OperatorError> {
+        self.follow(seen, decision, by).await.map_err(|why| why.error)
+    }
+
+    /// As [`Operator::decide`], for many keys. The results are in their order.
+    pub async fn decide_all(
+        &self,
+        decisions: Vec<(Record, Decision)>,
+        by: Option<(&str, &str)>,
+    ) -> Vec<(Record, Result<KeyState, OperatorError>)> {
+        let done = self.follow_all(decisions, by).await;
+        done.into_iter().map(|(key, done)| (key, done.map_err(|why| why.error))).collect()
+    }
+
+    /// As [`Operator::settle_with_causes`], without the codes.
+    pub async fn settle_by(
+        &self,
+        evidence: &Evidence,
+        keys: Vec<Record>,
+        by: Option<(&str, &str)>,
+    ) -> Vec<(Record, Result<Finding, String>)> {
+        let done = self.settle_with_causes(evidence, keys, by).await;
+        done.into_iter().map(|(key, done)| (key, done.map_err(|cause| cause.text))).collect()
+    }
+}
+
+/// A program of another author has only the words of a contradiction, so this reads them.
+impl From<&OperatorError> for Cause {
+    fn from(error: &OperatorError) -> Self {
+        let OperatorError::Contradicted(said) = error else { return Self::of(error, None) };
+        let read = |Contradiction { code, words }| match words.split_once("{}") {
+            Some((before, after)) => {
+                Some((code, Some(said.strip_prefix(before)?.strip_suffix(after)?.to_owned())))
+            }
+            None => (said == words).then_some((code, None)),
+        };
+        Self::of(error, Contradiction::ALL.into_iter().find_map(read))
+    }
+}
+
+/// As [`examine_with`], for a list that has our references as they are.
+pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Export, ExportError> {
+    examine_with(bytes, format, complete, &Forms::default())
 }

@@ -20,7 +20,7 @@ use entity::timestamp::Timestamp;
 use jobs::booking::{LookupResult, is_booking_id};
 use jobs::operator::booking_list::{self, Export, ExportFormat, ListFormat};
 use jobs::operator::many::Decision;
-use jobs::operator::{Cause, Finding, KeyName, KeyTrace, Operator, OperatorError};
+use jobs::operator::{Cause, Declined, Finding, KeyName, KeyTrace, Operator, OperatorError};
 use poem::http::HeaderValue;
 use poem::{Endpoint, EndpointExt, IntoEndpoint, Request, Result, Route, get};
 use poem_openapi::param::{Path, Query};
@@ -203,14 +203,14 @@ impl OperatorApi {
         let (service, caller) = lenient_operator(request)?;
         let key = seen(&service.operator, reference.0, &action).await?;
         let state = if action.dry_run {
-            service.operator.preview(&key, &finding, force).await.map_err(problem)?
+            service.operator.settle(&key, &finding, None, force).await.map_err(problem)?
         } else {
             let said = OperatorAction {
                 said: finding.said(key.operation),
                 reason: action.reason,
                 operator: caller.name,
             };
-            service.operator.resolve(&key, &finding, &said, force).await.map_err(problem)?
+            service.operator.settle(&key, &finding, Some(&said), force).await.map_err(problem)?
         };
         Ok(Json(DoneBody { state: state.to_string(), done: !action.dry_run }))
     }
@@ -353,10 +353,10 @@ impl OperatorApi {
         for (reference, attempt, decision) in decisions {
             match seen_key(&service.operator, reference.clone(), attempt).await {
                 Ok(key) => seen.push((key, decision)),
-                Err(error) => results.push(SettledBody::new(reference, Err(error))),
+                Err(error) => results.push(SettledBody::new(reference, Err(error.into()))),
             }
         }
-        let settled = service.operator.decide_all(seen, by).await;
+        let settled = service.operator.follow_all(seen, by).await;
         results
             .extend(settled.into_iter().map(|(key, done)| SettledBody::new(key.reference, done)));
         Ok(Json(results))
@@ -472,12 +472,13 @@ fn refused(why: impl Into<String>) -> Problem {
     Problem::new(Code::RequestInvalid, why)
 }
 
-fn problem(error: OperatorError) -> Problem {
-    if let OperatorError::Store(error) = &error {
+fn problem(error: impl Into<Declined>) -> Problem {
+    let declined = error.into();
+    if let OperatorError::Store(error) = &declined.error {
         return storage_problem(error);
     }
-    let cause = Cause::from(&error);
-    let problem = match error {
+    let cause = declined.cause();
+    let problem = match declined.error {
         OperatorError::NotFound => {
             Problem::new(Code::NotFound, "There is no such key, reference or reservation.")
         }

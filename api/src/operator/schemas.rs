@@ -7,7 +7,7 @@ use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
 use jobs::booking::Unknown;
 use jobs::operator::booking_list::{Export, Place};
-use jobs::operator::{Cause, Finding, History, KeyTrace, OperatorError};
+use jobs::operator::{Cause, Declined, Finding, History, KeyTrace};
 use poem_openapi::Object;
 use poem_openapi::types::Any;
 use serde_json::Value;
@@ -330,8 +330,8 @@ pub struct SettledBody {
 }
 
 impl SettledBody {
-    pub(super) fn new(reference: String, done: Result<KeyState, OperatorError>) -> Self {
-        match done.map_err(|error| Cause::from(&error)) {
+    pub(super) fn new(reference: String, done: Result<KeyState, Declined>) -> Self {
+        match done.map_err(|error| error.cause()) {
             Ok(state) => {
                 Self { reference, state: Some(state.to_string()), left: None, cause: None }
             }

@@ -29,13 +29,12 @@ impl Cause {
     }
 }
 
-/// What the booking system says against an operator. [`OperatorError::Contradicted`] holds only the
-/// words, so they are written and read here.
+/// What the booking system says against an operator.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Contradiction {
-    code: &'static str,
+pub(crate) struct Contradiction {
+    pub(crate) code: &'static str,
     /// `{}` stands for the value.
-    words: &'static str,
+    pub(crate) words: &'static str,
 }
 
 impl Contradiction {
@@ -50,7 +49,7 @@ impl Contradiction {
         Self { code: "change_shown", words: "its booking shows the change" };
     pub(super) const NOT_CHANGED: Self =
         Self { code: "change_not_shown", words: "its booking does not show the change" };
-    const ALL: [Self; 6] = [
+    pub(crate) const ALL: [Self; 6] = [
         Self::HELD,
         Self::NO_ANSWER,
         Self::BOOKED,
@@ -59,29 +58,45 @@ impl Contradiction {
         Self::NOT_CHANGED,
     ];
 
-    pub(super) fn error(self, value: &str) -> OperatorError {
-        OperatorError::Contradicted(self.words.replace("{}", value))
-    }
-
-    fn read(said: &str) -> Option<(&'static str, Option<String>)> {
-        Self::ALL.iter().find_map(|Self { code, words }| match words.split_once("{}") {
-            Some((before, after)) => {
-                Some((*code, Some(said.strip_prefix(before)?.strip_suffix(after)?.to_owned())))
-            }
-            None => (said == *words).then_some((*code, None)),
-        })
+    pub(super) fn error(self, value: &str) -> Declined {
+        Declined {
+            error: OperatorError::Contradicted(self.words.replace("{}", value)),
+            contradiction: Some((self.code, self.words.contains("{}").then(|| value.into()))),
+        }
     }
 }
 
-impl From<&OperatorError> for Cause {
-    fn from(error: &OperatorError) -> Self {
+/// An error, with the code that [`OperatorError::Contradicted`] has no room for.
+#[derive(Debug, thiserror::Error)]
+#[error("{error}")]
+pub struct Declined {
+    pub error: OperatorError,
+    contradiction: Option<(&'static str, Option<String>)>,
+}
+
+impl<E: Into<OperatorError>> From<E> for Declined {
+    fn from(error: E) -> Self {
+        Self { error: error.into(), contradiction: None }
+    }
+}
+
+impl Declined {
+    #[must_use]
+    pub fn cause(&self) -> Cause {
+        Cause::of(&self.error, self.contradiction.clone())
+    }
+}
+
+impl Cause {
+    pub(crate) fn of(
+        error: &OperatorError,
+        contradiction: Option<(&'static str, Option<String>)>,
+    ) -> Self {
         let (code, value) = match error {
             OperatorError::NotFound => ("no_such_key", None),
             OperatorError::Expired => ("key_expired", None),
             OperatorError::NoBookingSystem => ("no_booking_system", None),
-            OperatorError::Contradicted(said) => {
-                Contradiction::read(said).unwrap_or(("other", None))
-            }
+            OperatorError::Contradicted(_) => contradiction.unwrap_or(("other", None)),
             OperatorError::MayStillArrive { seconds } => {
                 ("may_still_arrive", Some(seconds.to_string()))
             }
@@ -117,7 +132,9 @@ mod tests {
     #[test]
     fn every_contradiction_keeps_its_code_and_its_value() {
         for contradiction in Contradiction::ALL {
-            let cause = Cause::from(&contradiction.error("BK (1)"));
+            let declined = contradiction.error("BK (1)");
+            let cause = declined.cause();
+            assert_eq!(cause, Cause::from(&declined.error));
             assert_eq!(
                 (cause.code, cause.value.as_deref()),
                 (contradiction.code, contradiction.words.contains("{}").then_some("BK (1)"))

@@ -13,7 +13,7 @@ use entity::timestamp::Timestamp;
 use futures_util::{StreamExt as _, stream};
 
 use super::booking_list::{BookingList, Export, PARTLY_CANCELLED};
-use super::{Cause, Finding, Operator, OperatorError};
+use super::{Cause, Declined, Finding, Operator, OperatorError};
 
 /// What an operator wants for a key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -198,21 +198,7 @@ impl Operator {
     }
 
     /// Settles these keys by the list, and returns what it says about each, or why the key is left
-    /// as it is. `by` is as in [`Operator::decide`].
-    pub async fn settle_by(
-        &self,
-        evidence: &Evidence,
-        keys: Vec<Record>,
-        by: Option<(&str, &str)>,
-    ) -> Vec<(Record, Result<Finding, String>)> {
-        let settled = self.settle_with_causes(evidence, keys, by).await;
-        settled
-            .into_iter()
-            .map(|(key, finding)| (key, finding.map_err(|cause| cause.text)))
-            .collect()
-    }
-
-    /// As [`Operator::settle_by`], with a code for each key that is left.
+    /// as it is. `by` is the reason and the operator's name. Without it, nothing changes.
     pub async fn settle_with_causes(
         &self,
         evidence: &Evidence,
@@ -222,8 +208,8 @@ impl Operator {
         let settle = |key: Record| async move {
             let settled = match evidence.finding(&key, self.settings.timing.settles_after_ms()) {
                 Ok(finding) => {
-                    let done = self.decide(&key, &Decision::Settle(finding.clone()), by).await;
-                    done.map(|_| finding).map_err(|error| Cause::from(&error))
+                    let done = self.follow(&key, &Decision::Settle(finding.clone()), by).await;
+                    done.map(|_| finding).map_err(|error| error.cause())
                 }
                 Err(why) => Err(why),
             };
@@ -234,15 +220,12 @@ impl Operator {
 
     /// Does what the operator decided for a key, as it was `seen`. Without a reason and the
     /// operator's name it makes the same checks and changes nothing.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
-    pub async fn decide(
+    pub(crate) async fn follow(
         &self,
         seen: &Record,
         decision: &Decision,
         by: Option<(&str, &str)>,
-    ) -> Result<KeyState, OperatorError> {
+    ) -> Result<KeyState, Declined> {
         let action = |said: String| {
             by.map(|(reason, operator)| OperatorAction {
                 said,
@@ -255,21 +238,22 @@ impl Operator {
                 self.look_again(seen, action("look again".into()).as_ref()).await?;
                 Ok(KeyState::OutcomeUnknown)
             }
-            Decision::Settle(finding) => match action(finding.said(seen.operation)) {
-                Some(action) => self.resolve(seen, finding, &action, false).await,
-                None => self.preview(seen, finding, false).await,
-            },
+            Decision::Settle(finding) => {
+                self.settle(seen, finding, action(finding.said(seen.operation)).as_ref(), false)
+                    .await
+            }
         }
     }
 
-    /// As [`Operator::decide`], for many keys. The results are in their order.
-    pub async fn decide_all(
+    /// Does what the operator decided for many keys. The results are in their order.
+    #[doc(hidden)]
+    pub async fn follow_all(
         &self,
         decisions: Vec<(Record, Decision)>,
         by: Option<(&str, &str)>,
-    ) -> Vec<(Record, Result<KeyState, OperatorError>)> {
+    ) -> Vec<(Record, Result<KeyState, Declined>)> {
         let decide = |(key, decision): (Record, Decision)| async move {
-            let done = self.decide(&key, &decision, by).await;
+            let done = self.follow(&key, &decision, by).await;
             (key, done)
         };
         stream::iter(decisions).map(decide).buffered(CALLS).collect().await

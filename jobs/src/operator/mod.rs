@@ -15,6 +15,7 @@ pub mod refresh;
 mod resolve;
 #[doc(hidden)]
 pub mod story;
+mod words;
 
 use std::sync::Arc;
 
@@ -23,6 +24,9 @@ use entity::key::{KeyState, Operation};
 use entity::lifecycle::Keys;
 
 pub use cause::Cause;
+pub(crate) use cause::Contradiction;
+#[doc(hidden)]
+pub use cause::Declined;
 
 pub use find::{History, KeyName, KeyTrace};
 // The name of earlier releases.
@@ -61,82 +65,37 @@ impl Finding {
 
 /// Why an operator's command failed. It changed nothing.
 #[derive(Debug, thiserror::Error)]
+#[error("{}", self.message())]
 pub enum OperatorError {
-    #[error("there is no such key")]
     NotFound,
-    #[error("the key has expired; `keys show` prints what remains")]
     Expired,
-    #[error("BOOKING_URL is not set, so the booking system cannot be asked")]
     NoBookingSystem,
-    #[error("the booking system does not confirm this: {0}; use --force if you are sure")]
     Contradicted(String),
-    #[error(
-        "a request for this key may still reach the booking system in the next {seconds} s; wait, \
-         or use --force"
-    )]
-    MayStillArrive { seconds: i64 },
-    #[error(
-        "the booking system supports neither lookups nor deduplication (BOOKING_LOOKUP, \
-         BOOKING_IDEMPOTENT); check there yourself"
-    )]
+    MayStillArrive {
+        seconds: i64,
+    },
     NothingToAsk,
-    #[error("the key is {0}; only an outcome_unknown key can be changed by hand")]
     NotUnknown(KeyState),
-    #[error("the key changed, or the release job is working on it; run `keys show` and try again")]
     Changed,
-    #[error("the booking system does not confirm this booking: {0}")]
     NoSuchBooking(String),
-    #[error(
-        "the booking system does not show enough of the booking; add --item-code, --quantity and \
-         --reserved-by"
-    )]
     NotDescribed,
-    #[error(
-        "the booking system shows other values for this booking; leave out --item-code, --quantity \
-         and --reserved-by"
-    )]
     DescribedOtherwise,
-    #[error("several accounts sent this key; add --account")]
     Ambiguous,
-    #[error("several reservations have this client_reference; name one by its id")]
     SeveralReservations,
-    #[error("the key of this booking still exists, so the release job makes its reservation")]
     KeyExists,
-    #[error("there is a reservation with this id already")]
     Exists,
-    #[error("another reservation has this booking already")]
     Taken,
-    #[error("the list cannot be complete until a time that has not come yet")]
     ListOfTheFuture,
-    #[error(
-        "the list is not complete: it lacks the booking {booking} of the confirmed reservation \
-         {reservation}"
-    )]
-    Incomplete { reservation: String, booking: String },
-    #[error("no reservation and no key has exactly this name{0}")]
+    Incomplete {
+        reservation: String,
+        booking: String,
+    },
     Nobody(String),
-    #[error(
-        "nothing was erased: the stored requests of {0} keys may still be needed, because their \
-         outcome is unknown; try again later"
-    )]
     Unsettled(u64),
     #[error(transparent)]
     Unreadable(#[from] UnreadableRequest),
     #[error(transparent)]
     Store(#[from] StoreError),
-}
-
-impl OperatorError {
-    /// The message without its advice, which is for somebody who works on a single key at the
-    /// command line. Only the log has the words of the database.
-    #[must_use]
-    pub fn cause(&self) -> String {
-        if let Self::Store(error) = self {
-            tracing::warn!(%error, "a database operation failed");
-            return "the database failed".into();
-        }
-        self.to_string().split("; ").next().unwrap_or_default().to_owned()
-    }
 }
 
 /// An operator's access to the keys. Clones share everything.

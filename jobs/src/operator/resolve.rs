@@ -11,7 +11,7 @@ use entity::tables::daily_count;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 
-use super::cause::Contradiction;
+use super::cause::{Contradiction, Declined};
 use super::{Finding, Operator, OperatorError};
 use crate::booking::shown::{Change, Shown};
 use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown};
@@ -57,12 +57,14 @@ impl Operator {
     /// - [`OperatorError::MayStillArrive`]: it is too early to say "not booked". A late request
     ///   would book besides the caller's retry.
     /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
-    async fn check(&self, key: &Record, finding: &Finding) -> Result<(), OperatorError> {
+    async fn check(&self, key: &Record, finding: &Finding) -> Result<(), Declined> {
         let arrives_for_ms = key
             .last_possible_send_ms()
             .map_or(0, |at| at + self.settings.timing.settles_after_ms() - key.now_ms);
         if *finding == Finding::NotBooked && arrives_for_ms > 0 {
-            return Err(OperatorError::MayStillArrive { seconds: (arrives_for_ms + 999) / 1000 });
+            return Err(
+                OperatorError::MayStillArrive { seconds: (arrives_for_ms + 999) / 1000 }.into()
+            );
         }
         let answers_lookups = self.settings.capabilities.lookup;
         if self.booking.is_none() && !answers_lookups {
@@ -176,20 +178,20 @@ impl Operator {
     }
 
     /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit. The key must
-    /// still be as it was `seen`. `force`: even if the booking system says otherwise.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
-    pub async fn resolve(
+    /// still be as it was `seen`. `force`: even if the booking system says otherwise. Without an
+    /// `action` it makes the same checks and changes nothing.
+    #[doc(hidden)]
+    pub async fn settle(
         &self,
         seen: &Record,
         finding: &Finding,
-        action: &OperatorAction,
+        action: Option<&OperatorAction>,
         force: bool,
-    ) -> Result<KeyState, OperatorError> {
-        let state = self.preview(seen, finding, force).await?;
+    ) -> Result<KeyState, Declined> {
+        let state = self.next_state(seen, finding, force).await?;
+        let Some(action) = action else { return Ok(state) };
         if self.store(seen, finding, action).await? == Transition::NotApplied {
-            return Err(OperatorError::Changed);
+            return Err(OperatorError::Changed.into());
         }
         let OperatorAction { said, reason, operator } = action;
         tracing::warn!(
@@ -208,17 +210,12 @@ impl Operator {
         Ok(state)
     }
 
-    /// Returns the state that [`Operator::resolve`] would give the key. Makes the same checks and
-    /// changes nothing.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
-    pub async fn preview(
+    async fn next_state(
         &self,
         seen: &Record,
         finding: &Finding,
         force: bool,
-    ) -> Result<KeyState, OperatorError> {
+    ) -> Result<KeyState, Declined> {
         let state = match (seen.key_state(), finding, seen.operation) {
             (KeyState::OutcomeUnknown, Finding::NotBooked, Operation::Create) => KeyState::Released,
             // A change that the booking system has not made counts as refused. The caller may ask
@@ -226,7 +223,7 @@ impl Operator {
             (KeyState::OutcomeUnknown, Finding::Booked(_) | Finding::NotBooked, _) => {
                 KeyState::Completed
             }
-            (state, ..) => return Err(OperatorError::NotUnknown(state)),
+            (state, ..) => return Err(OperatorError::NotUnknown(state).into()),
         };
         if !force {
             self.check(seen, finding).await?;

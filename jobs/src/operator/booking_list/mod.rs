@@ -25,6 +25,7 @@ use entity::timestamp::Timestamp;
 
 use super::bookings::{Listed, Standing, created_at_ms};
 use crate::process::text_file;
+pub use crate::released::examine;
 use columns::{Columns, Row};
 pub use error::{ExportError, Flaw, ListError, Place};
 pub use forms::Forms;
@@ -136,18 +137,11 @@ struct Table {
 }
 
 /// Reads a list. `complete`: the operator says that it has every booking.
+/// The list may have these `forms` in place of our references.
 ///
 /// # Errors
 /// The list shows nothing about any key. A single row that cannot be read is no error: see
 /// [`Export::skipped`].
-pub fn examine(bytes: &[u8], format: &ExportFormat, complete: bool) -> Result<Export, ExportError> {
-    examine_with(bytes, format, complete, &Forms::default())
-}
-
-/// As [`examine`], for a list that may have these `forms` in place of our references.
-///
-/// # Errors
-/// As [`examine`].
 pub fn examine_with(
     bytes: &[u8],
     format: &ExportFormat,
@@ -223,20 +217,23 @@ pub fn examine_with(
 /// The status of a booking that has cancelled rows and others.
 pub(super) const PARTLY_CANCELLED: &str = "partly cancelled";
 
-/// As [`examine`], but only a whole list with readable rows will do. A reference outside its column
-/// counts as unconfirmed.
+/// As [`examine_with`], but only a whole list with readable rows will do. A reference outside its
+/// column counts as unconfirmed.
 ///
 /// # Errors
 /// The list shows nothing about any key.
 pub fn read(bytes: &[u8], format: &ListFormat) -> Result<BookingList, ListError> {
-    let export = examine(bytes, &ExportFormat { list: format.clone(), status_column: None }, true)
-        .map_err(|error| match error {
-            ExportError::List(error) => error,
-            ExportError::NoColumn { .. } => ListError::Columns,
-            ExportError::Page(sign) => {
-                ListError::Json(format!("it is one page of several ({sign})"))
-            }
-        })?;
+    let export = examine_with(
+        bytes,
+        &ExportFormat { list: format.clone(), status_column: None },
+        true,
+        &Forms::default(),
+    )
+    .map_err(|error| match error {
+        ExportError::List(error) => error,
+        ExportError::NoColumn { .. } => ListError::Columns,
+        ExportError::Page(sign) => ListError::Json(format!("it is one page of several ({sign})")),
+    })?;
     let Export { mut list, skipped, unread, .. } = export;
     match skipped.into_iter().next().map(|(place, flaw)| (place.to_string(), flaw)) {
         Some((row, Flaw::Rounded(booking_id))) => {

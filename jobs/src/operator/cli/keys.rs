@@ -392,11 +392,13 @@ async fn resolve(
         return Ok(format!(
             "{} would become {}\n",
             key.reference,
-            operator.preview(&key, finding, force).await?
+            operator.settle(&key, finding, None, force).await.map_err(|why| why.error)?
         ));
     }
-    let state =
-        operator.resolve(&key, finding, &action.said(&finding.said(key.operation)), force).await?;
+    let state = operator
+        .settle(&key, finding, Some(&action.said(&finding.said(key.operation))), force)
+        .await
+        .map_err(|why| why.error)?;
     Ok(format!("{} is {state}\n", key.reference))
 }
 

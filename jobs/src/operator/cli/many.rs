@@ -102,8 +102,8 @@ pub(super) async fn look_again(
             break;
         }
         let decisions = page.into_iter().map(|key| (key, Decision::LookAgain)).collect();
-        for (key, done) in operator.decide_all(decisions, by).await {
-            match done {
+        for (key, done) in operator.follow_all(decisions, by).await {
+            match done.map_err(|declined| declined.error) {
                 Ok(_) => count += 1,
                 // It is the same for every key.
                 Err(error @ (OperatorError::NothingToAsk | OperatorError::Store(_))) => {
@@ -133,7 +133,7 @@ pub(super) async fn settle(operator: &Operator, settle: &Settle) -> Result<Strin
         if page.is_empty() {
             break;
         }
-        for (key, finding) in operator.settle_by(&evidence, page, by).await {
+        for (key, finding) in operator.settle_with_causes(&evidence, page, by).await {
             let said = match finding {
                 Ok(finding) => {
                     settled += 1;

@@ -1,0 +1,88 @@
+//! The words of an [`OperatorError`]: what is wrong, and what to do about it.
+
+use super::OperatorError;
+
+impl OperatorError {
+    /// The message without its advice. Only the log has the words of the database.
+    #[must_use]
+    pub fn cause(&self) -> String {
+        if let Self::Store(error) = self {
+            tracing::warn!(%error, "a database operation failed");
+        }
+        self.what()
+    }
+
+    pub(super) fn message(&self) -> String {
+        self.advice().map_or_else(|| self.what(), |advice| format!("{}; {advice}", self.what()))
+    }
+
+    fn what(&self) -> String {
+        match self {
+            Self::NotFound => "there is no such key".into(),
+            Self::Expired => "the key has expired".into(),
+            Self::NoBookingSystem => {
+                "BOOKING_URL is not set, so the booking system cannot be asked".into()
+            }
+            Self::Contradicted(said) => format!("the booking system does not confirm this: {said}"),
+            Self::MayStillArrive { seconds } => format!(
+                "a request for this key may still reach the booking system in the next {seconds} s"
+            ),
+            Self::NothingToAsk => {
+                "the booking system supports neither lookups nor deduplication (BOOKING_LOOKUP, \
+                 BOOKING_IDEMPOTENT)"
+                    .into()
+            }
+            Self::NotUnknown(state) => format!("the key is {state}"),
+            Self::Changed => "the key changed, or the release job is working on it".into(),
+            Self::NoSuchBooking(said) => {
+                format!("the booking system does not confirm this booking: {said}")
+            }
+            Self::NotDescribed => "the booking system does not show enough of the booking".into(),
+            Self::DescribedOtherwise => {
+                "the booking system shows other values for this booking".into()
+            }
+            Self::Ambiguous => "several accounts sent this key".into(),
+            Self::SeveralReservations => "several reservations have this client_reference".into(),
+            Self::KeyExists => {
+                "the key of this booking still exists, so the release job makes its reservation"
+                    .into()
+            }
+            Self::Exists => "there is a reservation with this id already".into(),
+            Self::Taken => "another reservation has this booking already".into(),
+            Self::ListOfTheFuture => {
+                "the list cannot be complete until a time that has not come yet".into()
+            }
+            Self::Incomplete { reservation, booking } => format!(
+                "the list is not complete: it lacks the booking {booking} of the confirmed \
+                 reservation {reservation}"
+            ),
+            Self::Nobody(similar) => {
+                format!("no reservation and no key has exactly this name{similar}")
+            }
+            Self::Unsettled(keys) => format!(
+                "nothing was erased: the stored requests of {keys} keys may still be needed, \
+                 because their outcome is unknown"
+            ),
+            Self::Unreadable(error) => error.to_string(),
+            Self::Store(_) => "the database failed".into(),
+        }
+    }
+
+    /// For somebody who works on a single key at the command line.
+    const fn advice(&self) -> Option<&'static str> {
+        Some(match self {
+            Self::Expired => "`keys show` prints what remains",
+            Self::Contradicted(_) => "use --force if you are sure",
+            Self::MayStillArrive { .. } => "wait, or use --force",
+            Self::NothingToAsk => "check there yourself",
+            Self::NotUnknown(_) => "only an outcome_unknown key can be changed by hand",
+            Self::Changed => "run `keys show` and try again",
+            Self::NotDescribed => "add --item-code, --quantity and --reserved-by",
+            Self::DescribedOtherwise => "leave out --item-code, --quantity and --reserved-by",
+            Self::Ambiguous => "add --account",
+            Self::SeveralReservations => "name one by its id",
+            Self::Unsettled(_) => "try again later",
+            _ => return None,
+        })
+    }
+}
