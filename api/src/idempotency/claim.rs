@@ -11,7 +11,7 @@ use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, Lease, LeasedKey, NewKey, Origin, Precondition,
 };
 use jobs::engine::settle::policy::Trigger;
-use jobs::engine::settle::{Outcome, Promise};
+use jobs::engine::settle::{Ended, Outcome, Promise};
 use jobs::gate::Ticket;
 use jobs::process::boot_clock::{BootInstant, millis};
 use jobs::process::telemetry::{REQUEST_ID, traceparent};
@@ -42,7 +42,7 @@ pub(super) enum Claimed {
 /// The key is ours, and its work has begun.
 pub(super) struct Work {
     pub(super) record: Arc<Record>,
-    pub(super) outcome: oneshot::Receiver<Outcome>,
+    pub(super) outcome: oneshot::Receiver<Ended>,
     pub(super) promise: Promise,
 }
 
@@ -213,17 +213,17 @@ impl Claim {
         None
     }
 
-    async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> Outcome {
+    async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> Ended {
         let Self { service, key, order, ticket, seat, promise, .. } = self;
         let (settler, record) = (&service.settler, Arc::clone(&leased.record));
-        let outcome =
+        let Ended { outcome, unclaimed_for } =
             settler.run_claim(leased, claim_sent_at, Trigger::Request, ticket, promise).await;
         drop(seat);
         // A duplicate that waits goes on now, and may book. Then "nothing was booked" is untrue.
         let is_superseded = matches!(outcome, Outcome::Unclaimed(_))
             && (service.waiting_room.has(&key.digest) || service.waiting.has(&key.digest));
         service.note_outcome(&record, order.is_some(), &outcome, claim_sent_at);
-        if is_superseded { Outcome::Pending } else { outcome }
+        Ended { outcome: if is_superseded { Outcome::Pending } else { outcome }, unclaimed_for }
     }
 }
 

@@ -2,7 +2,7 @@
 //! sent.
 
 use entity::key::{Record, State};
-use jobs::engine::settle::Outcome;
+use jobs::engine::settle::{Ended, Outcome};
 use tokio::time::timeout_at;
 
 use super::accepted;
@@ -30,10 +30,12 @@ pub(super) async fn wait(
     }
     match timeout_at(policy.answer_at, outcome).await {
         // The key of an order may hold the response to another body by now.
-        Ok(Ok(Outcome::LeaseLost)) if matches!(request.intent, Intent::Order { .. }) => {
+        Ok(Ok(Ended { outcome: Outcome::LeaseLost, .. }))
+            if matches!(request.intent, Intent::Order { .. }) =>
+        {
             Err(problems::outcome_pending(record))
         }
-        Ok(Ok(outcome)) => first_response(service, record, outcome).await,
+        Ok(Ok(ended)) => first_response(service, record, ended).await,
         Err(_elapsed) if policy.accepts_202() && promise.make() => {
             accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
         }
@@ -46,13 +48,15 @@ pub(super) async fn wait(
 async fn first_response(
     service: &Service,
     record: &Record,
-    outcome: Outcome,
+    Ended { outcome, unclaimed_for }: Ended,
 ) -> Result<KeyedResponse, Problem> {
     match outcome {
         Outcome::Completed(response) => Ok(Content::new(&response, &service.public_base).into()),
         // This refusal is not stored, so it follows the caller's language like every problem.
         Outcome::CancellationRefused(refusal) => Err(problems::refused(service, record, refusal)),
-        Outcome::Unclaimed(no_effect) => Err(problems::unclaimed(no_effect, record.operation)),
+        Outcome::Unclaimed(why) => {
+            Err(problems::unclaimed(&unclaimed_for.unwrap_or(why.into()), record.operation))
+        }
         Outcome::Pending | Outcome::Released => Err(problems::outcome_pending(record)),
         // Another worker has the key. Its record may already hold the response.
         Outcome::LeaseLost => match service.find(&record.digest).await {

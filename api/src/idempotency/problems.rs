@@ -1,6 +1,7 @@
 //! The problems of requests with an idempotency key, each with its `Retry-After`.
 
 use entity::key::{Operation, Record, State};
+use jobs::booking::adapter::Fault;
 use jobs::booking::{NoEffect, Refusal};
 use jobs::engine::representation::location;
 use serde_json::Value;
@@ -115,27 +116,25 @@ pub(super) fn outcome_pending_soon() -> Problem {
 }
 
 /// The booking system did nothing, and the key is unclaimed again.
-pub(super) fn unclaimed(no_effect: NoEffect, operation: Operation) -> Problem {
-    let (code, what, retry_after_s) = match no_effect {
-        NoEffect::NoConnection => (
-            Code::BookingSystemUnavailable,
-            "The request did not reach the booking system.",
-            rand::random_range(1..=3),
-        ),
-        NoEffect::Misconfigured { .. } => {
-            let what = "The booking system does not accept this service's calls.";
-            (Code::BookingSystemMisconfigured, what, rand::random_range(5..=15))
-        }
-        NoEffect::Busy { retry_after_s } => {
-            (Code::BookingSystemBusy, "The booking system is too busy.", retry_after_s)
-        }
-    };
+pub(super) fn unclaimed(why: &Fault, operation: Operation) -> Problem {
     let nothing = match operation {
         Operation::Create => "Nothing was booked. You can retry with the same key.",
         Operation::Change => "Nothing was changed. You can retry with the same key.",
         Operation::Cancel => "Nothing was cancelled.",
     };
-    Problem::new(code, format!("{what} {nothing}")).retry_after_s(retry_after_s)
+    unanswered(&why, format!("{} {nothing}", why.for_caller()))
+}
+
+/// A call to the booking system had no effect and no result.
+pub(crate) fn unanswered(why: &Fault, detail: String) -> Problem {
+    let (code, retry_after_s) = match NoEffect::from(why.clone()) {
+        NoEffect::NoConnection => (Code::BookingSystemUnavailable, rand::random_range(1..=3)),
+        NoEffect::Misconfigured { .. } => {
+            (Code::BookingSystemMisconfigured, rand::random_range(5..=15))
+        }
+        NoEffect::Busy { retry_after_s } => (Code::BookingSystemBusy, retry_after_s),
+    };
+    Problem::new(code, detail).retry_after_s(retry_after_s)
 }
 
 /// The reservation itself or another change of it is unsettled.

@@ -5,7 +5,7 @@
 //! whose outcome somebody must find out.
 
 use entity::key::{Record, State};
-use jobs::booking::NoEffect;
+use jobs::booking::adapter::Fault;
 use jobs::gate::{Kind, Lane, Priority, Ticket};
 use tokio::time::{Instant, timeout_at};
 
@@ -105,6 +105,6 @@ fn no_turn(service: &Service, request: &KeyedRequest, is_in_use: bool) -> Proble
     let retry_after_s = service.settler.gate().retry_after_s();
     match is_in_use {
         true => problems::outcome_pending_soon().retry_after_s(retry_after_s),
-        false => problems::unclaimed(NoEffect::Busy { retry_after_s }, request.intent.operation()),
+        false => problems::unclaimed(&Fault::NoTurn { retry_after_s }, request.intent.operation()),
     }
 }

@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, Utc};
 use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
+use jobs::booking::Context;
 use jobs::booking::adapter::{self, BookingState, Fault, Inspected};
-use jobs::booking::{Context, NoEffect};
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
 use poem::{IntoResponse, Request, Response};
@@ -20,7 +20,7 @@ use serde_json::Value;
 use crate::auth::Caller;
 use crate::found::Found;
 use crate::idempotency::precondition::is_settled;
-use crate::idempotency::problems::reservation_busy;
+use crate::idempotency::problems::{reservation_busy, unanswered};
 use crate::problem::{Code, Problem};
 use crate::query::QueryParameters;
 use crate::state::Service;
@@ -121,7 +121,7 @@ pub(super) async fn get(
     }
     let body = ask(&service, &reservation).await.map_err(|why| {
         tracing::warn!(reservation = id, %why, "cannot read the booking");
-        unanswered(why)
+        unanswered(&why, why.for_caller())
     })?;
     if serde_json::to_vec(&body.details).map_or(true, |json| json.len() > DETAILS_LIMIT) {
         return Err(misconfigured("The details of this booking have more than 256 KiB."));
@@ -147,18 +147,6 @@ async fn ask(service: &Service, reservation: &Reservation) -> Result<BookingBody
         }),
         // A search that lags looks the same as a booking that staff have deleted.
         None => Err(Fault::Missing),
-    }
-}
-
-fn unanswered(why: Fault) -> Problem {
-    let detail = why.for_caller();
-    match NoEffect::from(why) {
-        NoEffect::Misconfigured { .. } => misconfigured(&detail),
-        NoEffect::Busy { retry_after_s } => {
-            Problem::new(Code::BookingSystemBusy, detail).retry_after_s(retry_after_s)
-        }
-        NoEffect::NoConnection => Problem::new(Code::BookingSystemUnavailable, detail)
-            .retry_after_s(rand::random_range(1..=3)),
     }
 }
 

@@ -22,6 +22,7 @@ tests!("needs json-server": both [
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping,
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_another_system,
     an_absent_booking_is_cancelled_with_a_note_unless_the_system_keeps_them,
+    a_cancellation_names_the_list_that_has_more_pages,
     a_change_stores_the_new_id_of_its_booking,
     a_booking_with_fewer_places_is_logged,
     callers_get_the_details_of_a_mapping,
@@ -603,6 +604,17 @@ async fn an_absent_booking_is_cancelled_with_a_note_unless_the_system_keeps_them
     let audit = format!("SELECT said AS name FROM operator_action WHERE reference = '{id}'");
     assert_eq!(case.database.texts(&audit).await, ["booking not found"]);
     assert!(service.log().contains("whose booking was not found"));
+}
+
+async fn a_cancellation_names_the_list_that_has_more_pages(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let edits = [("complete = true", "complete = false")];
+    let service = server.program(case, "api", &edits).start().await;
+    let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+    server.call("PATCH", "/bookings/1", &json!({"reference": "as on a second page"})).await;
+    let reply = service.delete(&id).await;
+    let problem = reply.expect_problem(503, "booking-system-unavailable").json();
+    assert!(problem["detail"].as_str().unwrap().contains("the list has more pages"), "{problem}");
 }
 
 async fn a_change_stores_the_new_id_of_its_booking(case: &Case) {

@@ -295,13 +295,16 @@ fn a_guest_gets_the_link_and_the_codes_of_the_tickets() {
     run(Engine::Sqlite, "link", async |case| {
         let pretix = Pretix::with_product("23.00", 3).await;
         let service = pretix.service(case).start().await;
-        let id = service.settle(&case.key(), &request(2)).await.expect_reserved().id();
+        let number = json!({"client_reference": "order-17"});
+        let order = changed(&request(2), number.clone());
+        let id = service.request("POST", "/reservations/ensure").json(&order).await.id();
         let booking = async || service.get(&format!("/reservations/{id}/booking")).await.json();
         let [order] = &pretix.orders().await[..] else { panic!("one order") };
         let codes = [&order["positions"][0]["secret"], &order["positions"][1]["secret"]];
         assert!(order["url"].as_str().unwrap().contains(order["secret"].as_str().unwrap()));
         assert_eq!(booking().await["details"], json!({"url": order["url"], "tickets": codes}));
-        service.delete(&id).until_final().await.expect_no_content();
+        service.request("POST", "/reservations/cancel").json(&number).await.expect_no_content();
+        assert!(pretix.orders().await.is_empty());
         let cancelled = booking().await;
         assert_eq!((&cancelled["status"], cancelled.get("details")), (&json!("cancelled"), None));
     });

@@ -14,8 +14,9 @@ use uuid::Uuid;
 
 use super::representation;
 use super::settle::policy::Trigger;
-use super::settle::{Outcome, Settler};
-use crate::booking::{NoEffect, Refusal};
+use super::settle::{Outcome, Promise, Settler};
+use crate::booking::Refusal;
+use crate::booking::adapter::Fault;
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The cancellations of one order that are under way at once.
@@ -26,8 +27,8 @@ const AT_ONCE: u64 = 32;
 pub enum Cancelled {
     Done,
     Refused(Refusal),
-    /// Nothing reached the booking system.
-    NotSent(NoEffect),
+    /// No cancellation reached the booking system.
+    NotSent(Fault),
     /// The reservation has changed since it was read, or a change of it is not settled.
     Busy,
     /// The outcome is not known yet. The release job goes on.
@@ -102,10 +103,14 @@ impl Settler {
             ClaimResult::PreconditionFailed => return Ok(Cancelled::Busy),
             _ => return Ok(Cancelled::Pending),
         };
-        Ok(match self.run(leased, sent_at, Trigger::Request).await {
+        let ended =
+            self.run_claim(leased, sent_at, Trigger::Request, None, Promise::default()).await;
+        Ok(match ended.outcome {
             Outcome::Completed(_) => Cancelled::Done,
             Outcome::CancellationRefused(refusal) => Cancelled::Refused(refusal),
-            Outcome::Unclaimed(no_effect) => Cancelled::NotSent(no_effect),
+            Outcome::Unclaimed(why) => {
+                Cancelled::NotSent(ended.unclaimed_for.unwrap_or(why.into()))
+            }
             Outcome::Released | Outcome::Pending | Outcome::LeaseLost => Cancelled::Pending,
         })
     }

@@ -8,7 +8,7 @@ use entity::tables::reservation::{self, Reservation, Status};
 use super::refresh::{Refreshed, Refresher};
 use super::story::id_of;
 use super::{Cause, Operator, OperatorError};
-use crate::booking::NoEffect;
+use crate::booking::adapter::Fault;
 use crate::engine::cancel::Cancelled;
 use crate::engine::settle::Settler;
 
@@ -132,16 +132,17 @@ pub async fn cancel(
                 None => Cause::new("cancellation_refused", text),
             }
         }
-        Cancelled::NotSent(NoEffect::NoConnection) => {
+        Cancelled::NotSent(Fault::NoConnection(_)) => {
             Cause::new("no_connection", "there was no connection to the booking system")
         }
-        Cancelled::NotSent(NoEffect::Busy { .. }) => {
+        Cancelled::NotSent(Fault::Busy { .. } | Fault::NoTurn { .. }) => {
             Cause::new("booking_system_busy", "the booking system was too busy")
         }
-        Cancelled::NotSent(NoEffect::Misconfigured { status }) => {
+        Cancelled::NotSent(Fault::NotAccepted { status }) => {
             let text = format!("the booking system did not accept our call (status {status})");
             Cause::about("call_not_accepted", &status, text)
         }
+        Cancelled::NotSent(why) => Cause::new("other", format!("nothing was cancelled: {why}")),
     };
     Err(cause.into())
 }

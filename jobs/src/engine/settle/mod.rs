@@ -33,7 +33,7 @@ use tokio_util::task::TaskTracker;
 use tracing::Instrument as _;
 use tracing::field::Empty;
 
-use crate::booking::adapter::{self, Adapter};
+use crate::booking::adapter::{self, Adapter, Fault};
 use crate::booking::{BookingSystem, NoEffect, Reason, Refusal};
 use crate::engine::representation;
 use crate::gate::{Gate, Priority, Ticket};
@@ -89,6 +89,14 @@ pub enum Outcome {
     Pending,
     /// Another worker has the key. Its record tells the result.
     LeaseLost,
+}
+
+/// An outcome, with the cause that [`Outcome::Unclaimed`] has no room for.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Ended {
+    pub outcome: Outcome,
+    pub unclaimed_for: Option<Fault>,
 }
 
 /// Settles keys. Clones share everything.
@@ -151,7 +159,7 @@ impl Settler {
         claim_sent_at: BootInstant,
         trigger: Trigger,
     ) -> Outcome {
-        self.run_claim(leased, claim_sent_at, trigger, None, Promise::default()).await
+        self.run_claim(leased, claim_sent_at, trigger, None, Promise::default()).await.outcome
     }
 
     /// As [`Settler::run`]. The first call uses the `ticket`, and waits for its turn however long
@@ -164,7 +172,7 @@ impl Settler {
         trigger: Trigger,
         ticket: Option<Ticket>,
         promise: Promise,
-    ) -> Outcome {
+    ) -> Ended {
         let Record { reference, attempt, operation, .. } = &*leased.record;
         let span = tracing::debug_span!(
             target: TRACE,
@@ -191,7 +199,7 @@ impl Settler {
         let outcome = work.instrument(span.clone()).await;
         span.record("outcome", outcome.name());
         attempt.end(&outcome);
-        outcome
+        Ended { outcome, unclaimed_for: attempt.unclaimed_for.take() }
     }
 
     /// The process stops in `time_left`. Requests with a 202 are served as long as a call can end
