@@ -48,6 +48,7 @@ test-pretix: build ## install pretix (600 MB), start it on loopback, and test ma
 	.ci/with-postgres .ci/with-pretix cargo test --workspace --test it pretix:: -- --ignored --nocapture --test-threads=1
 
 test-docs: build tools ## run the commands in the pages, and test the alert rules
+	.ci/links
 	.ci/readme README.md
 	.ci/readme README.ja.md
 	BOOKING_PROTOCOL=octo .ci/readme docs/octo.md
