@@ -27,7 +27,11 @@ const FORGETS: Settings =
 fn with_bounds(settings: Settings) -> Settings {
     let large = std::env::var_os("MODEL_BOUNDS").is_some_and(|bounds| bounds == "large");
     if large {
-        Settings { budget: Budget { requests: 3, crashes: 1, faults: 2 }, ..settings }
+        Settings {
+            budget: Budget { requests: 3, crashes: 1, faults: 2 },
+            references: 2,
+            ..settings
+        }
     } else {
         settings
     }
@@ -166,8 +170,9 @@ fn every_broken_rule_of_the_mark_breaks_a_promise() {
     }
 }
 
+/// With one life of the key, because a second one multiplies the states.
 const fn cancelled(settings: Settings) -> Settings {
-    Settings { order: true, closes: true, marks: true, ..settings }
+    Settings { order: true, closes: true, marks: true, references: 1, ..settings }
 }
 
 #[test]

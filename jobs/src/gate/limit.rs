@@ -165,8 +165,9 @@ impl Limit {
         if let Some((limit, seconds)) = self.stepped_back_from.take() {
             if self.value <= FIRST {
                 self.usual = times;
-            } else if self.value <= limit * 0.8 && times.seconds() >= seconds * 0.9 {
-                // Fewer calls would have shortened a queue.
+            } else if self.value <= limit * 0.55 && times.seconds() >= seconds * 0.9 {
+                // Half as many calls would have shortened a queue. After a smaller step, chance
+                // could hide that.
                 (self.usual, self.ceiling) = (times, limit);
             }
         }
@@ -186,7 +187,9 @@ impl Limit {
             if times.mean < self.usual.mean || self.ceiling >= MOST {
                 self.usual.merge(times);
             }
-            let least = 1.0 + 0.02 * 1.5_f64.powi(self.doubts.unwrap_or(0));
+            // Close to the timeout, a wrong doubt would lose calls before it shows a queue.
+            let doubts = self.doubts.filter(|_| times.seconds() < 0.6 * self.timeout);
+            let least = 1.0 + 0.02 * 1.5_f64.powi(doubts.unwrap_or(0));
             let rise = (self.timeout / 3.0 / times.seconds()).max(least).min(1.5);
             self.ceiling = (self.ceiling * rise).min(MOST);
             self.doubts = self.doubts.map(|doubts| doubts.saturating_add(1));
