@@ -96,7 +96,7 @@ async fn a_request_that_was_sent_is_not_sent_again_after_a_crash(case: &Case) {
 
 async fn a_stop_leaves_the_queue_to_the_next_process(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
-    let service = case.api(&upstream).set("BOOKING_RATE", "1/h").set("LEASE", "1h").start().await;
+    let service = case.api(&upstream).set("BOOKING_RATE", "1/h").set("LEASE", "30m").start().await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let (key, body) = accept(case, &service).await;
     service.terminate();
@@ -143,6 +143,7 @@ async fn a_change_that_waited_is_sent_after_an_outage(case: &Case) {
     eventually("it waits", async || (case.database.number(MARKED).await == 1).then_some(())).await;
     service.delete(&made.id()).await.expect_problem(409, "reservation-busy");
     service.kill_9();
+    case.lapse_leases().await;
     upstream.open().await;
     service.restart().await;
     eventually("it is changed", async || {
@@ -168,7 +169,7 @@ async fn a_promise_ends_after_its_time(case: &Case) {
 async fn a_request_that_waits_is_cancelled_at_once_and_never_sent(case: &Case) {
     let upstream = case.upstream().await;
     // The worker learns of the cancellation at its turn, and not from a renewal.
-    let service = one_at_a_time(case, &upstream).set("LEASE", "1h").start().await;
+    let service = one_at_a_time(case, &upstream).set("LEASE", "30m").start().await;
     take_the_turn(case, &upstream, &service).await;
     let (key, body) = (case.key(), case.body());
     let id = service.post(&key, &body).prefer("respond-async").await.id();

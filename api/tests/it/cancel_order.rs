@@ -62,10 +62,11 @@ async fn every_reservation_of_the_order_is_cancelled(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (body, other) = (order(case), order(case));
     ensure(&service, &body).await.expect_created();
-    service.post(&case.key(), &body).await.expect_created();
+    let keyed = changed(&case.body(), json!({"client_reference": body["client_reference"]}));
+    service.post(&case.key(), &keyed).await.expect_created();
     ensure(&service, &other).await.expect_created();
     cancel(&service, &body).await.expect_no_content();
-    assert_eq!((standing(&upstream, &body), standing(&upstream, &other)), (0, 1));
+    assert_eq!([&body, &keyed, &other].map(|order| standing(&upstream, order)), [0, 0, 1]);
     cancel(&service, &body).await.expect_no_content();
     let again = ensure(&service, &body).await;
     assert_eq!((again.status, &again.json()["status"]), (200, &json!("cancelled")));
@@ -101,6 +102,7 @@ async fn a_booking_that_shows_later_is_cancelled_without_the_caller(case: &Case)
     cancel(&service, &body).await.expect_problem(503, "outcome-pending");
     ensure(&service, &body).await.expect_problem(409, "key-in-progress");
     service.kill_9();
+    case.lapse_leases().await;
     service.restart().await;
     until_checked(case).await;
     assert_eq!(standing(&upstream, &body), 0);
@@ -119,6 +121,7 @@ async fn a_released_key_is_not_claimed_again(case: &Case) {
     let id = ensure(&service, &body).prefer("respond-async").await.id();
     upstream.wait_for_post(&body).await;
     service.kill_9();
+    case.lapse_leases().await;
     let service = setup().start().await;
     eventually("the key is released", async || {
         (service.reservation(&id).await.json()["status"] == "released").then_some(())
