@@ -117,7 +117,7 @@ pub fn schema_fault(document: &Value, schema: &Value, value: &Value, at: &str) -
         }
         (Some("boolean"), Value::Bool(_)) => None,
         // Any value.
-        (None, _) if schema["description"].is_string() => None,
+        (None, _) if schema["description"].is_string() || *schema == serde_json::json!({}) => None,
         (kind, _) => here(kind.unwrap_or("a type that this check knows")),
     }
 }
