@@ -96,7 +96,12 @@ for (const [name, options] of [["a desk", { viewport: { width: 1100, height: 100
     await page.getByLabel("Operator token").fill(service.operatorToken);
     await page.keyboard.press("Enter");
     const before = await (await fetch(`${service.url}/reservations?status=confirmed&limit=100`, { headers: { Authorization: `Bearer ${TOKEN}` } })).json();
-    await Promise.all(Array.from({ length: 30 }, () => book(`many-${Math.random()}`, "ERROR")));
+    // The gate pauses an item that keeps failing, and a request without a turn leaves no key.
+    const send = async (key) => {
+      const { code } = await (await book(key, "ERROR")).json();
+      if (code === "booking-system-busy") await send(key);
+    };
+    await Promise.all(Array.from({ length: 30 }, () => send(`many-${Math.random()}`)));
     await page.locator("#keys tbody tr", { hasText: "outcome unknown" }).nth(29).waitFor();
     // A key that is still in progress would not be settled.
     await page.waitForFunction(() => [...document.querySelectorAll("#states strong")].slice(0, 2).every((count) => count.textContent === "0"));
