@@ -114,7 +114,7 @@ impl Script {
         }
         // serde would also accept an array of the values in the right order.
         let Shown { booking_id, reference } =
-            serde_json::from_slice(&self.body).ok().filter(|_| self.body.contains(&b'{'))?;
+            serde_json::from_str(&self.text()).ok().filter(|_| self.body.contains(&b'{'))?;
         let booking_id = booking_id
             .as_str()
             .map(str::to_owned)
@@ -122,13 +122,19 @@ impl Script {
         let named = reference.map_or(!must_name, |reference| reference == REFERENCE);
         let blank = booking_id.chars().all(char::is_whitespace);
         let length = booking_id.chars().count();
-        (named && !blank && length <= 255 && !booking_id.contains(char::is_control))
-            .then_some(booking_id)
+        let is_odd =
+            booking_id.contains(|c: char| c.is_control() || c == char::REPLACEMENT_CHARACTER);
+        (named && !blank && length <= 255 && !is_odd).then_some(booking_id)
+    }
+
+    /// A byte that is not UTF-8 becomes U+FFFD.
+    fn text(&self) -> String {
+        String::from_utf8_lossy(&self.body).into_owned()
     }
 
     fn is_json(&self) -> bool {
         self.content_type.to_lowercase().contains("json")
-            && serde_json::from_slice::<IgnoredAny>(&self.body).is_ok()
+            && serde_json::from_str::<IgnoredAny>(&self.text()).is_ok()
     }
 }
 

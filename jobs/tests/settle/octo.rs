@@ -490,7 +490,10 @@ async fn a_list_of_products_has_a_limited_length() {
     let endless = format!("[{}]", " ".repeat(9 << 20));
     let responses = [(200, &*endless)];
     let (checked, ()) = tokio::join!(supplier.system.check(), supplier.server.respond(&responses));
-    assert_eq!(checked, Err(CheckError::Unavailable("an unreadable response".into())));
+    assert_eq!(
+        checked,
+        Err(CheckError::Unavailable("an unreadable response: the body is too long".into()))
+    );
 }
 
 #[derive(clap::Parser)]
