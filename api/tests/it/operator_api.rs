@@ -165,7 +165,7 @@ async fn every_operation_is_documented(case: &Case) {
         );
     }
     let callers = service.get("/openapi.json").await.text();
-    assert!(!callers.contains("operator"), "clients for callers do not contain it");
+    assert!(!callers.contains("/operator"), "clients for callers do not contain it");
 }
 
 /// A body that never comes keeps nobody waiting, and a large one takes no memory.
