@@ -156,6 +156,16 @@ components:
         status: 403
         title: "Forbidden"
         type: "/problems/forbidden"
+    getBooking-200:
+      value:
+        booking_id: "BK-645e98cce7be"
+        details:
+          tickets:
+            - "BK-645e98cce7be-1"
+        ends_at: "2030-01-02T02:00:00Z"
+        quantity: 1
+        starts_at: "2030-01-02T01:00:00Z"
+        status: "confirmed"
     getIdempotencyKey-200:
       value:
         attempt: 1
@@ -427,6 +437,30 @@ components:
         title: "Reservation has changed since it was read"
         type: "/problems/version-stale"
   schemas:
+    BookingStatus:
+      description: "State of a booking in the booking system."
+      enum:
+        - "confirmed"
+        - "pending"
+        - "cancelled"
+        - "expired"
+        - "rejected"
+      type: "string"
+    CancelOrder:
+      additionalProperties: false
+      description: "The order to cancel."
+      example:
+        client_reference: "order-to-cancel"
+      properties:
+        client_reference:
+          description: "The order number that `ensure` or `POST /reservations` got, or would get. It is compared\nexactly."
+          maxLength: 255
+          minLength: 1
+          type: "string"
+      required:
+        - "client_reference"
+      title: "CancelOrder"
+      type: "object"
     ChangeReservation:
       additionalProperties: false
       description: "A change of a reservation, with at least one member. An absent member keeps its value, and null erases it, so check that your client does not send null for members that you did not set."
@@ -557,6 +591,39 @@ components:
         - "quantity"
         - "reserved_by"
       title: "CreateReservation"
+      type: "object"
+    CurrentBooking:
+      additionalProperties: true
+      description: "A booking as the booking system shows it now. A member that it does not show is absent."
+      properties:
+        booking_id:
+          description: "The id in the booking system."
+          type: "string"
+        details:
+          additionalProperties: {}
+          description: "Tickets, vouchers or links of a confirmed booking. The members depend on the booking system."
+          type: "object"
+        ends_at:
+          description: "The booked end."
+          format: "date-time"
+          type: "string"
+        quantity:
+          description: "The booked quantity."
+          format: "int64"
+          type: "integer"
+        starts_at:
+          description: "The booked start."
+          format: "date-time"
+          type: "string"
+        status:
+          allOf:
+            -
+              "$ref": "#/components/schemas/BookingStatus"
+          description: "Its state there."
+      required:
+        - "booking_id"
+        - "status"
+      title: "CurrentBooking"
       type: "object"
     EnsureReservation:
       additionalProperties: false
@@ -1891,6 +1958,227 @@ paths:
       summary: "Create a reservation"
       tags:
         - "Reservations"
+  /reservations/cancel:
+    post:
+      description: "The counterpart of `ensure`: it needs only the order number, and works whatever has become\nof the order. **204 means that no booking of this order stands, and that `ensure` will\nnever make one.** Send the same request until you get a final response. If a booking is\nstill under way, the service cancels it when it shows, even if you do not come back."
+      operationId: "cancelOrder"
+      requestBody:
+        content:
+          application/json:
+            schema:
+              "$ref": "#/components/schemas/CancelOrder"
+        required: true
+      responses:
+        "204":
+          description: "No booking of this order stands, and `ensure` will never make one."
+        "400":
+          content:
+            "application/problem+json":
+              examples:
+                request-invalid:
+                  "$ref": "#/components/examples/request-invalid"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`request-invalid`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "401":
+          content:
+            "application/problem+json":
+              examples:
+                unauthenticated:
+                  "$ref": "#/components/examples/unauthenticated"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`unauthenticated`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            WWW-Authenticate:
+              description: "`Bearer`."
+              schema:
+                type: "string"
+        "403":
+          content:
+            "application/problem+json":
+              examples:
+                forbidden:
+                  "$ref": "#/components/examples/forbidden"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`forbidden`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "408":
+          content:
+            "application/problem+json":
+              examples:
+                request-timeout:
+                  "$ref": "#/components/examples/request-timeout"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`request-timeout`: the body did not arrive in time."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "409":
+          content:
+            "application/problem+json":
+              examples:
+                reservation-busy:
+                  "$ref": "#/components/examples/reservation-busy"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`reservation-busy`: a change is not finished. The service goes on; retry."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "413":
+          content:
+            "application/problem+json":
+              examples:
+                body-too-large:
+                  "$ref": "#/components/examples/body-too-large"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`body-too-large`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "415":
+          content:
+            "application/problem+json":
+              examples:
+                media-type-unsupported:
+                  "$ref": "#/components/examples/media-type-unsupported"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`media-type-unsupported`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "422":
+          content:
+            "application/problem+json":
+              examples:
+                booking-rejected:
+                  "$ref": "#/components/examples/booking-rejected"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-rejected`: the booking system refused to cancel, so the booking stands."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "429":
+          content:
+            "application/problem+json":
+              examples:
+                too-many-requests:
+                  "$ref": "#/components/examples/too-many-requests"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`too-many-requests`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "500":
+          content:
+            "application/problem+json":
+              examples:
+                internal:
+                  "$ref": "#/components/examples/internal"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`internal`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "502":
+          content:
+            "application/problem+json":
+              examples:
+                booking-system-misconfigured:
+                  "$ref": "#/components/examples/booking-system-misconfigured"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-system-misconfigured`: the service goes on; retry."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "503":
+          content:
+            "application/problem+json":
+              examples:
+                booking-system-busy:
+                  "$ref": "#/components/examples/booking-system-busy"
+                booking-system-unavailable:
+                  "$ref": "#/components/examples/booking-system-unavailable"
+                outcome-pending:
+                  "$ref": "#/components/examples/outcome-pending"
+                storage-unavailable:
+                  "$ref": "#/components/examples/storage-unavailable"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`outcome-pending`, `booking-system-unavailable`, `booking-system-busy`: the order is closed, and the service goes on; retry. `storage-unavailable`: retry."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+      security:
+        -
+          bearerToken: []
+      summary: "Cancel an order"
+      tags:
+        - "Reservations"
   /reservations/ensure:
     post:
       description: "Books at most once for each `client_reference` of your account, such as an order number, with no limit in time. It\nneeds no `Idempotency-Key`, so you store nothing but your orders. Send the same request until you get a final\nresponse, and again whenever you are not sure. If the order has a reservation, nothing is booked, and you get the\nreservation as it is now: **check its `status`**, because it may have been cancelled."
@@ -2147,7 +2435,7 @@ paths:
                   "$ref": "#/components/examples/reference-reused"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`reference-reused`: the order has a reservation, or a request under way, with other values. `booking-rejected`: the booking system refused; a corrected order may book."
+          description: "`reference-reused`: the order has a reservation, or a request under way, with other values. `booking-rejected`: the booking system refused; a corrected order may book. Or the order was cancelled."
           headers:
             Idempotent-Replayed:
               description: "`true` if this response was stored for an earlier request; absent from the first response."
@@ -3028,6 +3316,202 @@ paths:
         -
           bearerToken: []
       summary: "Change a reservation"
+      tags:
+        - "Reservations"
+  /reservations/{id}/booking:
+    get:
+      description: "Asks the booking system, and returns what it shows now. `details` has the tickets, vouchers\nor links. Some systems issue them late: ask again. They are secrets, and are never stored."
+      operationId: "getBooking"
+      parameters:
+        -
+          description: "Id of the reservation."
+          in: "path"
+          name: "id"
+          required: true
+          schema:
+            type: "string"
+      responses:
+        "200":
+          content:
+            application/json:
+              examples:
+                getBooking-200:
+                  "$ref": "#/components/examples/getBooking-200"
+              schema:
+                "$ref": "#/components/schemas/CurrentBooking"
+          description: "The booking as the booking system shows it now."
+        "400":
+          content:
+            "application/problem+json":
+              examples:
+                request-invalid:
+                  "$ref": "#/components/examples/request-invalid"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`request-invalid`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "401":
+          content:
+            "application/problem+json":
+              examples:
+                unauthenticated:
+                  "$ref": "#/components/examples/unauthenticated"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`unauthenticated`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            WWW-Authenticate:
+              description: "`Bearer`."
+              schema:
+                type: "string"
+        "403":
+          content:
+            "application/problem+json":
+              examples:
+                forbidden:
+                  "$ref": "#/components/examples/forbidden"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`forbidden`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "404":
+          content:
+            "application/problem+json":
+              examples:
+                not-found:
+                  "$ref": "#/components/examples/not-found"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`not-found`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "409":
+          content:
+            "application/problem+json":
+              examples:
+                reservation-busy:
+                  "$ref": "#/components/examples/reservation-busy"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`reservation-busy`: the reservation is still being created."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "422":
+          content:
+            "application/problem+json":
+              examples:
+                booking-rejected:
+                  "$ref": "#/components/examples/booking-rejected"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-rejected`: the reservation is rejected or released."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+        "429":
+          content:
+            "application/problem+json":
+              examples:
+                too-many-requests:
+                  "$ref": "#/components/examples/too-many-requests"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`too-many-requests`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "500":
+          content:
+            "application/problem+json":
+              examples:
+                internal:
+                  "$ref": "#/components/examples/internal"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`internal`"
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "502":
+          content:
+            "application/problem+json":
+              examples:
+                booking-system-misconfigured:
+                  "$ref": "#/components/examples/booking-system-misconfigured"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-system-misconfigured`: the booking system does not accept the lookup or does not show the booking, or the details are too large."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+        "503":
+          content:
+            "application/problem+json":
+              examples:
+                booking-system-busy:
+                  "$ref": "#/components/examples/booking-system-busy"
+                booking-system-unavailable:
+                  "$ref": "#/components/examples/booking-system-unavailable"
+                storage-unavailable:
+                  "$ref": "#/components/examples/storage-unavailable"
+              schema:
+                "$ref": "#/components/schemas/Problem"
+          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: retry."
+          headers:
+            Link:
+              description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
+              schema:
+                type: "string"
+            Retry-After:
+              description: "Number of seconds to wait before sending the same request again."
+              schema:
+                type: "integer"
+      security:
+        -
+          bearerToken: []
+      summary: "Read the booking and its tickets"
       tags:
         - "Reservations"
   /reservations/{id}/refresh:

@@ -78,3 +78,38 @@ def shop_accepts_no_order_that_would_stay_open(c: Case) -> None:
         assert statuses == [422] * len(invalid) + [303], statuses
     finally:
         shop.stop()
+
+
+def cancel(c: Case, number: str, item: str) -> str:
+    """Cancels while a slow item is being booked, or after `ROOM-101` is. Returns the state in which the order ends."""
+    shop = Shop(command(c.language, "shop"), c.proxy.url, str(c.store), RESERVATION_TOKEN=c.token)
+    try:
+        shop.wait()
+        shop.order(number, item)
+        end = time.monotonic() + 90
+        while not c.proxy.seen or (item == "ROOM-101" and shop.state(number) == "open"):
+            assert time.monotonic() < end, shop.errors()
+            time.sleep(0.1)
+        shop.cancel(number)
+        while (state := shop.state(number)) == "cancelling":
+            assert time.monotonic() < end, shop.errors()
+            time.sleep(0.1)
+        return state
+    finally:
+        shop.stop()
+
+
+@faults()
+def shop_cancels_an_order_whose_outcome_is_open(c: Case) -> None:
+    if c.language not in SHOPS:
+        return
+    number = f"{time.time_ns():016x}"
+    assert (cancel(c, number, "SLOW-3"), c.service.standing(number)) == ("cancelled", [])
+
+
+@faults(p.pass_through, p.respond_with(422, PROBLEM))
+def shop_does_not_call_an_order_cancelled_if_that_was_refused(c: Case) -> None:
+    if c.language not in SHOPS:
+        return
+    number = f"{time.time_ns():016x}"
+    assert (cancel(c, number, "ROOM-101"), len(c.service.standing(number))) == ("booked", 1)

@@ -101,6 +101,9 @@ class Shop:
                 assert not isinstance(error, urllib.error.HTTPError), f"{error} {item}"
                 time.sleep(0.2)
 
+    def cancel(self, number: str) -> None:
+        self._open(f"orders/{number}/cancel", b"")
+
     def state(self, number: str) -> str:
         found = re.search('data-state="([a-z]+)"', self._open(f"orders/{number}"))
         return found[1] if found else "missing"

@@ -94,3 +94,8 @@ class Service:
 
     def bookings(self, reserved_by: str) -> list[dict[str, Any]]:
         return [entry["booking"] for entry in self.events("booked") if entry["booking"]["reserved_by"] == reserved_by]
+
+    def standing(self, reserved_by: str) -> list[dict[str, Any]]:
+        """The bookings that are not cancelled."""
+        cancelled = {entry["reference"] for entry in self.events("cancelled")}
+        return [booking for booking in self.bookings(reserved_by) if booking["reference"] not in cancelled]

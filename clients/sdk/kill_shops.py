@@ -1,4 +1,4 @@
-"""Runs shops that call `ensure` through bare generated SDKs, and kills them and the server at random.
+"""Runs shops that call `ensure` and `cancel` through bare generated SDKs, and kills them and the server at random.
 
     python kill_shops.py [ORDERS] [--seed NUMBER]
 
@@ -6,7 +6,9 @@ run.py builds the shops first. `.ci/with-postgres` provides the second database.
 
 An open order is a file: its name is the order's number, and it holds the item code. A shop prints the outcome, then deletes the file.
 Each shop has two workers. Keys expire and are deleted meanwhile, and the token is rotated. Finished orders are opened again, as if
-the shop had lost its notes. At the end all orders are opened once more. Each must be booked once, or refused and not booked.
+the shop had lost its notes. At the end all orders are opened once more.
+A third of the orders are cancelled, before, during or after their booking: a file NUMBER.cancel asks for that.
+No cancelled order may have a booking. Each of the others must be booked once, or refused and not booked.
 """
 
 import argparse
@@ -60,6 +62,8 @@ class Shop:
     def __init__(self, language: str, wanted: dict[str, str], folder: Path, url: str, token: str) -> None:
         #: The item of each order number.
         self.wanted = wanted
+        #: The orders that were cancelled.
+        self.cancelled: set[str] = set()
         self.token = token
         self._language, self._url = language, url
         self._orders, self._outcomes = folder / language, folder / f"{language}.outcomes"
@@ -82,10 +86,14 @@ class Shop:
             worker.kill()
             worker.wait()
 
-    def order(self, number: str) -> None:
+    def order(self, number: str, suffix: str = "") -> None:
         draft = self._orders.with_suffix(".draft")
         draft.write_text(self.wanted[number])
-        draft.replace(self._orders / number)
+        draft.replace(self._orders / (number + suffix))
+
+    def cancel(self, number: str) -> None:
+        self.cancelled.add(number)
+        self.order(number, ".cancel")
 
     def is_idle(self) -> bool:
         return not any(self._orders.iterdir())
@@ -141,9 +149,17 @@ class Storm:
     def run(self, orders: int) -> None:
         """Goes on after the last order until each kind of trouble has happened."""
         steps = math.ceil(orders / BATCH)
+        # Each cancellation comes in the step before its order, in the same step, or later.
+        cancellations = [
+            (min(max(place // BATCH + self._chance.choice([-1, 0, 0, 0, 1, 3]), 0), steps - 1), shop, number)
+            for shop in self._shops
+            for place, number in self._chance.sample(list(enumerate(shop.wanted)), orders // 3)
+        ]
         for step in range(steps + 100):
             self._place(min(step * BATCH, orders))
             time.sleep(self._chance.uniform(0, 0.5))
+            for _, shop, number in (each for each in cancellations if each[0] == step):
+                shop.cancel(number)
             if step == 1:
                 self._wait_for_a_slow_booking()
             if step % 3 == 1:
@@ -213,26 +229,34 @@ def run(kind: str, orders: int, seed: int) -> str:
             for number in shop.wanted:
                 shop.order(number)
         wait_until(lambda: all(shop.is_idle() for shop in shops), "orders stay open after their keys were deleted")
-        counts = compare(shops, [event["booking"] for event in booking.events("booked")]) + storm.seen
+        counts = compare(shops, booking) + storm.seen
     return f"{kind}: {orders} orders in each of {len(SHOPS)} shops: {', '.join(f'{n} {what}' for what, n in counts.items())} (seed {seed})"
 
 
-def compare(shops: list[Shop], bookings: list[dict[str, str]]) -> Counter[str]:
+def compare(shops: list[Shop], system: Service) -> Counter[str]:
     """Compares everything that the shops were told with the bookings of the booking system."""
     counts: Counter[str] = Counter()
+    bookings = [event["booking"] for event in system.events("booked")]
     for shop in shops:
         outcomes = shop.outcomes()
         for number, item in shop.wanted.items():
             booked = [booking["reference"] for booking in bookings if booking["reserved_by"] == number]
             told = {(status, outcome) for order, status, outcome in outcomes if order == number}
             story = f"{number} of {item} was told {told}, and has the bookings {booked}"
+            if number in shop.cancelled:
+                assert ("204", "cancelled") in told and len(booked) <= 1 and not system.standing(number), story
+                # The shop opened it once more at the end.
+                last = [outcome for order, _, outcome in outcomes if order == number][-1]
+                assert last == ("cancelled" if booked else "refused"), story
+                counts["cancelled after their booking" if booked else "cancelled without a booking"] += 1
+                continue
             if item == "SOLD-OUT":
                 assert not booked and told == {("422", "refused")}, story
             else:
                 assert len(booked) == 1 and told - {("201", booked[0])} == {("200", booked[0])}, story
             counts["booked once" if booked else "refused"] += 1
         counts.update(f"responses {status}" for _, status, _ in outcomes)
-    assert len(bookings) == counts["booked once"], f"{len(bookings)} bookings for {counts}"
+    assert len(bookings) == counts["booked once"] + counts["cancelled after their booking"], f"{len(bookings)} bookings for {counts}"
     return counts
 
 

@@ -9,8 +9,8 @@ from pathlib import Path
 
 import httpx
 from reservation_api_client import AuthenticatedClient
-from reservation_api_client.api.reservations import ensure_reservation
-from reservation_api_client.models import EnsureReservation, Problem, Reservation
+from reservation_api_client.api.reservations import cancel_order, ensure_reservation
+from reservation_api_client.models import CancelOrder, EnsureReservation, Problem, Reservation
 
 client = AuthenticatedClient(base_url=sys.argv[1], token=sys.argv[2], timeout=httpx.Timeout(40))
 
@@ -30,11 +30,21 @@ def book(number: str, item: str) -> str | None:
     return "422 refused" if isinstance(response.parsed, Problem) and response.parsed.code.value == "booking-rejected" else None
 
 
+def cancel(number: str) -> str | None:
+    """Returns nothing if the shop has to ask again."""
+    try:
+        response = cancel_order.sync_detailed(client=client, body=CancelOrder(client_reference=number))
+    except (httpx.HTTPError, ValueError):
+        return None
+    return "204 cancelled" if response.status_code == 204 else None
+
+
 while True:
     orders = list(Path(sys.argv[3]).iterdir())
     for file in random.sample(orders, len(orders)):
         with suppress(FileNotFoundError):  # the other worker has finished it
-            if outcome := book(file.name, file.read_text()):
-                os.write(sys.stdout.fileno(), f"{file.name} {outcome}\n".encode())
+            item = file.read_text()
+            if outcome := cancel(file.stem) if file.suffix == ".cancel" else book(file.name, item):
+                os.write(sys.stdout.fileno(), f"{file.stem} {outcome}\n".encode())
                 file.unlink()
     time.sleep(1)

@@ -4,6 +4,7 @@
     python shop.py 8080
 
 It commits an order, and then calls `ensure` with the order's number until the outcome is final. It stores no keys.
+A cancellation works alike: the shop commits the wish, and then calls `cancel_order`.
 These variables are optional: RESERVATION_URL, RESERVATION_TOKEN, SHOP_DATABASE.
 With WEBHOOK_SECRET, and the package standardwebhooks, it also receives webhooks under /webhooks (docs/webhooks.md).
 It then learns each outcome at once.
@@ -18,6 +19,7 @@ from collections.abc import AsyncIterator
 from contextlib import asynccontextmanager, closing
 from html import escape
 from typing import Annotated
+from urllib.parse import quote
 
 import uvicorn
 from fastapi import FastAPI, Form, HTTPException, Request
@@ -32,7 +34,7 @@ ORDERS = """
         item_code TEXT NOT NULL,
         quantity  INTEGER NOT NULL,
         name      TEXT NOT NULL,
-        state     TEXT NOT NULL DEFAULT 'open',  -- open, booked or refused
+        state     TEXT NOT NULL DEFAULT 'open',  -- open, booked, refused, cancelling or cancelled
         message   TEXT NOT NULL DEFAULT 'We are reserving it. You need not order again.'
     )
 """
@@ -46,7 +48,7 @@ def sql(statement: str, *values: str | int) -> list[sqlite3.Row]:
 
 
 class Desk:
-    """Reserves the open orders, each in a task of its own."""
+    """Reserves or cancels the orders that wait for it, each in a task of its own."""
 
     def __init__(self, client: AsyncClient, keys: SqliteStore | None) -> None:
         self._client = client
@@ -57,7 +59,7 @@ class Desk:
         """Takes up every open order, also those that a crash interrupted. The same call is always safe."""
         while True:
             try:
-                for order in sql("SELECT number FROM orders WHERE state = 'open'"):
+                for order in sql("SELECT number FROM orders WHERE state IN ('open', 'cancelling')"):
                     self.take(order["number"])
             except sqlite3.Error as error:  # another program holds the file
                 print(error, file=sys.stderr)
@@ -65,7 +67,7 @@ class Desk:
 
     def take(self, number: str) -> None:
         if number not in self._tasks:
-            self._tasks[number] = asyncio.create_task(self._reserve(number))
+            self._tasks[number] = asyncio.create_task(self._settle(number))
             self._tasks[number].add_done_callback(lambda _: self._tasks.pop(number))
 
     def hurry(self, number: str) -> None:
@@ -73,24 +75,42 @@ class Desk:
         if number in self._tasks:
             self._tasks[number].cancel()
 
-    async def _reserve(self, number: str) -> None:
+    def has_key(self, number: str) -> bool:
+        """An earlier version of this shop may have begun the order under a key. A new shop has no keys."""
+        return bool(self._keys and self._keys.find(number))
+
+    async def _settle(self, number: str) -> None:
         [order] = sql("SELECT * FROM orders WHERE number = ?", number)
-        wanted = NewReservation(item_code=order["item_code"], quantity=order["quantity"], reserved_by=order["name"])
-        # An earlier version of this shop may have begun the order under a key, which `ensure` may not see. A new shop has no keys.
-        book = self._client.create if self._keys and self._keys.find(number) else self._client.ensure
+        if order["state"] not in ("open", "cancelling"):
+            return
         try:
-            reservation = (await book(number, wanted)).reservation
-            if reservation["status"] == "cancelled":
-                state, message = "refused", "Its reservation was cancelled."
-            else:
-                state, message = "booked", f"It is booked. Your reservation is {reservation['id']}."
-        except Rejected as error:
-            state, message = "refused", error.reason_text or "It is not available."
+            state, message = await (self._reserve(order) if order["state"] == "open" else self._cancel(number))
         except ReservationError as error:
-            # The outcome is open, or our token or our request is wrong. An earlier attempt may have booked, so the order stays open.
+            # The outcome is open, or our token or our request is wrong. An earlier attempt may have taken effect, so the order waits.
             print(error, file=sys.stderr)
             return
-        sql("UPDATE orders SET state = ?, message = ? WHERE number = ?", state, message, number)
+        # The customer may have cancelled meanwhile.
+        update = "UPDATE orders SET state = ?, message = ? WHERE number = ? AND state = ?"
+        sql(update, state, message, number, order["state"])
+
+    async def _reserve(self, order: sqlite3.Row) -> tuple[str, str]:
+        wanted = NewReservation(item_code=order["item_code"], quantity=order["quantity"], reserved_by=order["name"])
+        # `ensure` may not see a request with a key.
+        book = self._client.create if self.has_key(order["number"]) else self._client.ensure
+        try:
+            reservation = (await book(order["number"], wanted)).reservation
+        except Rejected as error:
+            return "refused", error.reason_text or "It is not available."
+        if reservation["status"] == "cancelled":
+            return "refused", "Its reservation was cancelled."
+        return "booked", f"It is booked. Your reservation is {reservation['id']}."
+
+    async def _cancel(self, number: str) -> tuple[str, str]:
+        try:
+            await self._client.cancel_order(number)
+        except Rejected as error:
+            return "booked", f"It stays booked. {error.reason_text or 'It cannot be cancelled.'}"
+        return "cancelled", "It is cancelled."
 
 
 @asynccontextmanager
@@ -133,6 +153,16 @@ async def order(
     return RedirectResponse(f"orders/{number}", status_code=303)
 
 
+@app.post("/orders/{number}/cancel")
+async def cancel(number: str) -> RedirectResponse:
+    if app.state.desk.has_key(number):  # the server may not know its number
+        raise HTTPException(409, "Please call us to cancel this order.")
+    update = "UPDATE orders SET state = 'cancelling', message = 'We are cancelling it.'"
+    sql(f"{update} WHERE number = ? AND state IN ('open', 'booked')", number)
+    app.state.desk.hurry(number)
+    return RedirectResponse(f"../{quote(number)}", status_code=303)
+
+
 @app.post("/webhooks", status_code=204)
 async def receive(request: Request) -> None:
     """The service says that an outcome is known. The same event may come twice, and does no harm then."""
@@ -151,9 +181,12 @@ async def show(number: str) -> str:
     found = sql("SELECT * FROM orders WHERE number = ?", number)
     if not found:
         raise HTTPException(404, "There is no such order.")
-    again = '<meta http-equiv="refresh" content="2">' if found[0]["state"] == "open" else ""
+    state = found[0]["state"]
+    again = '<meta http-equiv="refresh" content="2">' if state in ("open", "cancelling") else ""
+    button = f'<form method="post" action="{quote(number)}/cancel"><button>Cancel</button></form>'
     return f"""<!doctype html><title>Order {escape(number)}</title>{again}
-        <h1>{escape(found[0]["item_code"])}</h1><p data-state="{found[0]["state"]}">{escape(found[0]["message"])}</p>"""
+        <h1>{escape(found[0]["item_code"])}</h1><p data-state="{state}">{escape(found[0]["message"])}</p>
+        {button if state in ("open", "booked") else ""}"""
 
 
 if __name__ == "__main__":

@@ -21,7 +21,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         }
     };
     let create_client = || {
-        let client = if text("operation") == "ensure" {
+        let client = if matches!(text("operation"), "ensure" | "cancel-order") {
             Client::without_store(text("base_url"))
         } else {
             Client::new(text("base_url"), store)
@@ -50,6 +50,10 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
             );
             describe_with_extras(client.ensure_with_extras(text("intent"), &body, &extras).await)?
         }
+        "cancel-order" => match client.cancel_order(text("intent")).await {
+            Ok(()) => json!({"result": "done"}),
+            Err(error) => describe(Err(error))?,
+        },
         "get" => describe_with_extras(client.get_with_extras(text("id")).await)?,
         "create" => {
             let body = serde_json::from_value(task["body"].clone())?;

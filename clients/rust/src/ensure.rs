@@ -1,7 +1,7 @@
-//! Books an order once, without a store: the server recognises the order by its reference.
+//! Books or cancels an order, without a store: the server recognises the order by its reference.
 
 use reqwest::Method;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::call::Outgoing;
 use crate::client::{finish_with_extras, to_map};
@@ -9,8 +9,9 @@ use crate::models::is_reservation;
 use crate::outcome::list_path;
 use crate::{Answer, Client, Error, Extras, NewReservation};
 
-const OLD_SERVER: &str = "The server is older than 0.4.0 and has no ensure. This request booked \
-     nothing. Upgrade every process of the server.";
+const NO_ENSURE: &str = "older than 0.4.0 and has no ensure. This request booked nothing";
+const NO_CANCEL: &str =
+    "older than 0.5.0 and cannot cancel an order. This request cancelled nothing";
 
 impl Client {
     /// Books an order unless it has a reservation, and returns the reservation as it is now. It
@@ -63,19 +64,36 @@ impl Client {
         let (done, attempts) = self
             .settle_at(outgoing, &list_path(reference))
             .await
-            .map_err(|error| explained(error).with_intent(reference))?;
+            .map_err(|error| explained(error, NO_ENSURE).with_intent(reference))?;
         let replayed = done.replayed || done.answer.status == 200;
         finish_with_extras(done.answer, replayed, attempts)
             .map_err(|error| error.with_intent(reference))
     }
+
+    /// Cancels an order by its number, also while its outcome is unknown. It needs no store.
+    ///
+    /// When it succeeds, no booking of the order stands, and [`Client::ensure`] will never make
+    /// one.
+    ///
+    /// # Errors
+    /// [`Error::Rejected`] if the booking system refuses: the booking then stands. After
+    /// [`Error::OutcomeUnknown`], make the same call again. See [`Error`] for the others.
+    pub async fn cancel_order(&self, reference: &str) -> Result<(), Error> {
+        let outgoing = Outgoing {
+            body: Some(json!({"client_reference": reference}).to_string()),
+            ..Outgoing::unkeyed(Method::POST, "/reservations/cancel".to_owned(), 204, |_| true)
+        };
+        let done = self.settle_at(outgoing, &list_path(reference)).await;
+        done.map(drop).map_err(|error| explained(error, NO_CANCEL).with_intent(reference))
+    }
 }
 
 /// An old server gets no keyed request instead. That could book twice: no store would keep its key.
-fn explained(mut error: Error) -> Error {
+fn explained(mut error: Error, too_old: &str) -> Error {
     if let Error::NeedsCorrection { problem, .. } = &mut error
         && problem.code == "method-not-allowed"
     {
-        OLD_SERVER.clone_into(&mut problem.detail);
+        problem.detail = format!("The server is {too_old}. Upgrade every process of the server.");
     }
     error
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"strings"
 	"time"
 
 	sdk "check/reservations"
@@ -34,6 +35,16 @@ func book(client *sdk.APIClient, number string, item string) string {
 	return ""
 }
 
+// Returns "" if the shop has to ask again.
+func cancel(client *sdk.APIClient, number string) string {
+	request := client.ReservationsAPI.CancelOrder(context.Background())
+	response, err := request.CancelOrder(sdk.CancelOrder{ClientReference: number}).Execute()
+	if err == nil && response.StatusCode == 204 {
+		return "204 cancelled"
+	}
+	return ""
+}
+
 func main() {
 	configuration := sdk.NewConfiguration()
 	configuration.Servers = sdk.ServerConfigurations{{URL: os.Args[1]}}
@@ -49,8 +60,14 @@ func main() {
 			if err != nil {
 				continue // the other worker has finished it
 			}
-			if outcome := book(client, filepath.Base(order), string(item)); outcome != "" {
-				fmt.Println(filepath.Base(order), outcome)
+			number, outcome := strings.TrimSuffix(filepath.Base(order), ".cancel"), ""
+			if filepath.Ext(order) == ".cancel" {
+				outcome = cancel(client, number)
+			} else {
+				outcome = book(client, number, string(item))
+			}
+			if outcome != "" {
+				fmt.Println(number, outcome)
 				os.Remove(order)
 			}
 		}

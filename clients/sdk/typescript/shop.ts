@@ -1,6 +1,6 @@
 /** A shop that keeps nothing but its orders: `shop.js URL TOKEN FOLDER`. ../kill_shops.py describes the folder. */
 import { readdir, readFile, rm } from "node:fs/promises";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import { argv } from "node:process";
 import { setTimeout as sleep } from "node:timers/promises";
 
@@ -23,12 +23,20 @@ async function book(number: string, item_code: string): Promise<string | undefin
   return result?.error?.code === "booking-rejected" ? "422 refused" : undefined;
 }
 
+/** Returns nothing if the shop has to ask again. */
+async function cancel(client_reference: string): Promise<string | undefined> {
+  const request = { body: { client_reference }, signal: AbortSignal.timeout(40_000) };
+  const result = await client.POST("/reservations/cancel", request).catch(() => undefined);
+  return result?.response.status === 204 ? "204 cancelled" : undefined;
+}
+
 for (; ; await sleep(1000)) {
-  for (const number of (await readdir(folder)).sort(() => Math.random() - 0.5)) {
-    const item = await readFile(join(folder, number), "utf8").catch(() => undefined); // the other worker may have finished it
-    const outcome = item && (await book(number, item));
+  for (const file of (await readdir(folder)).sort(() => Math.random() - 0.5)) {
+    const item = await readFile(join(folder, file), "utf8").catch(() => undefined); // the other worker may have finished it
+    const number = basename(file, ".cancel");
+    const outcome = item && (await (number === file ? book(number, item) : cancel(number)));
     if (!outcome) continue;
     console.log(`${number} ${outcome}`);
-    await rm(join(folder, number), { force: true });
+    await rm(join(folder, file), { force: true });
   }
 }

@@ -1,6 +1,6 @@
 /** The client: creates, changes, cancels, reads, looks up and resumes reservations. */
 import { Call, type Outgoing } from "./call.js";
-import { ensure } from "./ensure.js";
+import { cancelOrder, ensure } from "./ensure.js";
 import { OutcomeUnknown } from "./errors.js";
 import { Intents } from "./intents.js";
 import { isReservation, type ChangeReservation, type NewReservation, type Reservation } from "./models.js";
@@ -27,7 +27,7 @@ export class Client {
   readonly #settings: Settings;
   readonly #stored: Intents | undefined;
 
-  /** @param store keeps the intents and their keys. `ensure`, `get` and `cancel` need none. */
+  /** @param store keeps the intents and their keys. `ensure`, `cancelOrder`, `get` and `cancel` need none. */
   constructor(baseUrl: string, store: AnyStore | null = null, options: ClientOptions = {}) {
     this.#settings = readSettings(baseUrl, options);
     if (store === null) return;
@@ -52,6 +52,17 @@ export class Client {
    */
   async ensure(reference: string, reservation: NewReservation): Promise<Answer> {
     return ensure(this.#settings, reference, reservation);
+  }
+
+  /**
+   * Cancels an order by its number, also while its outcome is unknown. It needs no store.
+   *
+   * When it returns, no booking of the order stands, and `ensure` will never make one.
+   * Throws `Rejected` if the booking system refuses: the booking then stands.
+   * After `OutcomeUnknown`, make the same call again.
+   */
+  async cancelOrder(reference: string): Promise<void> {
+    return cancelOrder(this.#settings, reference);
   }
 
   /**

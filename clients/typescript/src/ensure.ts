@@ -1,4 +1,4 @@
-/** Books an order once, without a store: the server recognises the order by its reference. */
+/** Books or cancels an order, without a store: the server recognises the order by its reference. */
 import { Call, type Outgoing } from "./call.js";
 import type { Answer } from "./client.js";
 import { OutcomeUnknown, refusal, ReservationError } from "./errors.js";
@@ -6,10 +6,11 @@ import { encode } from "./json.js";
 import { isReservation, type NewReservation, type Reservation } from "./models.js";
 import { display, type Settings } from "./settings.js";
 
-const OLD_SERVER = "The server is older than 0.4.0 and has no ensure. This request booked nothing. Upgrade every process of the server.";
+const NO_ENSURE = "older than 0.4.0 and has no ensure. This request booked nothing";
+const NO_CANCEL = "older than 0.5.0 and cannot cancel an order. This request cancelled nothing";
 
 export async function ensure(settings: Settings, reference: string, reservation: NewReservation): Promise<Answer> {
-  if (typeof reference !== "string") throw new TypeError(`reference must be a text, such as "order-17", not ${display(reference)}`);
+  check(reference);
   if ((reservation.client_reference ?? reference) !== reference) {
     throw new TypeError(`client_reference must be absent or ${display(reference)}, not ${display(reservation.client_reference)}`);
   }
@@ -23,14 +24,41 @@ export async function ensure(settings: Settings, reference: string, reservation:
     mayFind: true,
     isExpected: isReservation,
   };
+  // An old server gets no keyed request instead. That could book twice: no store would keep its key.
+  const { done, attempts } = await settle(settings, reference, outgoing, NO_ENSURE);
+  const replayed = done.replayed || done.status === 200;
+  return { reservation: done.body, etag: done.etag, replayed, attempts };
+}
+
+export async function cancelOrder(settings: Settings, reference: string): Promise<void> {
+  check(reference);
+  const outgoing: Outgoing<undefined> = {
+    method: "POST",
+    path: "/reservations/cancel",
+    body: encode({ client_reference: reference }),
+    success: 204,
+    isExpected: (value): value is undefined => value === undefined,
+  };
+  await settle(settings, reference, outgoing, NO_CANCEL);
+}
+
+function check(reference: unknown): void {
+  if (typeof reference === "string") return;
+  throw new TypeError(`reference must be a text, such as "order-17", not ${display(reference)}`);
+}
+
+/** Repeats the request until its response is final, and names the order in every error. */
+async function settle<T>(settings: Settings, reference: string, outgoing: Outgoing<T>, tooOld: string) {
   const call = new Call(settings);
   try {
     const done = await call.repeat(() => call.send(outgoing));
-    return { reservation: done.body, etag: done.etag, replayed: done.replayed || done.status === 200, attempts: call.attempts };
+    return { done, attempts: call.attempts };
   } catch (error) {
     if (!(error instanceof ReservationError)) throw error;
-    // A keyed request instead could book twice: no store would keep its key.
-    if (error.problem?.code === "method-not-allowed") throw refusal({ ...error.problem, detail: OLD_SERVER }, call.attempts).withIntent(reference);
+    if (error.problem?.code === "method-not-allowed") {
+      const detail = `The server is ${tooOld}. Upgrade every process of the server.`;
+      throw refusal({ ...error.problem, detail }, call.attempts).withIntent(reference);
+    }
     if (error instanceof OutcomeUnknown) error.withWhere(`${settings.baseUrl}/reservations?client_reference=${encodeURIComponent(reference)}`);
     throw error.withIntent(reference);
   }

@@ -9,7 +9,7 @@ from urllib.parse import quote
 import httpx
 
 from ._call import Call
-from ._ensure import ensure
+from ._ensure import cancel_order, ensure
 from ._errors import ReservationError
 from ._intents import Answer, Intents
 from ._io import AsyncIo, BlockingIo, Io, run
@@ -60,6 +60,9 @@ class AsyncClient(_Client[AsyncIo]):
     async def ensure(self, reference: str, reservation: NewReservation) -> Answer:
         return await self._operations.ensure(reference, reservation)
 
+    async def cancel_order(self, reference: str) -> None:
+        await self._operations.cancel_order(reference)
+
     async def create(self, intent: str, reservation: NewReservation, *, respond_async: bool = False) -> Answer:
         return await self._operations.create(intent, reservation, respond_async)
 
@@ -90,7 +93,7 @@ class Client(_Client[BlockingIo]):
 
     All times are in seconds.
 
-    :param store: keeps the intents and their keys. `ensure`, `get` and `cancel` need none.
+    :param store: keeps the intents and their keys. `ensure`, `cancel_order`, `get` and `cancel` need none.
     :param token: bearer token.
     :param deadline: limit for one call, including all attempts and pauses. With 0 nothing is sent. Infinity is refused.
     :param attempt_timeout: limit for one attempt, above 0.
@@ -126,6 +129,15 @@ class Client(_Client[BlockingIo]):
         :param reference: your order number. It must be unique in your account, forever.
         """
         return run(self._operations.ensure(reference, reservation))
+
+    def cancel_order(self, reference: str) -> None:
+        """Cancels an order by its number, also while its outcome is unknown. It needs no store.
+
+        When it returns, no booking of the order stands, and `ensure` will never make one.
+        Raises `Rejected` if the booking system refuses: the booking then stands.
+        After `OutcomeUnknown`, make the same call again.
+        """
+        run(self._operations.cancel_order(reference))
 
     def create(self, intent: str, reservation: NewReservation, *, respond_async: bool = False) -> Answer:
         """Creates a reservation. Calls with the same intent book at most once.
@@ -196,6 +208,9 @@ class _Operations:
 
     async def ensure(self, reference: str, reservation: NewReservation) -> Answer:
         return await ensure(Call(self._io, self._settings), self._settings, reference, reservation)
+
+    async def cancel_order(self, reference: str) -> None:
+        await cancel_order(Call(self._io, self._settings), self._settings, reference)
 
     async def create(self, intent: str, reservation: NewReservation, respond_async: bool) -> Answer:
         # The server treats an absent member and null as the same request.

@@ -1,32 +1,30 @@
-"""Books an order once, without a store: the server recognises the order by its reference."""
+"""Books or cancels an order, without a store: the server recognises the order by its reference."""
 
+from collections.abc import Iterator
+from contextlib import contextmanager
 from functools import partial
 from typing import Any, cast
 from urllib.parse import quote
 
 from ._call import Call
-from ._errors import NeedsCorrection, OutcomeUnknown, ReservationError, refused
+from ._errors import OutcomeUnknown, ReservationError, refused
 from ._intents import Answer
 from ._models import NewReservation, Reservation
 from ._response import Inconclusive, Success
 from ._settings import Settings
 
-_OLD_SERVER = "The server is older than 0.4.0 and has no ensure. This request booked nothing. Upgrade every process of the server."
+_NO_ENSURE = "older than 0.4.0 and has no ensure. This request booked nothing"
+_NO_CANCEL = "older than 0.5.0 and cannot cancel an order. This request cancelled nothing"
 
 
 async def ensure(call: Call, settings: Settings, reference: str, reservation: NewReservation) -> Answer:
-    if not isinstance(reference, str):
-        raise TypeError(f"reference must be a string, such as 'order-17', not {reference!r}")
+    _check(reference)
     body: dict[str, Any] = {name: value for name, value in reservation.items() if value is not None}
     if body.setdefault("client_reference", reference) != reference:
         raise ValueError(f"client_reference must be absent or {reference!r}, not {body['client_reference']!r}")
-    try:
+    # An old server gets no keyed request instead. That could book twice: no store would keep its key.
+    with _explained(settings, reference, _NO_ENSURE):
         done = await call.repeat(partial(_attempt, call, settings, body, {}))
-    except ReservationError as error:
-        error.intent = reference
-        if isinstance(error, OutcomeUnknown):
-            error.where = f"{settings.base}/reservations?client_reference={quote(reference, safe='')}"
-        raise
     return Answer(cast(Reservation, done.body), done.etag, done.replayed or done.status == 200, call.attempts)
 
 
@@ -37,8 +35,32 @@ async def _attempt(call: Call, settings: Settings, body: dict[str, Any], headers
         if inconclusive.accepted:
             headers["Prefer"] = f"wait={int(max(1.0, min(10.0, settings.attempt_timeout / 2)))}"
         raise
-    except NeedsCorrection as error:
+
+
+async def cancel_order(call: Call, settings: Settings, reference: str) -> None:
+    _check(reference)
+    body = {"client_reference": reference}
+    with _explained(settings, reference, _NO_CANCEL):
+        await call.repeat(partial(call.send, "POST", "/reservations/cancel", 204, body=body))
+
+
+def _check(reference: str) -> None:
+    if not isinstance(reference, str):
+        raise TypeError(f"reference must be a string, such as 'order-17', not {reference!r}")
+
+
+@contextmanager
+def _explained(settings: Settings, reference: str, too_old: str) -> Iterator[None]:
+    """Names the order in every error."""
+    try:
+        yield
+    except ReservationError as error:
         if error.problem and error.code == "method-not-allowed":
-            # A keyed request instead could book twice: no store would keep its key.
-            raise refused({**error.problem, "detail": _OLD_SERVER}, call.attempts) from None
+            detail = f"The server is {too_old}. Upgrade every process of the server."
+            error = refused({**error.problem, "detail": detail}, error.attempts)
+            error.intent = reference
+            raise error from None
+        error.intent = reference
+        if isinstance(error, OutcomeUnknown):
+            error.where = f"{settings.base}/reservations?client_reference={quote(reference, safe='')}"
         raise
