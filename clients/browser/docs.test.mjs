@@ -7,6 +7,9 @@ import { freePort, startProxy, startService, TOKEN } from "./service.mjs";
 
 const CREATE = "#operations-Reservations-createReservation";
 const CHANGE = "#operations-Reservations-changeReservation";
+const ENSURE = "#operations-Reservations-ensureReservation";
+const TICKET = "#operations-Reservations-getBooking";
+const CANCEL = "#operations-Reservations-cancelOrder";
 const PICTURES = process.env.SCREENSHOTS;
 
 let browser;
@@ -132,6 +135,30 @@ test("the steps suggested on the page work", async () => {
 
     assert.deepEqual(faults, []);
     await page.close();
+  } finally {
+    await service.stop();
+  }
+});
+
+test("an order is booked once, shows its ticket and is cancelled, on every visit", async () => {
+  const service = await startService();
+  try {
+    for (const visit of ["first", "second"]) {
+      const { page, faults } = await open(`${service.url}/docs`);
+      await authorize(page);
+      await tryItOut(page);
+      assert.equal((await execute(page)).status, 201, "the other example uses no order up");
+      for (const operation of [ENSURE, TICKET, CANCEL]) await tryItOut(page, operation);
+      const made = await execute(page, ENSURE);
+      assert.deepEqual([made.status, (await execute(page, ENSURE)).status], [201, 200], visit);
+      const ticket = await execute(page, TICKET);
+      assert.ok(ticket.request.url().endsWith(`${made.headers["location"]}/booking`));
+      assert.match(ticket.text, /^[^]*200[^]*ticket/);
+      assert.equal((await execute(page, CANCEL)).status, 204);
+      assert.match((await execute(page, ENSURE)).text, /"cancelled"/);
+      assert.deepEqual(faults, []);
+      await page.close();
+    }
   } finally {
     await service.stop();
   }
