@@ -1142,7 +1142,7 @@ components:
           description: "The order number. Absent if the reservation has none."
           type: "string"
         key_id:
-          description: "Names the key for an operator."
+          description: "Names the key. Quote it when you report a problem."
           type: "string"
         operation:
           description: "The `operationId` of what was done, such as `createReservation`."
@@ -1156,7 +1156,7 @@ components:
         - "key_id"
       type: "object"
     WebhookEventType:
-      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: nothing was booked, and you may send the request again.\n- `reservation.outcome_unknown`: nobody knows yet. Wait for the next event.\n- `webhook.test`: an operator tests the webhook."
+      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: nothing was booked, and you may send the request again.\n- `reservation.outcome_unknown`: nobody knows yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
       enum:
         - "reservation.confirmed"
         - "reservation.changed"
@@ -3731,7 +3731,7 @@ tags:
 x-webhooks:
   event:
     post:
-      description: "The server sends this request to each webhook that an operator has made for your account, signed by Standard Webhooks 1.0. Each event arrives at least once, and in order for its reservation and its order number."
+      description: "The server sends this request to each webhook that was made for your account, signed by Standard Webhooks 1.0. Each event arrives at least once, and in order for its reservation and its order number."
       operationId: "receiveEvent"
       parameters:
         -

@@ -10,7 +10,7 @@ const TYPES: [(&str, &str); 7] = [
     ("reservation.rejected", "the booking system refused what `operation` names."),
     ("reservation.not_booked", "nothing was booked, and you may send the request again."),
     ("reservation.outcome_unknown", "nobody knows yet. Wait for the next event."),
-    ("webhook.test", "an operator tests the webhook."),
+    ("webhook.test", "somebody tests the webhook."),
 ];
 
 pub(super) fn add_to(document: &mut Value) {
@@ -29,7 +29,7 @@ pub(super) fn add_to(document: &mut Value) {
         "properties": {
             "reservation_id": text("The id of the reservation."),
             "operation": text("The `operationId` of what was done, such as `createReservation`."),
-            "key_id": text("Names the key for an operator."),
+            "key_id": text("Names the key. Quote it when you report a problem."),
             "client_reference": text("The order number. Absent if the reservation has none."),
         },
     });
@@ -61,7 +61,7 @@ pub(super) fn add_to(document: &mut Value) {
     document["x-webhooks"]["event"]["post"] = json!({
         "operationId": "receiveEvent",
         "summary": "Receive an event",
-        "description": "The server sends this request to each webhook that an operator has made \
+        "description": "The server sends this request to each webhook that was made \
             for your account, signed by Standard Webhooks 1.0. Each event arrives at least once, \
             and in order for its reservation and its order number.",
         "tags": ["Reservations"],
