@@ -11,10 +11,8 @@ from reservation_api_client.models import EnsureReservation, Reservation
 
 url, token, number = sys.argv[1:]
 
-hooks = {"response": [httpx.Response.read, httpx.Response.raise_for_status]}
-client = AuthenticatedClient(
-    url, token, timeout=httpx.Timeout(40), httpx_args={"event_hooks": hooks}
-)
+options = {"event_hooks": {"response": [httpx.Response.read, httpx.Response.raise_for_status]}}
+client = AuthenticatedClient(url, token, timeout=httpx.Timeout(40), httpx_args=options)
 
 
 def ensure(order: EnsureReservation) -> Reservation:
