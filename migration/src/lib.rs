@@ -299,7 +299,12 @@ async fn run(manager: &SchemaManager<'_>, ddl: &[&str]) -> Result<(), DbErr> {
 /// a long reader. So it waits briefly, and `up` tries again.
 async fn add_columns(manager: &SchemaManager<'_>, ddl: &[&str]) -> Result<(), DbErr> {
     if manager.get_database_backend() != DatabaseBackend::Postgres {
-        return run(manager, ddl).await;
+        // SQLite reads a STRICT table again for each new column. Its rows obey the CHECKs already,
+        // and testing those would take most of the time.
+        run(manager, &["PRAGMA ignore_check_constraints = ON"]).await?;
+        let added = run(manager, ddl).await;
+        run(manager, &["PRAGMA ignore_check_constraints = OFF"]).await?;
+        return added;
     }
     let (briefly, as_usual) =
         ("SET LOCAL lock_timeout = '500ms'", "SET LOCAL lock_timeout TO DEFAULT");
