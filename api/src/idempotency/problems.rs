@@ -122,7 +122,7 @@ pub(super) fn unclaimed(why: &Fault, operation: Operation) -> Problem {
         Operation::Change => "Nothing was changed. You can retry with the same key.",
         Operation::Cancel => "Nothing was cancelled.",
     };
-    unanswered(&why, format!("{} {nothing}", why.for_caller()))
+    unanswered(why, format!("{} {nothing}", why.for_caller()))
 }
 
 /// A call to the booking system had no effect and no result.

@@ -12,6 +12,7 @@ tests!(both [
 ] sqlite [
     one_tool_has_every_command_and_the_earlier_spellings_work,
     a_group_without_a_command_lists_its_commands,
+    the_manual_has_an_example_of_every_command,
     the_help_of_a_command_shows_only_its_settings,
     a_command_in_another_folder_creates_no_database,
     the_first_token_may_create_the_database,
@@ -212,4 +213,22 @@ async fn a_single_run_shows_its_progress_on_a_terminal(case: &Case) {
             && ended.stdout.contains("4000 deleted\r\n"),
         "{ended:?}"
     );
+}
+
+async fn the_manual_has_an_example_of_every_command(case: &Case) {
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/commands.md");
+    let page = std::fs::read_to_string(page).unwrap();
+    let (mut commands, mut examples) = (vec![String::new()], 0);
+    while let Some(command) = commands.pop() {
+        let help = ctl(case, &format!("{command} --help")).run().await.stdout;
+        let Some((_, list)) = help.split_once("\nCommands:\n") else {
+            assert!(page.contains(&format!("| `reservation-ctl{command}")), "{command}");
+            examples += 1;
+            continue;
+        };
+        let names = list.lines().map_while(|line| line.strip_prefix("  ")?.split(' ').next());
+        let names = names.filter(|name| !["", "help"].contains(name));
+        commands.extend(names.map(|name| format!("{command} {name}")));
+    }
+    assert!(examples > 30, "{examples}");
 }
