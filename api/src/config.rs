@@ -65,16 +65,14 @@ pub struct Settings {
 #[command(next_help_heading = "API")]
 pub struct HttpArgs {
     /// Address of the API; must be a loopback address as long as there is no token
-    #[
-        arg(
-            long,
-            env,
-            value_name = "ADDRESS",
-            default_value = "127.0.0.1:8000",
-            value_parser = socket_address,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "ADDRESS",
+        default_value = "127.0.0.1:8000",
+        value_parser = socket_address,
+        global = true
+    )]
     pub listen: SocketAddr,
     /// Address of the sandbox; by default 127.0.0.1:8001, or a free port if `api` finds that one in
     /// use
@@ -87,116 +85,98 @@ pub struct HttpArgs {
     #[arg(long, env, value_name = "HOW", default_value = "conflict", global = true)]
     pub on_duplicate: OnDuplicate,
     /// Longest time that `Prefer: wait=N` and ON_DUPLICATE=wait may wait
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "30s",
-            value_parser = duration_or_zero,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "30s",
+        value_parser = duration_or_zero,
+        global = true
+    )]
     pub wait_limit: Duration,
     /// Accepted forms of the Idempotency-Key header
     #[arg(long, env, value_name = "SYNTAX", default_value = "lenient", global = true)]
     pub key_syntax: KeySyntaxArg,
     /// Tokens to add at the start if they are missing, as account:token, separated by commas
-    #[
-        arg(
-            long,
-            env,
-            value_name = "TOKENS",
-            hide_env_values = true,
-            value_parser = api_tokens,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "TOKENS",
+        hide_env_values = true,
+        value_parser = api_tokens,
+        global = true
+    )]
     pub api_tokens: Option<TokenList>,
     /// Largest request body, such as 64KiB or 1MiB
-    #[
-        arg(
-            long,
-            env,
-            value_name = "SIZE",
-            default_value = "64KiB",
-            value_parser = size_bytes,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "SIZE",
+        default_value = "64KiB",
+        value_parser = size_bytes,
+        global = true
+    )]
     pub body_limit: usize,
     /// Longest time for a request body to arrive
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "10s",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "10s",
+        value_parser = duration,
+        global = true
+    )]
     pub body_timeout: Duration,
     /// How long an idle connection stays open; longer than the load balancer keeps it
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "75s",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "75s",
+        value_parser = duration,
+        global = true
+    )]
     pub idle_timeout: Duration,
     /// Memory for all requests under way, such as 256MiB; more requests get 429
-    #[
-        arg(
-            long,
-            env,
-            value_name = "SIZE",
-            default_value = "256MiB",
-            value_parser = memory_size,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "SIZE",
+        default_value = "256MiB",
+        value_parser = memory_size,
+        global = true
+    )]
     pub request_memory: usize,
     /// After SIGTERM, readiness fails for this long while the port still accepts requests; then the
     /// stop begins
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "0s",
-            value_parser = duration_or_zero,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "0s",
+        value_parser = duration_or_zero,
+        global = true
+    )]
     pub drain_delay: Duration,
     /// Memory for responses that are replayed without the database, such as 16MiB, or off
-    #[
-        arg(
-            long,
-            env,
-            value_name = "SIZE",
-            default_value = "16MiB",
-            value_parser = cache_size,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "SIZE",
+        default_value = "16MiB",
+        value_parser = cache_size,
+        global = true
+    )]
     pub answer_cache: CacheSize,
     /// Most new keys per account, such as 100/s or 600/m; replays do not count
-    #[
-        arg(
-            long,
-            env,
-            value_name = "RATE",
-            default_value = "off",
-            value_parser = rate_limit,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "RATE",
+        default_value = "off",
+        value_parser = rate_limit,
+        global = true
+    )]
     pub rate_limit: RateLimit,
     /// Origins whose web pages may call the API, separated by commas
     #[arg(long, env, value_name = "ORIGINS", value_parser = cors_origins, global = true)]

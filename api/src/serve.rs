@@ -184,9 +184,9 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
 async fn refuse_sandbox_for_real_bookings(db: &Database) -> Result<(), Failure> {
     let Some(used) = booking_system::used(db).await? else { return Ok(()) };
     Err(format!(
-        "BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL. To try \
-         the sandbox, use another DATABASE_URL; \
-         to fake bookings in this database, run `api sandbox` and set BOOKING_URL to its address"
+        "BOOKING_URL is not set, but this database was used with {used}. Set BOOKING_URL. \
+         To try the sandbox, use another DATABASE_URL; to fake bookings in this database, run `api \
+         sandbox` and set BOOKING_URL to its address"
     )
     .into())
 }
@@ -279,9 +279,9 @@ fn item_to_try(booking: &BookingArgs) -> String {
 fn try_it(address: SocketAddr, open: bool, item: &str) -> String {
     let authorization = if open { "" } else { "-H 'Authorization: Bearer TOKEN' " };
     format!(
-        "curl -i http://{address}/reservations {authorization}-H 'Content-Type: application/json' \
-         -H 'Idempotency-Key: \"{}\"' \
-         -d '{{\"item_code\":{item},\"quantity\":1,\"reserved_by\":\"taro\"}}'",
+        "curl -i http://{address}/reservations {authorization}-H 'Content-Type: \
+         application/json' -H 'Idempotency-Key: \"{}\"' -d \
+         '{{\"item_code\":{item},\"quantity\":1,\"reserved_by\":\"taro\"}}'",
         uuid::Uuid::new_v4()
     )
 }

@@ -40,28 +40,24 @@ pub struct DatabaseArgs {
     )]
     pub database_url: String,
     /// Connections to the database at most
-    #[
-        arg(
-            long,
-            env,
-            value_name = "NUMBER",
-            default_value_t = 16,
-            value_parser = clap::value_parser!(u32).range(1..=1000),
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "NUMBER",
+        default_value_t = 16,
+        value_parser = clap::value_parser!(u32).range(1..=1000),
+        global = true
+    )]
     pub database_pool: u32,
     /// How long a request or a command waits for the database
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "5s",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "5s",
+        value_parser = duration,
+        global = true
+    )]
     pub database_acquire_timeout: Duration,
 }
 
@@ -99,90 +95,76 @@ impl Default for AcceptedArgs {
 #[command(next_help_heading = "Booking system")]
 pub struct BookingArgs {
     /// Base address of the booking system; without it `api` starts its sandbox
-    #[
-        arg(
-            long,
-            env,
-            value_name = "URL",
-            hide_env_values = true,
-            value_parser = base_address,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "URL",
+        hide_env_values = true,
+        value_parser = base_address,
+        global = true
+    )]
     pub booking_url: Option<Url>,
     #[command(flatten)]
     pub rest: RestArgs,
     /// Protocol of the booking system [default: http]
-    #[
-        arg(
-            long,
-            env,
-            value_name = "PROTOCOL",
-            value_parser = protocol(),
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "PROTOCOL",
+        value_parser = protocol(),
+        global = true
+    )]
     pub booking_protocol: Option<Protocol>,
     /// Bearer token for the booking system
-    #[
-        arg(
-            long,
-            env,
-            value_name = "TOKEN",
-            hide_env_values = true,
-            value_parser = bearer_token,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "TOKEN",
+        hide_env_values = true,
+        value_parser = bearer_token,
+        global = true
+    )]
     pub booking_token: Option<String>,
     /// Proxy for the calls to BOOKING_URL, such as http://proxy.example:3128; HTTPS_PROXY and the
     /// like are ignored
-    #[
-        arg(
-            long,
-            env,
-            value_name = "URL",
-            hide_env_values = true,
-            value_parser = proxy_address,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "URL",
+        hide_env_values = true,
+        value_parser = proxy_address,
+        global = true
+    )]
     pub booking_proxy: Option<Url>,
     /// Proxy for the calls to webhooks on other machines
-    #[
-        arg(
-            long,
-            env,
-            value_name = "URL",
-            hide_env_values = true,
-            value_parser = proxy_address,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "URL",
+        hide_env_values = true,
+        value_parser = proxy_address,
+        global = true
+    )]
     pub webhook_proxy: Option<Url>,
     /// Longest duration of a call to the booking system
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "10s",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "10s",
+        value_parser = duration,
+        global = true
+    )]
     pub booking_timeout: Duration,
     /// Longest wait for a connection to the booking system, including TLS
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "2s",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "2s",
+        value_parser = duration,
+        global = true
+    )]
     pub booking_connect_timeout: Duration,
     /// Calls to the booking system that one process makes at once: auto finds the system's
     /// capacity; or a number, or off
@@ -192,76 +174,64 @@ pub struct BookingArgs {
     #[arg(long, env, value_name = "RATE", default_value = "off", global = true)]
     pub booking_rate: RateOrOff,
     /// Whether the booking system deduplicates by our idempotency key
-    #[
-        arg(
-            long,
-            env,
-            value_name = "BOOL",
-            default_value_t = true,
-            action = clap::ArgAction::Set,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "BOOL",
+        default_value_t = true,
+        action = clap::ArgAction::Set,
+        global = true
+    )]
     pub booking_idempotent: bool,
     /// Whether the booking system answers lookups by reference
-    #[
-        arg(
-            long,
-            env,
-            value_name = "BOOL",
-            default_value_t = true,
-            action = clap::ArgAction::Set,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "BOOL",
+        default_value_t = true,
+        action = clap::ArgAction::Set,
+        global = true
+    )]
     pub booking_lookup: bool,
     /// How long the booking system remembers our key
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "24h",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "24h",
+        value_parser = duration,
+        global = true
+    )]
     pub booking_key_retention: Duration,
     /// How long after BOOKING_TIMEOUT a request may still take effect in the booking system
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "60s",
-            value_parser = duration_or_zero,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "60s",
+        value_parser = duration_or_zero,
+        global = true
+    )]
     pub absent_after: Duration,
     /// A caller gets a response within this time, and its worker stops sending again
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "25s",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "25s",
+        value_parser = duration,
+        global = true
+    )]
     pub answer_within: Duration,
     /// Keys that the release job of one process works on at once
-    #[
-        arg(
-            long,
-            env,
-            value_name = "NUMBER",
-            default_value_t = 8,
-            value_parser = clap::value_parser!(u32).range(1..=1000),
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "NUMBER",
+        default_value_t = 8,
+        value_parser = clap::value_parser!(u32).range(1..=1000),
+        global = true
+    )]
     pub recovery_calls: u32,
     /// What the release job does if there is no booking
     #[arg(long, env, value_name = "WHAT", default_value = "release", global = true)]
@@ -270,16 +240,14 @@ pub struct BookingArgs {
     #[arg(long, env, value_name = "FILE", global = true)]
     pub octo_items: Option<PathBuf>,
     /// With BOOKING_PROTOCOL=octo: the header Octo-Capabilities of every request
-    #[
-        arg(
-            long,
-            env,
-            value_name = "LIST",
-            default_value = "",
-            value_parser = header_value,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "LIST",
+        default_value = "",
+        value_parser = header_value,
+        global = true
+    )]
     pub octo_capabilities: HeaderValue,
     /// With BOOKING_PROTOCOL=octo: the header Octo-Env of every request; by default there is none
     #[arg(long, env, value_name = "ENVIRONMENT", global = true)]
@@ -334,40 +302,34 @@ pub enum OnAbsent {
 #[command(next_help_heading = "Keys")]
 pub struct KeyArgs {
     /// How long a worker owns a key; it renews the lease while it is alive
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "30s",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "30s",
+        value_parser = duration,
+        global = true
+    )]
     pub lease: Duration,
     /// How long a response is kept after its completion
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "24h",
-            value_parser = duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "24h",
+        value_parser = duration,
+        global = true
+    )]
     pub key_retention: Duration,
     /// Base address as callers see it, including a sub-path; set it alike in every process
-    #[
-        arg(
-            long,
-            env,
-            value_name = "URL",
-            hide_env_values = true,
-            value_parser = base_address,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "URL",
+        hide_env_values = true,
+        value_parser = base_address,
+        global = true
+    )]
     pub public_url: Option<Url>,
 }
 
@@ -386,40 +348,34 @@ impl KeyArgs {
 #[command(next_help_heading = "Jobs")]
 pub struct ScheduleArgs {
     /// When stale leases are released: cron with seconds, UTC
-    #[
-        arg(
-            long,
-            env,
-            value_name = "CRON",
-            default_value = "*/5 * * * * *",
-            value_parser = check_schedule,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "CRON",
+        default_value = "*/5 * * * * *",
+        value_parser = check_schedule,
+        global = true
+    )]
     pub release_schedule: String,
     /// When expired keys are deleted: cron with seconds, UTC
-    #[
-        arg(
-            long,
-            env,
-            value_name = "CRON",
-            default_value = "0 * * * * *",
-            value_parser = check_schedule,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "CRON",
+        default_value = "0 * * * * *",
+        value_parser = check_schedule,
+        global = true
+    )]
     pub cleanup_schedule: String,
     /// How long running work may take to end after SIGTERM
-    #[
-        arg(
-            long,
-            env,
-            value_name = "DURATION",
-            default_value = "20s",
-            value_parser = duration_or_zero,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env,
+        value_name = "DURATION",
+        default_value = "20s",
+        value_parser = duration_or_zero,
+        global = true
+    )]
     pub shutdown_grace: Duration,
 }
 

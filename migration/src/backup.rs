@@ -235,8 +235,8 @@ async fn check(file: &Path) -> Result<(), String> {
         let mut database = open(file).await?;
         let found: String =
             sqlx::query("PRAGMA integrity_check(1)").fetch_one(&mut database).await?.try_get(0)?;
-        let tables = "SELECT count(*) FROM sqlite_master WHERE name IN ('seaql_migrations', \
-             'idempotency_key', 'reservation')";
+        let tables = "SELECT count(*) FROM sqlite_master \
+             WHERE name IN ('seaql_migrations', 'idempotency_key', 'reservation')";
         let tables: i64 = sqlx::query(tables).fetch_one(&mut database).await?.try_get(0)?;
         database.close().await?;
         Ok::<_, sqlx::Error>((found, tables))

@@ -32,27 +32,25 @@ pub enum ConnectError {
     InMemory,
     #[error("DATABASE_URL opens the database read-only, so it cannot store keys; use mode=rwc")]
     ReadOnly,
-    #[
-        error(
-            "there is no database {file}; to create it, add ?mode=rwc to DATABASE_URL",
-            file = .0.display()
-        )
-    ]
+    #[error(
+        "there is no database {file}; to create it, add ?mode=rwc to DATABASE_URL",
+        file = .0.display()
+    )]
     NoFile(PathBuf),
     #[error("cannot create the folder {folder}: {1}", folder = .0.display())]
     Folder(PathBuf, #[source] std::io::Error),
     /// With another encoding, a request with an unusual character could be booked and then not be
     /// stored.
     #[error(
-        "the encoding of the database is {0}, but it must be UTF8 (CREATE DATABASE ... ENCODING \
-         'UTF8' TEMPLATE template0)"
+        "the encoding of the database is {0}, \
+         but it must be UTF8 (CREATE DATABASE ... ENCODING 'UTF8' TEMPLATE template0)"
     )]
     Encoding(String),
     /// Our prepared statements could meet statements of other clients with the same names.
     #[error(
-        "DATABASE_URL leads to a connection pooler in transaction mode: add \
-         statement-cache-capacity=0 to its parameters, \
-         or use the pooler's session mode (PgBouncer: pool_mode = session)"
+        "DATABASE_URL leads to a connection pooler in transaction mode: \
+         add statement-cache-capacity=0 to its parameters, or use the pooler's session mode \
+         (PgBouncer: pool_mode = session)"
     )]
     TransactionMode,
     #[error(

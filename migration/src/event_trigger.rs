@@ -4,9 +4,9 @@
 
 use sea_orm_migration::sea_orm::{ConnectionTrait, DatabaseBackend, DbErr, Statement};
 
-const IS_MISSING: &str = "SELECT 1 WHERE EXISTS (SELECT FROM webhook) AND NOT EXISTS \
-     (SELECT FROM pg_trigger WHERE tgrelid = 'idempotency_key'::regclass AND tgname = \
-     'webhook_event' AND tgenabled IN ('O', 'A'))";
+const IS_MISSING: &str = "SELECT 1 WHERE EXISTS (SELECT FROM webhook) AND NOT EXISTS (SELECT \
+     FROM pg_trigger WHERE tgrelid = 'idempotency_key'::regclass AND tgname = 'webhook_event' \
+     AND tgenabled IN ('O', 'A'))";
 
 /// Makes the trigger if it is missing or switched off. This needs no right to change the schema.
 pub(crate) async fn repair(db: &impl ConnectionTrait) -> Result<(), DbErr> {
@@ -18,8 +18,8 @@ pub(crate) async fn repair(db: &impl ConnectionTrait) -> Result<(), DbErr> {
     )
     .await?;
     if is_missing(db).await? {
-        let advice = "webhooks would get no events: as the owner of the tables, run ALTER TABLE \
-             webhook ENABLE ALWAYS TRIGGER webhook_watch";
+        let advice = "webhooks would get no events: as the owner of the tables, \
+             run ALTER TABLE webhook ENABLE ALWAYS TRIGGER webhook_watch";
         return Err(DbErr::Migration(advice.into()));
     }
     Ok(())

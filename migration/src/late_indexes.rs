@@ -106,8 +106,8 @@ impl LateIndex {
         // step. The two statements share a transaction, and each returns a row if it is our turn.
         // An autovacuum takes the same lock as a build, but has no role and gives way by itself.
         let look = format!(
-            "SELECT pg_sleep(0.5) IS NULL WHERE pg_try_advisory_xact_lock({ADVISORY_LOCK} + 1); \
-             {} WHERE NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) \
+            "SELECT pg_sleep(0.5) IS NULL WHERE pg_try_advisory_xact_lock({ADVISORY_LOCK} + 1); {} \
+             WHERE NOT EXISTS (SELECT FROM pg_locks JOIN pg_stat_activity USING (pid) \
              WHERE relation = '{table}'::regclass AND mode = 'ShareUpdateExclusiveLock' \
              AND datname = current_database() AND usesysid IS NOT NULL)",
             self.is_valid()

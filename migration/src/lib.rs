@@ -201,8 +201,8 @@ async fn applied(db: &impl ConnectionTrait) -> Result<BTreeSet<String>, DbErr> {
     let table = match backend {
         // Another application may have such a table in a later schema of the search path.
         DatabaseBackend::Postgres => {
-            "SELECT 1 FROM pg_tables WHERE schemaname = current_schema() AND tablename = \
-             'seaql_migrations'"
+            "SELECT 1 FROM pg_tables WHERE schemaname = current_schema() \
+             AND tablename = 'seaql_migrations'"
         }
         _ => "SELECT 1 FROM sqlite_master WHERE name = 'seaql_migrations'",
     };

@@ -22,15 +22,13 @@ struct Arguments {
     )]
     database_url: String,
     /// Longest time to wait for the database
-    #[
-        arg(
-            long,
-            env = "DATABASE_ACQUIRE_TIMEOUT",
-            default_value = "5s",
-            value_parser = humantime::parse_duration,
-            global = true
-        )
-    ]
+    #[arg(
+        long,
+        env = "DATABASE_ACQUIRE_TIMEOUT",
+        default_value = "5s",
+        value_parser = humantime::parse_duration,
+        global = true
+    )]
     database_acquire_timeout: Duration,
     #[command(subcommand)]
     command: MigrationCommand,

@@ -65,8 +65,7 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         .is_some_and(|wanted| !matches!(wanted, "prefer" | "disable"))
     {
         return Err("channel binding is not supported: remove channel_binding and set \
-             sslmode=verify-full, which also proves \
-             that the server is the right one"
+             sslmode=verify-full, which also proves that the server is the right one"
             .into());
     }
     parameters.retain(|(name, _)| !ONLY_OF_LIBPQ.contains(name));

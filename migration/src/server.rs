@@ -16,11 +16,10 @@ const OLDEST_VERSION: i32 = 14;
 /// The major version, the encoding, the schema in which new tables are made, and the schema in
 /// which our statements would find their tables.
 const DESCRIBE: &str = "SELECT current_setting('server_version_num')::int / 10000, \
-     current_setting('server_encoding'), current_schema()::text, \
-     (SELECT nspname::text FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace \
-     WHERE pg_class.oid = to_regclass('idempotency_key') \
-      AND EXISTS (SELECT FROM pg_class AS own WHERE own.relnamespace = pg_namespace.oid AND \
-      own.relname = 'seaql_migrations'))";
+     current_setting('server_encoding'), current_schema()::text, (SELECT nspname::text \
+     FROM pg_class JOIN pg_namespace ON pg_namespace.oid = relnamespace \
+     WHERE pg_class.oid = to_regclass('idempotency_key') AND EXISTS (SELECT FROM pg_class AS own \
+     WHERE own.relnamespace = pg_namespace.oid AND own.relname = 'seaql_migrations'))";
 
 pub(crate) async fn check(
     options: &PgConnectOptions,
@@ -69,9 +68,9 @@ async fn find_problem(
         && first != found
     {
         return unsuitable(format!(
-            "the search path begins with the schema {first}, but the tables of this service are in \
-             {found}: \
-             set search_path to {found} to use them, or to {first} alone to begin with empty ones"
+            "the search path begins with the schema {first}, but the tables of this service are \
+             in {found}: set search_path to {found} to use them, or to {first} alone to begin with \
+             empty ones"
         ));
     }
     match sqlx::raw_sql("BEGIN").execute(&mut *one).await {

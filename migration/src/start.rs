@@ -103,21 +103,17 @@ fn sqlite_blocker(file: &Path) -> Option<String> {
 async fn lock_holders(session: &mut sqlx::PgConnection) -> Result<Vec<String>, sqlx::Error> {
     let (high, low) = (ADVISORY_LOCK >> 32, ADVISORY_LOCK & 0xffff_ffff);
     let ask = format!(
-        "SELECT DISTINCT CASE waits.locktype WHEN 'relation' THEN 'the table ' || \
-         waits.relation::regclass ELSE 'the migration lock' END, \
-         holder.pid, coalesce(nullif(holder.application_name, ''), '-'), coalesce(holder.usename, \
-         '-'), \
-         coalesce(nullif(holder.state, ''), 'not shown'), coalesce(extract(epoch FROM now() - \
-         holder.xact_start)::bigint, 0) \
-         FROM pg_locks AS waits CROSS JOIN LATERAL unnest(pg_blocking_pids(waits.pid)) AS blocker \
-         (pid) \
-         JOIN pg_stat_activity AS holder ON holder.pid = blocker.pid \
-         WHERE NOT waits.granted AND waits.database = (SELECT oid FROM pg_database WHERE datname = \
-         current_database()) \
-         AND (waits.locktype = 'relation' OR waits.locktype = 'advisory' AND waits.classid::bigint \
-         = {high} AND waits.objid::bigint = {low}) \
-         AND NOT EXISTS (SELECT 1 FROM pg_locks AS other WHERE other.pid = holder.pid AND NOT \
-         other.granted)"
+        "SELECT DISTINCT CASE waits.locktype WHEN 'relation' \
+         THEN 'the table ' || waits.relation::regclass ELSE 'the migration lock' END, holder.pid, \
+         coalesce(nullif(holder.application_name, ''), '-'), coalesce(holder.usename, '-'), \
+         coalesce(nullif(holder.state, ''), 'not shown'), coalesce(extract(epoch \
+         FROM now() - holder.xact_start)::bigint, 0) FROM pg_locks AS waits CROSS \
+         JOIN LATERAL unnest(pg_blocking_pids(waits.pid)) AS blocker (pid) \
+         JOIN pg_stat_activity AS holder ON holder.pid = blocker.pid WHERE NOT waits.granted \
+         AND waits.database = (SELECT oid FROM pg_database WHERE datname = current_database()) \
+         AND (waits.locktype = 'relation' OR waits.locktype = 'advisory' \
+         AND waits.classid::bigint = {high} AND waits.objid::bigint = {low}) AND NOT EXISTS \
+         (SELECT 1 FROM pg_locks AS other WHERE other.pid = holder.pid AND NOT other.granted)"
     );
     let mut holders = BTreeSet::new();
     for _ in 0..QUERY_ATTEMPTS {

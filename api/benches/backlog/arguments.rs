@@ -20,13 +20,11 @@ pub struct Arguments {
     #[arg(long, default_value = "50", value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     pub rate: u64,
     /// Seconds of live requests without a backlog, both before and after it
-    #[
-        arg(
-            long,
-            default_value = "8",
-            value_parser = |text: &str| text.parse().map(Duration::from_secs)
-        )
-    ]
+    #[arg(
+        long,
+        default_value = "8",
+        value_parser = |text: &str| text.parse().map(Duration::from_secs)
+    )]
     pub quiet: Duration,
     #[arg(long, default_value = "both", value_parser = ["sqlite", "postgres", "both"])]
     database: String,

@@ -15,9 +15,8 @@ const LIMIT: Duration = Duration::from_secs(1800);
 const PROCESSES: usize = 3;
 
 pub const HEAD: &str = "| database | expired keys | deleted in s | per second | largest batch | \
-     deadlocks | errors in logs | \
-     live p50 ms: without, with | live p99 ms: without, with | ratio of p99 | live not 201 \
-     |\n|---|---:|---:|---:|---:|---:|---:|---|---|---:|---:|";
+     deadlocks | errors in logs | live p50 ms: without, with | live p99 ms: without, with | ratio \
+     of p99 | live not 201 |\n|---|---:|---:|---:|---:|---:|---:|---|---|---:|---:|";
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let (_, url) = System::start(crate::CALL_TIME);

@@ -17,9 +17,8 @@ const CALLERS: usize = 100;
 const LIMIT: Duration = Duration::from_secs(900);
 
 pub const HEAD: &str = "| database | lapsed leases | cleared in s | per second | completed, \
-     released | peak concurrent lookups (allowed) | \
-     live p50 ms: without, with | live p99 ms: without, with | ratio of p99 | live not 201 \
-     |\n|---|---:|---:|---:|---|---|---|---|---:|---:|";
+     released | peak concurrent lookups (allowed) | live p50 ms: without, with | live p99 ms: \
+     without, with | ratio of p99 | live not 201 |\n|---|---:|---:|---:|---|---|---|---|---:|---:|";
 
 pub async fn measure(arguments: &Arguments, store: &Store, folder: &Path) {
     let (booking, url) = System::start(crate::CALL_TIME);

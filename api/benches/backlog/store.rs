@@ -25,8 +25,8 @@ impl Store {
     pub async fn unsettled(&self, until_ms: i64) -> i64 {
         let states = "state IN ('in_progress', 'outcome_unknown')";
         self.number(&format!(
-            "SELECT count(*) AS n FROM idempotency_key WHERE {states} AND created_at_ms <= \
-                 {until_ms}"
+            "SELECT count(*) AS n FROM idempotency_key \
+             WHERE {states} AND created_at_ms <= {until_ms}"
         ))
         .await
     }
@@ -39,8 +39,8 @@ impl Store {
     /// The number of keys in this state that were created until `until_ms`.
     pub async fn of_state(&self, state: &str, until_ms: i64) -> i64 {
         self.number(&format!(
-            "SELECT count(*) AS n FROM idempotency_key WHERE state = '{state}' AND \
-                 created_at_ms <= {until_ms}"
+            "SELECT count(*) AS n FROM idempotency_key WHERE state = '{state}' \
+             AND created_at_ms <= {until_ms}"
         ))
         .await
     }

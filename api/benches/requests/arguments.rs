@@ -15,45 +15,37 @@ use crate::workload::Workload;
 #[derive(Debug, Parser)]
 #[command(override_usage = "make bench BENCH=\"[OPTIONS]\"")]
 pub struct Arguments {
-    #[
-        arg(
-            long,
-            value_enum,
-            value_delimiter = ',',
-            default_values = ["fresh", "ensure", "hot", "random", "conflict", "mixed"]
-        )
-    ]
+    #[arg(
+        long,
+        value_enum,
+        value_delimiter = ',',
+        default_values = ["fresh", "ensure", "hot", "random", "conflict", "mixed"]
+    )]
     pub workload: Vec<Workload>,
     /// Callers at once
-    #[
-        arg(
-            long,
-            value_name = "N",
-            value_delimiter = ',',
-            default_values = ["1", "16", "64", "256"],
-            value_parser = connections
-        )
-    ]
+    #[arg(
+        long,
+        value_name = "N",
+        value_delimiter = ',',
+        default_values = ["1", "16", "64", "256"],
+        value_parser = connections
+    )]
     pub connections: Vec<usize>,
     /// `sqlite` or `postgres`
-    #[
-        arg(
-            long,
-            value_delimiter = ',',
-            default_values = ["sqlite", "postgres"],
-            value_parser = engine
-        )
-    ]
+    #[arg(
+        long,
+        value_delimiter = ',',
+        default_values = ["sqlite", "postgres"],
+        value_parser = engine
+    )]
     pub database: Vec<Engine>,
     /// Each cell is measured once per round
-    #[
-        arg(
-            long,
-            value_name = "N",
-            default_value = "5",
-            value_parser = clap::value_parser!(u64).range(1..)
-        )
-    ]
+    #[arg(
+        long,
+        value_name = "N",
+        default_value = "5",
+        value_parser = clap::value_parser!(u64).range(1..)
+    )]
     pub rounds: u64,
     /// Length of one measurement
     #[arg(long, value_name = "SECONDS", default_value = "2", value_parser = seconds)]
@@ -63,11 +55,9 @@ pub struct Arguments {
     pub warm_up: Duration,
     /// Completed keys in each database; `random` replays all of them. Several numbers compare
     /// databases of these sizes
-    #[
-        arg(
-            long, value_name = "N", value_delimiter = ',', default_values = ["100000"], value_parser = clap::value_parser!(u64).range(1..=1 << 32)
-        )
-    ]
+    #[arg(
+        long, value_name = "N", value_delimiter = ',', default_values = ["100000"], value_parser = clap::value_parser!(u64).range(1..=1 << 32)
+    )]
     pub keys: Vec<u64>,
     /// Each of these keys also has a reservation with a `client_reference`
     #[arg(long)]
@@ -90,43 +80,37 @@ pub struct Arguments {
     #[arg(long, value_name = "NAME=VALUE", value_parser = pair)]
     pub set: Vec<(String, String)>,
     /// Measure instead what callers notice of bodies that arrive slowly or never end
-    #[
-        arg(
-            long,
-            value_name = "SECONDS",
-            num_args = 0..=1,
-            require_equals = true,
-            default_missing_value = "20",
-            value_parser = seconds
-        )
-    ]
+    #[arg(
+        long,
+        value_name = "SECONDS",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "20",
+        value_parser = seconds
+    )]
     pub slow_senders: Option<Duration>,
     /// Measure instead how this many callers wait for a slow booking system
-    #[
-        arg(
-            long,
-            value_name = "CALLERS",
-            num_args = 0..=1,
-            require_equals = true,
-            default_missing_value = "2000"
-        )
-    ]
+    #[arg(
+        long,
+        value_name = "CALLERS",
+        num_args = 0..=1,
+        require_equals = true,
+        default_missing_value = "2000"
+    )]
     pub waiting: Option<usize>,
     /// Measure instead bookings per second before and after the network forgets all connections to
     /// PostgreSQL
     #[arg(long)]
     pub forgotten_connections: bool,
     /// Measure instead a rush on a booking system with limits: all cases, or those named
-    #[
-        arg(
-            long,
-            value_enum,
-            value_name = "CASES",
-            num_args = 0..,
-            require_equals = true,
-            value_delimiter = ','
-        )
-    ]
+    #[arg(
+        long,
+        value_enum,
+        value_name = "CASES",
+        num_args = 0..,
+        require_equals = true,
+        value_delimiter = ','
+    )]
     pub rush: Option<Vec<rush::Name>>,
     /// Run the cases of a rush at the same time, for one server and database after the other
     #[arg(long, requires = "rush")]

@@ -45,8 +45,8 @@ impl Database {
         let columns = match self.engine {
             Engine::Sqlite => "SELECT name FROM pragma_table_info('idempotency_key')",
             Engine::Postgres => {
-                "SELECT column_name::text FROM information_schema.columns WHERE table_name = \
-                 'idempotency_key'"
+                "SELECT column_name::text FROM information_schema.columns \
+                 WHERE table_name = 'idempotency_key'"
             }
         };
         let columns = connection
@@ -69,8 +69,8 @@ impl Database {
         for first in (1..count).step_by(rows as usize) {
             let copies = self.copies(first..count.min(first + rows))?;
             let copy = format!(
-                "WITH copy (digest, reference) AS ({copies}), original AS (SELECT * FROM \
-                 idempotency_key WHERE digest = {original}) \
+                "WITH copy (digest, reference) AS ({copies}), original AS (SELECT * \
+                 FROM idempotency_key WHERE digest = {original}) \
                  INSERT INTO idempotency_key ({columns}) SELECT {values} FROM copy, original"
             );
             connection.execute_unprepared(&copy).await?;
@@ -129,8 +129,7 @@ impl Database {
             hashed.extend((key_text(0).len() as u64).to_be_bytes());
             return Ok(format!(
                 "SELECT sha256('\\x{}'::bytea || convert_to(lpad(to_hex(n), 32, '0'), 'UTF8')), \
-                 lpad(to_hex(n), 36, '0') \
-                 FROM generate_series({}::bigint, {}) AS n ORDER BY 1",
+                 lpad(to_hex(n), 36, '0') FROM generate_series({}::bigint, {}) AS n ORDER BY 1",
                 hex::encode(hashed),
                 keys.start,
                 keys.end - 1

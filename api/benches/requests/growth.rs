@@ -15,12 +15,11 @@ use crate::server::Servers;
 const SCRAPES: usize = 5;
 
 /// Returns the `name` and the size in `bytes` of the table and of each index.
-const POSTGRES_PARTS: &str = "SELECT relname::text AS name, pg_relation_size(oid) AS bytes FROM \
-     pg_class \
-     WHERE relname LIKE 'idempotency_key%' AND relkind IN ('r', 'i') ORDER BY relkind DESC, bytes \
-     DESC";
-const SQLITE_PARTS: &str = "SELECT 'the whole file' AS name, page_count * page_size AS bytes FROM \
-     pragma_page_count, pragma_page_size";
+const POSTGRES_PARTS: &str = "SELECT relname::text AS name, pg_relation_size(oid) AS bytes \
+     FROM pg_class WHERE relname LIKE 'idempotency_key%' AND relkind IN ('r', 'i') \
+     ORDER BY relkind DESC, bytes DESC";
+const SQLITE_PARTS: &str = "SELECT 'the whole file' AS name, page_count * page_size AS bytes \
+     FROM pragma_page_count, pragma_page_size";
 
 pub async fn print(servers: &Servers) -> Outcome<()> {
     println!("\n| database | server | a scrape, ms | bytes per key |\n|---|---|---:|---|");

@@ -39,8 +39,7 @@ struct Refused {
 pub async fn run(length: Duration, servers: &Servers) -> Outcome<()> {
     println!(
         "{CALLERS} callers of fresh requests for {length:?}, alone and beside {SENDERS} senders of \
-         a byte a second and {SENDERS} of endless \
-         bodies\n"
+         a byte a second and {SENDERS} of endless bodies\n"
     );
     println!(
         "| database | server | beside slow senders | requests/s | p50 ms | p99 ms | peak memory of \

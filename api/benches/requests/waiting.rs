@@ -18,8 +18,8 @@ pub async fn run(callers: usize, servers: &Servers) -> Outcome<()> {
         "{callers} callers at once; the booking system takes {SLOW_TAKES:?}; DATABASE_POOL=10\n"
     );
     println!(
-        "| database | server | all answered after, s | KiB per waiting request \
-         |\n|---|---|---:|---:|"
+        "| database | server | all answered after, s | KiB per waiting request |\n\
+         |---|---|---:|---:|"
     );
     for server in &servers.all {
         measure(callers, servers, server)

@@ -19,20 +19,17 @@ pub fn service() -> OpenApiService<Operations, ()> {
     OpenApiService::new((ReservationsApi, KeysApi), "Reservation API", env!("CARGO_PKG_VERSION"))
         .description(
             "Reservations that can be retried safely. To create or change one, send an \
-             `Idempotency-Key`. Create one key for each operation \
-             that you intend, before its first attempt. Send the same request with the same key \
-             until you get a final response. The operation \
-             is carried out once, and every retry gets the same bytes.\n\nIf you have order \
-             numbers, `POST /reservations/ensure` is simpler: \
-             it books each `client_reference` once, for good, and that takes the place of the \
-             key.\n\nErrors are `application/problem+json` (RFC 9457). Their member \
-             `retry` says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then \
-             send the same request again.\n- `corrected`: \
-             correct the request. Its key is not used up.\n- `new_key`: this key belongs to \
-             another request.\n- `never`: the refusal is \
-             final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a \
-             new one.\n\nEvery response has a `Request-Id`. \
-             Name it when you report a problem.",
+             `Idempotency-Key`. Create one key for each operation that you intend, before \
+             its first attempt. Send the same request with the same key until you get a final \
+             response. The operation is carried out once, and every retry gets the same bytes.\n\n\
+             If you have order numbers, `POST /reservations/ensure` is simpler: it books \
+             each `client_reference` once, for good, and that takes the place of the key.\n\n\
+             Errors are `application/problem+json` (RFC 9457). Their member `retry` says what \
+             to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the \
+             same request again.\n- `corrected`: correct the request. Its key is not used up.\n\
+             - `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n\
+             - `ask`: the outcome is unknown. Ask again with this key, and do not create a new \
+             one.\n\nEvery response has a `Request-Id`. Name it when you report a problem.",
         )
         .contact(ContactObject::new().name("The maintainers of the Reservation API"))
         .license(LicenseObject::new("MIT").url("https://opensource.org/license/mit"))
@@ -105,9 +102,9 @@ fn add_order(document: &mut Value) {
     if let Some(reference) = order["properties"]["client_reference"].as_object_mut() {
         reference.remove("nullable");
         reference["description"] = json!(
-            "Identifies the order within your account, for good; 1 to 255 Unicode characters \
-             without control characters. It is compared \
-             exactly: `0017` and `17` are different orders."
+            "Identifies the order within your account, for good; \
+             1 to 255 Unicode characters without control characters. It is compared exactly: \
+             `0017` and `17` are different orders."
         );
     }
     schemas["EnsureReservation"] = order;
@@ -132,9 +129,9 @@ fn allow_new_members(schemas: &mut Value) {
 /// Each reservation in a response links to the operations that take its id.
 fn add_links(paths: &mut Value) {
     let by_id = |operation: &str| {
-        json!(
-            {"operationId": operation, "parameters": {"id": "$response.body#/id"}}
-        )
+        json!({
+            "operationId": operation, "parameters": {"id": "$response.body#/id"}
+        })
     };
     let links = json!({
         "read": by_id("getReservation"),

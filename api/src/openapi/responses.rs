@@ -89,21 +89,19 @@ const OPERATIONS: &[(&str, &[Row])] = &[
             (
                 409,
                 "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. \
-                 `outcome-unknown`: ask again with this reference, and do \
-                 not use another one.",
+                 `outcome-unknown`: ask again with this reference, and do not use another one.",
             ),
             (
                 422,
-                "`reference-reused`: the order has a reservation, or a request under way, with \
-                 other values. `booking-rejected`: the \
-                 booking system refused; a corrected order may book. Or the order was cancelled.",
+                "`reference-reused`: the order has a reservation, or a request under \
+                 way, with other values. `booking-rejected`: the booking system refused; \
+                 a corrected order may book. Or the order was cancelled.",
             ),
             (502, "`booking-system-misconfigured`: nothing was booked."),
             (
                 503,
-                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this \
-                 request booked nothing. `outcome-pending`: \
-                 retry.",
+                "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
+                 this request booked nothing. `outcome-pending`: retry.",
             ),
         ],
     ),
@@ -130,24 +128,21 @@ const OPERATIONS: &[(&str, &[Row])] = &[
             (200, "Changed. A retry gets the same bytes, with `Idempotent-Replayed: true`."),
             (
                 202,
-                "Still in progress. `Prefer` asked for this early response. It shows the \
-                 reservation as it is now, usually with the old \
-                 values, and its `status` stays `confirmed`. Send the same request again to get \
-                 the result.",
+                "Still in progress. `Prefer` asked for this early response. \
+                 It shows the reservation as it is now, usually with the old values, and its \
+                 `status` stays `confirmed`. Send the same request again to get the result.",
             ),
             (404, "`not-found`"),
             (
                 409,
                 "`key-in-progress`, `reservation-busy`: retry after `Retry-After`. \
-                 `outcome-unknown`: ask again with this key, and do not \
-                 create a new one.",
+                 `outcome-unknown`: ask again with this key, and do not create a new one.",
             ),
             (412, "`version-stale`: the reservation has changed. Read it again."),
             (
                 422,
                 "`key-reused`: this key belongs to another request. `booking-rejected`: the \
-                 booking system refused the change, or the \
-                 reservation can no longer be changed.",
+                 booking system refused the change, or the reservation can no longer be changed.",
             ),
             (428, "`if-match-missing`"),
             (502, "`booking-system-misconfigured`: nothing was changed."),

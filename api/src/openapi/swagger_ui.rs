@@ -13,8 +13,7 @@ const SCRIPT: (&str, &str) = ("<script charset=\"UTF-8\">", "</script>");
 const ONE_DAY: &str = "public, max-age=86400";
 /// The bundled script needs inline styles.
 const CONTENT_SECURITY_POLICY: &str = "default-src 'self'; script-src 'self' 'unsafe-inline'; \
-     style-src 'self' 'unsafe-inline'; \
-     img-src 'self' data:; frame-ancestors 'none'";
+     style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'";
 
 /// poem-openapi has the assets only inside its own page, and that page embeds the document without
 /// our corrections.

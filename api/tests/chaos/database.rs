@@ -101,8 +101,8 @@ impl Database {
             Engine::Postgres => "(extract(epoch FROM statement_timestamp()) * 1000)::bigint",
         };
         let sql = format!(
-            "SELECT state, lease_until_ms - {now} AS left_ms, {now} - created_at_ms AS age_ms FROM \
-             idempotency_key WHERE reference = $1"
+            "SELECT state, lease_until_ms - {now} AS left_ms, {now} - created_at_ms AS age_ms \
+             FROM idempotency_key WHERE reference = $1"
         );
         let connection = self.shared.get_or_try_init(|| self.try_connect()).await?;
         let row = connection
@@ -129,16 +129,15 @@ impl Database {
 
     /// The number of unsettled keys, without those that only an operator can settle.
     pub async fn unsettled(&self) -> i64 {
-        let sql = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress' OR \
-             next_look_at_ms IS NOT NULL";
+        let sql = "SELECT count(*) AS n FROM idempotency_key \
+             WHERE state = 'in_progress' OR next_look_at_ms IS NOT NULL";
         self.number(sql).await
     }
 
     /// State and reference of every key that is neither completed nor finally released.
     pub async fn open_keys(&self) -> Vec<(String, String)> {
-        let sql = "SELECT state, reference FROM idempotency_key WHERE state IN ('in_progress', \
-             'outcome_unknown') \
-             OR next_look_at_ms IS NOT NULL";
+        let sql = "SELECT state, reference FROM idempotency_key \
+             WHERE state IN ('in_progress', 'outcome_unknown') OR next_look_at_ms IS NOT NULL";
         let text = |row: &QueryResult, column| row.try_get("", column).expect("a text");
         self.rows(sql)
             .await
@@ -150,8 +149,7 @@ impl Database {
     /// Empty while the database is away.
     pub async fn unknown_keys(&self) -> Vec<UnknownKey> {
         let sql = "SELECT reference, reservation_id, operation, change_to FROM idempotency_key \
-             WHERE state = 'outcome_unknown' \
-             AND (lease_until_ms IS NULL)";
+             WHERE state = 'outcome_unknown' AND (lease_until_ms IS NULL)";
         let text = |row: &QueryResult, column| row.try_get("", column).expect("a text");
         let read = |row| UnknownKey {
             reference: text(row, "reference"),

@@ -223,8 +223,8 @@ impl Total {
         } = self;
         format!(
             "TOTAL {database}: {storms} storms (seeds {first} to {last}), {faults} faults \
-             injected, {requests} requests, {bookings} bookings, \
-             {} violations; finalize retries: {stored} stored, {not_stored} not stored",
+             injected, {requests} requests, {bookings} bookings, {} violations; finalize retries: \
+             {stored} stored, {not_stored} not stored",
             violations.len()
         )
     }

@@ -76,8 +76,8 @@ pub async fn ensure(world: &World, dice: &mut Dice, item: &str) {
         // The cleanup jobs and the next claim race for the expired key. This fails while the
         // database is away.
         let expire = format!(
-            "UPDATE idempotency_key SET expires_at_ms = 1 WHERE reservation_id = '{id}' AND state \
-             = 'completed'"
+            "UPDATE idempotency_key SET expires_at_ms = 1 WHERE reservation_id = '{id}' \
+             AND state = 'completed'"
         );
         let has_expired = world.database.try_rows(&expire).await.is_ok();
         tokio::time::sleep(Duration::from_millis(dice.between(0, 700))).await;

@@ -11,11 +11,10 @@ tests!(both [
 
 /// Undoes the booking here, as if the backup had been made after its release.
 async fn restore_as_released(case: &Case) {
-    let release = "DELETE FROM reservation; \
-        DELETE FROM idempotency_key WHERE operation <> 'createReservation'; \
-        UPDATE idempotency_key SET state = 'released', answer_status = NULL, \
-        answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, \
-        answer_body = NULL, completed_at_ms = NULL";
+    let release = "DELETE FROM reservation; DELETE FROM idempotency_key \
+         WHERE operation <> 'createReservation'; UPDATE idempotency_key \
+         SET state = 'released', answer_status = NULL, answer_content_type = NULL, \
+         answer_location = NULL, answer_etag = NULL, answer_body = NULL, completed_at_ms = NULL";
     case.database.execute(release).await;
 }
 
@@ -94,7 +93,7 @@ async fn the_restored_key_of_an_adopted_order_is_not_sent(case: &Case) {
 
     let _jobs = case.jobs(&upstream).set("ON_ABSENT", "rebook").spawn();
     let settled = "SELECT count(*) AS n FROM idempotency_key \
-        WHERE state IN ('completed', 'released')";
+         WHERE state IN ('completed', 'released')";
     eventually("both keys are settled", async || {
         (case.database.number(settled).await == 2).then_some(())
     })

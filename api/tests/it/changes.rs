@@ -28,8 +28,8 @@ tests!(both [
 ]);
 
 /// The number of sessions that wait for a lock.
-const WAITING: &str = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = \
-     current_database() AND wait_event_type = 'Lock'";
+const WAITING: &str = "SELECT count(*) AS n FROM pg_stat_activity \
+     WHERE datname = current_database() AND wait_event_type = 'Lock'";
 
 async fn reserve(case: &Case, service: &Service) -> Reply {
     service
@@ -306,8 +306,8 @@ async fn a_duplicate_that_was_overtaken_learns_that_its_key_is_in_progress(case:
         (!upstream.requests("PATCH").is_empty()).then_some(())
     })
     .await;
-    let hide_or_show = "UPDATE idempotency_key SET digest = set_byte(digest, 0, 255 - \
-         get_byte(digest, 0)) WHERE operation = 'changeReservation'";
+    let hide_or_show = "UPDATE idempotency_key SET digest = set_byte(digest, 0, \
+         255 - get_byte(digest, 0)) WHERE operation = 'changeReservation'";
     case.database.execute(hide_or_show).await;
     let held = case.database.hold_lock("LOCK TABLE reservation IN ACCESS EXCLUSIVE MODE").await;
     let duplicate = change(&services[1]);

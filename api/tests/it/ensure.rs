@@ -477,9 +477,8 @@ async fn a_worker_that_lost_its_lease_does_not_show_the_booking_of_another_body(
     upstream.wait_for_post(&body).await;
     paused.pause();
     // As if another worker had taken the key over and released it for good.
-    let release = "UPDATE idempotency_key SET state = 'released', attempt = 2, lease_token = \
-         'other', lease_until_ms = NULL, \
-                   expires_at_ms = 99999999999999";
+    let release = "UPDATE idempotency_key SET state = 'released', attempt = 2, \
+         lease_token = 'other', lease_until_ms = NULL, expires_at_ms = 99999999999999";
     case.database.execute(release).await;
     ensure(&other, &changed(&body, json!({"quantity": 2}))).await.expect_created();
     upstream.open_gate("refuse");

@@ -101,15 +101,15 @@ async fn a_key_claimed_again_during_its_deletion_survives(case: &Case) {
         .await;
     case.ledger.new_life(&key);
     let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql SET lock_timeout = 0 AS \
-         'BEGIN PERFORM pg_advisory_xact_lock_shared(4711); RETURN OLD; END'; \
-         CREATE TRIGGER wait BEFORE DELETE ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait()";
+         'BEGIN PERFORM pg_advisory_xact_lock_shared(4711); RETURN OLD; END'; CREATE TRIGGER wait \
+         BEFORE DELETE ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait()";
     case.database.execute(slow).await;
     let gate = case.database.hold_lock("SELECT pg_advisory_xact_lock(4711)").await;
     let cleanup_once = || case.jobs(&upstream).arguments(["--once", "--job", "cleanup"]);
     let cleanup = cleanup_once().spawn();
     let wait_for_blocked_sessions = |n: i64| {
-        let sql = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() \
-             AND wait_event_type = 'Lock'";
+        let sql = "SELECT count(*) AS n FROM pg_stat_activity \
+             WHERE datname = current_database() AND wait_event_type = 'Lock'";
         async move {
             eventually("the deletion waits", async || {
                 (case.database.number(sql).await == n).then_some(())

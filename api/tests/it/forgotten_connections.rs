@@ -77,9 +77,8 @@ async fn a_machine_that_vanishes_while_it_stores_a_change_keeps_no_lock(case: &C
         .await;
     upstream.open_gate("answer");
     // The worker has written the reservation and needs its key. There the machine stops.
-    let waits = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() AND \
-         wait_event_type = 'Lock' \
-         AND query LIKE '%answer_status = $3%'";
+    let waits = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() \
+         AND wait_event_type = 'Lock' AND query LIKE '%answer_status = $3%'";
     eventually("the worker waits for its key", async || {
         (case.database.number(waits).await > 0).then_some(())
     })
@@ -98,10 +97,10 @@ async fn a_machine_that_vanishes_while_it_stores_a_change_keeps_no_lock(case: &C
 async fn a_service_whose_claims_wait_is_not_ready(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "5s").start().await;
-    let wait = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM \
-         pg_sleep(8); RETURN NEW; END'; \
-         CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW WHEN (NEW.account <> \
-         'write-check') EXECUTE FUNCTION wait()";
+    let wait = "CREATE FUNCTION wait() RETURNS trigger \
+         LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(8); RETURN NEW; END'; CREATE TRIGGER wait \
+         BEFORE INSERT ON idempotency_key FOR EACH ROW WHEN (NEW.account <> 'write-check') \
+         EXECUTE FUNCTION wait()";
     case.database.execute(wait).await;
     let (key, body) = (case.key(), case.body());
     let waiting = service.post(&key, &body).in_flight();

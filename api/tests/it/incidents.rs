@@ -198,20 +198,21 @@ async fn keys_are_stuck(case: &Case) {
     let service =
         case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s").start().await;
     case.jobs(&upstream).arguments(["--once"]).run().await.expect_success();
-    let begin =
-        async || {
-            let body = case.body();
-            upstream.on_post(&body, [vec![Status(500)]]);
-            upstream.on_lookup([vec![Status(500)]]);
-            service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
-            case.database.execute(
-            "UPDATE idempotency_key SET lease_until_ms = lease_until_ms - 600000 WHERE state = \
-             'in_progress'"
-        ).await;
-            case.database
-                .execute("UPDATE job_run SET last_success_ms = last_success_ms - 600000")
-                .await;
-        };
+    let begin = async || {
+        let body = case.body();
+        upstream.on_post(&body, [vec![Status(500)]]);
+        upstream.on_lookup([vec![Status(500)]]);
+        service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
+        case.database
+            .execute(
+                "UPDATE idempotency_key SET lease_until_ms = lease_until_ms - 600000 \
+             WHERE state = 'in_progress'",
+            )
+            .await;
+        case.database
+            .execute("UPDATE job_run SET last_success_ms = last_success_ms - 600000")
+            .await;
+    };
     let scrapes = play(case, &service, begin, async || {}).await;
     scrapes.expect_alert(case, "ReservationKeysStuck");
     scrapes.expect_alert(case, "ReservationReleaseJobFails");
@@ -221,18 +222,19 @@ async fn outcomes_stay_unknown(case: &Case) {
     let upstream = case.upstream().await;
     let service =
         case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s").start().await;
-    let begin =
-        async || {
-            let body = case.body();
-            upstream.on_post(&body, [vec![Book, Status(500)]]);
-            upstream.on_lookup([vec![Status(500)]]);
-            service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
-            case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
-            case.database.execute(
-            "UPDATE idempotency_key SET created_at_ms = created_at_ms - 1200000 WHERE state = \
-             'outcome_unknown'"
-        ).await;
-        };
+    let begin = async || {
+        let body = case.body();
+        upstream.on_post(&body, [vec![Book, Status(500)]]);
+        upstream.on_lookup([vec![Status(500)]]);
+        service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
+        case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
+        case.database
+            .execute(
+                "UPDATE idempotency_key SET created_at_ms = created_at_ms - 1200000 \
+             WHERE state = 'outcome_unknown'",
+            )
+            .await;
+    };
     play(case, &service, begin, async || {}).await.expect_alert(case, "ReservationOutcomesUnknown");
     upstream.on_lookup([]);
 }
@@ -276,10 +278,10 @@ async fn a_receiver_of_events_fails(case: &Case) {
 /// A function of our own takes the place of PostgreSQL's clock.
 async fn the_clock_of_the_database_jumps(case: &Case) {
     let (_, service) = case.start_service().await;
-    let clock = "CREATE SCHEMA clock; CREATE TABLE clock.jump (shift interval NOT NULL); INSERT \
-         INTO clock.jump VALUES ('0'); \
-         CREATE FUNCTION clock.statement_timestamp() RETURNS timestamptz STABLE LANGUAGE sql \
-         AS 'SELECT pg_catalog.statement_timestamp() + shift FROM clock.jump'";
+    let clock = "CREATE SCHEMA clock; CREATE TABLE clock.jump (shift interval NOT NULL); \
+         INSERT INTO clock.jump \
+         VALUES ('0'); CREATE FUNCTION clock.statement_timestamp() RETURNS timestamptz STABLE \
+         LANGUAGE sql AS 'SELECT pg_catalog.statement_timestamp() + shift FROM clock.jump'";
     case.database.execute(clock).await;
     case.database
         .run_as_admin(&format!(

@@ -179,8 +179,8 @@ async fn a_claim_that_waits_for_a_lock_ends_with_its_process(case: &Case) {
         .send()
         .await
         .unwrap();
-    let sessions = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() \
-         AND pid <> pg_backend_pid()";
+    let sessions = "SELECT count(*) AS n FROM pg_stat_activity \
+         WHERE datname = current_database() AND pid <> pg_backend_pid()";
     let waiting = format!("{sessions} AND wait_event_type = 'Lock'");
     eventually("the claim waits for the lock", async || {
         (case.database.number(&waiting).await > 0).then_some(())

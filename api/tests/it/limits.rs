@@ -123,9 +123,9 @@ async fn slow_and_endless_senders_do_not_affect_other_callers(case: &Case) {
     }
     let peak_kib = service.peak_memory_kib().unwrap_or_default();
     eprintln!(
-        "alone: median {:?}, 99 of 100 within {:?}; with 100 senders of one byte per second and 20 \
-         endless bodies: {} reservations, \
-         median {:?}, 99 of 100 within {:?}; peak memory {} MiB, {} MiB before",
+        "alone: median {:?}, 99 of 100 within {:?}; with 100 senders of one byte per second \
+         and 20 endless bodies: {} reservations, median {:?}, 99 of 100 within {:?}; \
+         peak memory {} MiB, {} MiB before",
         alone[50],
         alone[98],
         times.len(),

@@ -229,9 +229,9 @@ async fn operators_compare_adopt_and_settle_by_the_form_of_a_reference(case: &Ca
     server.call(
         "POST",
         "/bookings",
-        &json!(
-            {"reference": "forgottenguest", "people": 2, "from": null, "until": null, "note": null}
-        )
+        &json!({
+            "reference": "forgottenguest", "people": 2, "from": null, "until": null, "note": null
+        })
     ).await;
 
     let list = case.folder().join("list.csv").display().to_string();
@@ -351,9 +351,8 @@ async fn no_process_speaks_another_language_than_its_database(case: &Case) {
 
     case.database.execute("UPDATE booking_system SET mapping = NULL").await;
     let unsettle = "UPDATE idempotency_key SET state = 'outcome_unknown', completed_at_ms = NULL, \
-         expires_at_ms = NULL, answer_status = NULL, \
-                    answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, \
-                    answer_body = NULL";
+         expires_at_ms = NULL, answer_status = NULL, answer_content_type = NULL, \
+         answer_location = NULL, answer_etag = NULL, answer_body = NULL";
     case.database.execute(unsettle).await;
     assert!(
         server

@@ -87,11 +87,11 @@ async fn rows(case: &Case, schema: &str, account: &str) -> Vec<String> {
         "SELECT t::text AS name FROM {s}.api_token_use t WHERE token_sha256 = sha256('{a}')",
         "SELECT t::text AS name FROM {s}.idempotency_key t WHERE account = '{a}'",
         "SELECT t::text AS name FROM {s}.reservation t WHERE account = '{a}'",
-        "SELECT reference AS name FROM {s}.booking_reference WHERE reservation_id = '{a}-1' ORDER \
-         BY id",
+        "SELECT reference AS name FROM {s}.booking_reference WHERE reservation_id = '{a}-1' \
+         ORDER BY id",
         "SELECT (to_jsonb(t) - 'id')::text AS name FROM {s}.webhook t WHERE account = '{a}'",
-        "SELECT event_type AS name FROM {s}.webhook_event e JOIN {s}.webhook w ON w.id = \
-         webhook_id WHERE account = '{a}' ORDER BY e.id",
+        "SELECT event_type AS name FROM {s}.webhook_event e JOIN {s}.webhook w \
+         ON w.id = webhook_id WHERE account = '{a}' ORDER BY e.id",
     ] {
         rows.extend(
             case.database.texts(&query.replace("{s}", schema).replace("{a}", account)).await,
@@ -136,10 +136,9 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
     ];
     assert_eq!(before[0].len(), 9);
     // The first run ends after the new cell has committed and before the old one has.
-    let refuse = "CREATE FUNCTION refuse() RETURNS trigger LANGUAGE plpgsql AS $$ BEGIN RAISE 'no \
-         commit'; END $$; \
-         CREATE CONSTRAINT TRIGGER refuse AFTER DELETE ON reservation INITIALLY DEFERRED FOR EACH \
-         ROW EXECUTE FUNCTION refuse()";
+    let refuse = "CREATE FUNCTION refuse() RETURNS trigger \
+         LANGUAGE plpgsql AS $$ BEGIN RAISE 'no commit'; END $$; CREATE CONSTRAINT TRIGGER refuse \
+         AFTER DELETE ON reservation INITIALLY DEFERRED FOR EACH ROW EXECUTE FUNCTION refuse()";
     case.database.execute(refuse).await;
     assert!(move_account(case, "moving", &new).expect_refusal().stderr.contains("no commit"));
     assert_eq!(routes(case), ["moving"]);
@@ -159,8 +158,8 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
     }
     case.database
         .execute(
-            "UPDATE new.idempotency_key SET state = 'released', expires_at_ms = 1 WHERE account = \
-         'moving'",
+            "UPDATE new.idempotency_key SET state = 'released', expires_at_ms = 1 \
+             WHERE account = 'moving'",
         )
         .await;
     assert_eq!(rows(case, "new", "moving").await.last().unwrap(), "reservation.not_booked");

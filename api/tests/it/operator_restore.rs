@@ -239,9 +239,8 @@ async fn a_booking_is_adopted_beside_its_released_key(case: &Case) {
         "restored",
     ];
     let unsettle = "UPDATE idempotency_key SET state = 'outcome_unknown', answer_status = NULL, \
-         answer_content_type = NULL, \
-                    answer_location = NULL, answer_etag = NULL, answer_body = NULL, \
-                    completed_at_ms = NULL, expires_at_ms = NULL";
+         answer_content_type = NULL, answer_location = NULL, answer_etag = NULL, \
+         answer_body = NULL, completed_at_ms = NULL, expires_at_ms = NULL";
     case.database.execute(unsettle).await;
     assert_eq!(compare().await, "1 compared, 0 need attention\n");
     case.jobs(&upstream).arguments(adopt).run().await.expect_refusal();

@@ -67,8 +67,8 @@ async fn a_password_that_is_rotated_in_its_file_needs_no_restart(case: &Case) {
 async fn the_certificate_is_checked_against_those_of_the_system(case: &Case) {
     let (server, programs, _folder) = private_server().await;
     let certificate = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj \
-         /CN=database -keyout server.key -out server.crt \
-         -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=critical,CA:FALSE";
+         /CN=database -keyout server.key -out server.crt -addext subjectAltName=IP:127.0.0.1 \
+         -addext basicConstraints=critical,CA:FALSE";
     let mut openssl = programs.command_at("openssl".as_ref());
     let made =
         openssl.args(certificate.split_whitespace()).current_dir(server.data()).output().unwrap();
@@ -109,9 +109,9 @@ async fn without_tls_no_certificates_are_needed(case: &Case) {
 
 async fn the_migrations_of_another_application_are_not_ours(case: &Case) {
     const PATH: &str = "options=-c%20search_path%3Dours,public";
-    let other = "CREATE SCHEMA ours; CREATE TABLE seaql_migrations (version text, applied_at \
-         bigint); \
-         INSERT INTO seaql_migrations VALUES ('m20200101_000001_of_the_shop', 0)";
+    let other = "CREATE SCHEMA ours; CREATE TABLE seaql_migrations (version text, \
+         applied_at bigint); INSERT INTO seaql_migrations \
+         VALUES ('m20200101_000001_of_the_shop', 0)";
     case.database.execute(other).await;
     for command in ["status", "up"] {
         let ended = migration(case, command, PATH).await;
@@ -146,9 +146,9 @@ async fn our_tables_in_a_later_schema_are_neither_used_nor_replaced(case: &Case)
 
 /// A function that comes before PostgreSQL's own one makes the server report version 13.
 async fn a_server_that_is_too_old_is_named(case: &Case) {
-    let older = "CREATE FUNCTION public.current_setting(name text) RETURNS text LANGUAGE sql AS \
-         $$ SELECT CASE name WHEN 'server_version_num' THEN '130016' ELSE \
-         pg_catalog.current_setting(name) END $$";
+    let older = "CREATE FUNCTION public.current_setting(name text) RETURNS text \
+         LANGUAGE sql AS $$ SELECT CASE name WHEN 'server_version_num' THEN '130016' \
+         ELSE pg_catalog.current_setting(name) END $$";
     case.database.execute(older).await;
     let ended = migration(case, "up", "options=-c%20search_path%3Dpublic,pg_catalog").await;
     assert!(

@@ -465,9 +465,9 @@ async fn a_lookup_that_shows_a_cancelled_booking_confirms_nothing(case: &Case) {
     let upstream = case.upstream().await;
     let (key, body) = super::jobs::abandoned_keys(case, &upstream, 1).await.remove(0);
     let booking = upstream.bookings().remove(0);
-    let shown = json!(
-        {"booking_id": booking.booking_id, "reference": booking.reference, "status": "cancelled"}
-    );
+    let shown = json!({
+        "booking_id": booking.booking_id, "reference": booking.reference, "status": "cancelled"
+    });
     upstream.on_lookup([vec![Packed("identity", Arc::new(shown.to_string().into_bytes()))]]);
     let service = case.api(&upstream).start().await;
     service.settle(&key, &body).await.expect_problem(422, "booking-rejected");

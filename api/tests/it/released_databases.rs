@@ -122,9 +122,9 @@ async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     assert_eq!(case.database.rows_of(&written).await, rows);
     for (key, item, state) in KEYS {
-        let body = json!(
-            {"item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""}
-        );
+        let body = json!({
+            "item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""
+        });
         let record = service
             .get(&format!("/idempotency-keys/{key}?operation=createReservation"))
             .header("Authorization", TOKEN)

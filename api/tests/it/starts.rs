@@ -230,8 +230,8 @@ async fn every_program_starts_on_the_schema_of_the_next_release(case: &Case) {
     let (upstream, service) = case.start_service().await;
     case.database
         .execute(
-            "INSERT INTO seaql_migrations (version, applied_at) VALUES \
-         ('m20991231_000001_next_release', 0)",
+            "INSERT INTO seaql_migrations (version, applied_at) \
+             VALUES ('m20991231_000001_next_release', 0)",
         )
         .await;
     let older = case.api(&upstream).start().await;

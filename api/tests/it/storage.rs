@@ -31,12 +31,12 @@ async fn a_standby_is_not_ready(case: &Case) {
     let (key, body) = (case.key(), case.body());
     let read_only = async |on: &str| {
         let connection = case.database.connect().await;
-        let database = "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET \
-             default_transaction_read_only = READ_ONLY', current_database()); END $$";
+        let database = "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I \
+             SET default_transaction_read_only = READ_ONLY', current_database()); END $$";
         connection.execute_unprepared("SET default_transaction_read_only = off").await.unwrap();
         connection.execute_unprepared(&database.replace("READ_ONLY", on)).await.unwrap();
-        let others = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE datname = \
-             current_database() AND pid <> pg_backend_pid()";
+        let others = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
+             WHERE datname = current_database() AND pid <> pg_backend_pid()";
         connection.execute_unprepared(others).await.unwrap();
         connection.close().await.unwrap();
     };
@@ -344,8 +344,8 @@ async fn a_service_that_cannot_write_is_not_ready(case: &Case) {
     let database = case.database.connect().await;
     let (broken, repaired) = match case.engine {
         Engine::Sqlite => (
-            "CREATE TRIGGER full BEFORE INSERT ON idempotency_key BEGIN SELECT RAISE(ROLLBACK, \
-             'the disk is full'); END"
+            "CREATE TRIGGER full BEFORE INSERT ON idempotency_key BEGIN \
+             SELECT RAISE(ROLLBACK, 'the disk is full'); END"
                 .to_owned(),
             "DROP TRIGGER full".to_owned(),
         ),

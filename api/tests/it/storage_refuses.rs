@@ -73,15 +73,14 @@ async fn a_disk_with_room_for_claims_only_stops_new_bookings(case: &Case) {
     confirmed.expect_created();
     let fill = match case.engine {
         Engine::Sqlite => {
-            "CREATE TRIGGER full BEFORE INSERT ON reservation BEGIN SELECT RAISE(ABORT, 'database \
-             or disk is full'); END"
+            "CREATE TRIGGER full BEFORE INSERT ON reservation BEGIN \
+             SELECT RAISE(ABORT, 'database or disk is full'); END"
         }
         Engine::Postgres => {
-            "CREATE FUNCTION full_disk() RETURNS trigger LANGUAGE plpgsql AS \
-             $$ BEGIN RAISE 'could not extend file: No space left on device' USING ERRCODE = \
-             'disk_full'; END $$; \
-             CREATE TRIGGER full_disk BEFORE INSERT ON reservation FOR EACH ROW EXECUTE FUNCTION \
-             full_disk()"
+            "CREATE FUNCTION full_disk() RETURNS trigger \
+             LANGUAGE plpgsql AS $$ BEGIN RAISE 'could not extend file: No space left on device' \
+             USING ERRCODE = 'disk_full'; END $$; CREATE TRIGGER full_disk BEFORE INSERT \
+             ON reservation FOR EACH ROW EXECUTE FUNCTION full_disk()"
         }
     };
     case.database.execute(fill).await;

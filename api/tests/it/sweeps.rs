@@ -68,8 +68,8 @@ async fn runs_of_a_job_never_overlap_and_missed_ones_are_skipped(case: &Case) {
     })
     .await;
     if case.engine == Engine::Postgres {
-        let waiting = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = \
-             current_database() AND wait_event_type = 'Lock'";
+        let waiting = "SELECT count(*) AS n FROM pg_stat_activity \
+             WHERE datname = current_database() AND wait_event_type = 'Lock'";
         let waiting = case.database.number(waiting).await;
         assert!((1..=3).contains(&waiting), "{waiting} sessions of three jobs wait");
     }
@@ -154,8 +154,8 @@ async fn a_release_job_survives_the_end_of_its_sessions(case: &Case) {
     upstream.open_gate("answer now");
     let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     wait_until_completed(&service, &keys).await;
-    let sessions = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() \
-         AND application_name = 'release_job'";
+    let sessions = "SELECT count(*) AS n FROM pg_stat_activity \
+         WHERE datname = current_database() AND application_name = 'release_job'";
     assert!(case.database.number(sessions).await > 0, "the release job has no new session");
 }
 
@@ -179,8 +179,8 @@ async fn a_failing_cleanup_affects_nothing_else_and_catches_up(case: &Case) {
             format!("GRANT DELETE ON idempotency_key TO {name}"),
         ),
         Engine::Sqlite => (
-            "CREATE TRIGGER refuse BEFORE DELETE ON idempotency_key WHEN old.account <> \
-             'write-check' BEGIN SELECT RAISE(ABORT, 'refused'); END"
+            "CREATE TRIGGER refuse BEFORE DELETE ON idempotency_key \
+             WHEN old.account <> 'write-check' BEGIN SELECT RAISE(ABORT, 'refused'); END"
                 .to_owned(),
             "DROP TRIGGER refuse".to_owned(),
         ),

@@ -181,8 +181,8 @@ async fn without_deduplication_a_404_is_trusted_only_after_absent_after(case: &C
     service.wait_for_state(&never.0, "outcome_unknown").await;
     let postpone = async |by_s: i32| {
         let sql = format!(
-            "UPDATE idempotency_key SET next_look_at_ms = next_look_at_ms + {by_s} * 1000 WHERE \
-             state = 'outcome_unknown'"
+            "UPDATE idempotency_key SET next_look_at_ms = next_look_at_ms + {by_s} * 1000 \
+             WHERE state = 'outcome_unknown'"
         );
         case.database.execute(&sql).await;
     };

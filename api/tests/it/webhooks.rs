@@ -49,8 +49,8 @@ async fn skip_long_pauses(case: &Case) {
     let now_ms = chrono::Utc::now().timestamp_millis();
     case.database
         .execute(&format!(
-            "UPDATE webhook_event SET next_attempt_at_ms = 1 WHERE next_attempt_at_ms > {now_ms} + \
-             31000"
+            "UPDATE webhook_event SET next_attempt_at_ms = 1 \
+             WHERE next_attempt_at_ms > {now_ms} + 31000"
         ))
         .await;
 }

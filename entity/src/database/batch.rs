@@ -89,8 +89,8 @@ impl<const COLUMNS: usize> BatchSql<COLUMNS> {
             values.collect::<Vec<_>>().join(", ")
         };
         let many = format!(
-            "WITH batch({names}) AS (SELECT item.* FROM {LIMIT_LOCKS}, unnest({}) AS \
-             item){postgres}",
+            "WITH batch({names}) AS (SELECT item.* \
+             FROM {LIMIT_LOCKS}, unnest({}) AS item){postgres}",
             values("[]")
         );
         // If `batch` calls no function, PostgreSQL puts its values where they are used, and has a

@@ -29,9 +29,9 @@ const PROMPT: Duration = Duration::from_millis(500);
 const MAX_UNCLEAR_PROBES: u32 = 3;
 
 /// The first characters of the statements that have been running for a second.
-const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity WHERE datname = \
-     current_database() AND state = 'active' \
-     AND pid <> pg_backend_pid() AND clock_timestamp() - query_start > interval '1 second'";
+const LONG_STATEMENTS: &str = "SELECT left(query, 100) FROM pg_stat_activity \
+     WHERE datname = current_database() AND state = 'active' AND pid <> pg_backend_pid() \
+     AND clock_timestamp() - query_start > interval '1 second'";
 
 #[derive(Debug)]
 pub(super) struct Probe {

@@ -225,15 +225,13 @@ impl NewKey {
 fn insert_if(version: &str) -> String {
     format!(
         "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
-         fingerprint, request, reservation_id, reference, \
-         lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace) \
-         SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, {{now}} + $10, $11, 'in_progress', 1, {{now}}, \
-         $13 \
-         FROM (SELECT id FROM reservation WHERE id{{by_bytes}} = $7 AND account = $2 AND status = \
-         'confirmed' \
-         AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}}) AND {version} {{for_update}}) AS \
-         reservation WHERE true \
-         ON CONFLICT DO NOTHING RETURNING {}",
+         fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, \
+         change_to, state, attempt, created_at_ms, trace) SELECT $1, $2, $3, $4, \
+         $5, $6, $7, $8, $9, {{now}} + $10, $11, 'in_progress', 1, {{now}}, $13 \
+         FROM (SELECT id FROM reservation WHERE id{{by_bytes}} = $7 AND account = $2 \
+         AND status = 'confirmed' AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}}) \
+         AND {version} {{for_update}}) AS reservation WHERE true ON CONFLICT DO NOTHING \
+         RETURNING {}",
         *COLUMNS
     )
 }
@@ -249,9 +247,9 @@ statement!(
 /// null, which no reservation has.
 fn take_if(event: Event, deadline: &str) -> String {
     format!(
-        "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, lease_until_ms = \
-         {{now}} + $4, expires_at_ms = NULL, \
-         next_look_at_ms = NULL WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
+        "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, \
+         lease_until_ms = {{now}} + $4, expires_at_ms = NULL, next_look_at_ms = NULL \
+         WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
         new_attempt(),
         event.state_filter(),
         has_no_reservation("idempotency_key.account", "$5"),

@@ -39,11 +39,11 @@ pub(super) fn is_open(order: &str, digest: &str) -> [String; 2] {
 statement!(CLOSE as Sql, {
     let [postgres, sqlite] = ["order_is_locked($1)", "true"].map(|is_locked| {
         format!(
-            "INSERT INTO closed_order \
-             (digest, account, client_reference, closed_at_ms, next_check_at_ms) \
-             SELECT $1, $2, $3, {{now}}, {{now}} + $4 WHERE {is_locked} \
-             ON CONFLICT (digest) DO UPDATE SET next_check_at_ms = \
-             coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)"
+            "INSERT INTO closed_order (digest, account, client_reference, \
+             closed_at_ms, next_check_at_ms) SELECT $1, $2, $3, {{now}}, {{now}} + $4 \
+             WHERE {is_locked} ON CONFLICT (digest) DO UPDATE \
+             SET next_check_at_ms = coalesce(closed_order.next_check_at_ms, \
+             excluded.next_check_at_ms)"
         )
     });
     Sql::for_each("close order", &postgres, &sqlite)
@@ -62,9 +62,8 @@ statement!(
     TAKE = "take closed orders",
     "WITH due AS MATERIALIZED (SELECT digest FROM closed_order WHERE next_check_at_ms <= {{now}} \
      AND (SELECT 1 FROM idempotency_key WHERE idempotency_key.digest = closed_order.digest \
-     AND expires_at_ms IS NULL AND ({UNSENT}) IS NOT TRUE) IS NULL \
-     ORDER BY next_check_at_ms LIMIT $2 {{skip_locked}}) \
-     UPDATE closed_order SET next_check_at_ms = {{now}} + $1 \
+     AND expires_at_ms IS NULL AND ({UNSENT}) IS NOT TRUE) IS NULL ORDER BY next_check_at_ms \
+     LIMIT $2 {{skip_locked}}) UPDATE closed_order SET next_check_at_ms = {{now}} + $1 \
      WHERE digest IN (SELECT digest FROM due) AND next_check_at_ms <= {{now}} \
      RETURNING account, client_reference"
 );

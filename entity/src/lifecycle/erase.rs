@@ -44,8 +44,8 @@ statement!(KEYS as Sql, {
     Sql::for_each(
         "find keys of person",
         &format!(
-            "{select} reservation_id = $1 OR position($2::bytea in request) > 0 OR \
-             position($2::bytea in change_to) > 0 FOR UPDATE"
+            "{select} reservation_id = $1 OR position($2::bytea in request) > 0 \
+             OR position($2::bytea in change_to) > 0 FOR UPDATE"
         ),
         &format!(
             "{select} reservation_id = $1 OR instr(request, $2) > 0 OR instr(change_to, $2) > 0"
@@ -57,19 +57,18 @@ statement!(KEYS as Sql, {
 statement!(
     ERASE_RESERVATION = "erase reservation",
     "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1 \
-     WHERE id{{by_bytes}} = $1 \
-     AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL)"
+     WHERE id{{by_bytes}} = $1 AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL)"
 );
 statement!(
     ERASE_KEY = "erase key",
     "UPDATE idempotency_key SET request = $2, change_to = $3, answer_status = $4, \
-     answer_content_type = $5, answer_location = NULL, \
-     answer_etag = NULL, answer_body = $6 WHERE digest = $1 AND state = 'completed'"
+     answer_content_type = $5, answer_location = NULL, answer_etag = NULL, answer_body = $6 \
+     WHERE digest = $1 AND state = 'completed'"
 );
 statement!(
     DELETE_KEY = "delete key",
-    "DELETE FROM idempotency_key WHERE digest = $1 AND state = 'released' AND next_look_at_ms IS \
-     NULL"
+    "DELETE FROM idempotency_key WHERE digest = $1 AND state = 'released' \
+     AND next_look_at_ms IS NULL"
 );
 
 struct Found {

@@ -16,16 +16,16 @@ statement!(EXPIRE as Sql, {
     let expired = format!("{} AND expires_at_ms <= {{now}}", Event::Expire.state_filter());
     let oldest = |address: &str| {
         format!(
-            "SELECT {address} FROM idempotency_key WHERE {expired} ORDER BY expires_at_ms LIMIT $1 \
-             {{skip_locked}}"
+            "SELECT {address} FROM idempotency_key WHERE {expired} \
+             ORDER BY expires_at_ms LIMIT $1 {{skip_locked}}"
         )
     };
     let without_disk_wait = "(SELECT set_config('synchronous_commit', 'off', true)) = 'off'";
     Sql::for_each(
         Event::Expire.as_str(),
         &format!(
-            "DELETE FROM idempotency_key WHERE ctid = ANY (ARRAY({})) AND {expired} AND \
-             {without_disk_wait}",
+            "DELETE FROM idempotency_key WHERE ctid = ANY (ARRAY({})) AND {expired} \
+             AND {without_disk_wait}",
             oldest("ctid")
         ),
         &format!("DELETE FROM idempotency_key WHERE rowid IN ({}) AND {expired}", oldest("rowid")),

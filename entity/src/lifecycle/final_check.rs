@@ -12,27 +12,25 @@ use crate::key::{COLUMNS, Event, Record};
 // MATERIALIZED: as in `lease.rs`.
 statement!(
     TAKE = "take final checks",
-    "WITH due AS MATERIALIZED \
-     (SELECT digest FROM idempotency_key WHERE {state} AND next_look_at_ms <= {{now}} ORDER BY \
-     next_look_at_ms LIMIT $2 {{skip_locked}}) \
-     UPDATE idempotency_key SET next_look_at_ms = {{now}} + $1 \
-     WHERE digest IN (SELECT digest FROM due) AND {state} AND next_look_at_ms <= {{now}} RETURNING \
-     {columns}",
+    "WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key WHERE {state} \
+     AND next_look_at_ms <= {{now}} ORDER BY next_look_at_ms LIMIT $2 {{skip_locked}}) \
+     UPDATE idempotency_key SET next_look_at_ms = {{now}} + $1 WHERE digest IN (SELECT digest \
+     FROM due) AND {state} AND next_look_at_ms <= {{now}} RETURNING {columns}",
     state = Event::FindLate.state_filter(),
     columns = *COLUMNS
 );
 
 statement!(
     CONFIRM_ABSENCE = Event::ConfirmAbsence.as_str(),
-    "UPDATE idempotency_key SET next_look_at_ms = NULL, expires_at_ms = {{now}} + $3 WHERE \
-     {SAME_ATTEMPT} AND {} AND expires_at_ms IS NULL",
+    "UPDATE idempotency_key SET next_look_at_ms = NULL, expires_at_ms = {{now}} + $3 \
+     WHERE {SAME_ATTEMPT} AND {} AND expires_at_ms IS NULL",
     Event::ConfirmAbsence.state_filter()
 );
 
 statement!(
     POSTPONE = "postpone final check",
-    "UPDATE idempotency_key SET next_look_at_ms = {{now}} + $3, looks = looks + 1 WHERE \
-     {SAME_ATTEMPT} AND {} AND expires_at_ms IS NULL",
+    "UPDATE idempotency_key SET next_look_at_ms = {{now}} + $3, looks = looks + 1 \
+     WHERE {SAME_ATTEMPT} AND {} AND expires_at_ms IS NULL",
     Event::ConfirmAbsence.state_filter()
 );
 

@@ -95,10 +95,9 @@ impl Target<'_> {
 
 fn complete(event: Event, owner: &str) -> String {
     format!(
-        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms \
-         = NULL, next_look_at_ms = NULL, \
-         answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, \
-         answer_body = $7, \
+        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, \
+         lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, \
+         answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, \
          completed_at_ms = {{now}}, expires_at_ms = {{now}} + $8 WHERE {owner} AND {}",
         event.state_filter()
     )
@@ -228,15 +227,15 @@ impl Keys {
 // claim did not see.
 statement!(
     CHANGE = WRITE_RESERVATION,
-    "UPDATE reservation SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version \
-     = $6, updated_at_ms = $7, booking_id = $9, {NOTE_CHANGE}, \
-     busy_until_ms = {{now}} + $8 WHERE id{{by_bytes}} = $1 AND version = $6 - 1 AND status = \
-     'confirmed'"
+    "UPDATE reservation SET quantity = $2, starts_at_us = $3, ends_at_us = $4, \
+     note = $5, version = $6, updated_at_ms = $7, booking_id = $9, {NOTE_CHANGE}, \
+     busy_until_ms = {{now}} + $8 WHERE id{{by_bytes}} = $1 AND version = $6 - 1 \
+     AND status = 'confirmed'"
 );
 statement!(
     CANCEL = WRITE_RESERVATION,
-    "UPDATE reservation SET status = 'cancelled', version = version + 1, updated_at_ms = $2 WHERE \
-     id{{by_bytes}} = $1 AND status = 'confirmed'"
+    "UPDATE reservation SET status = 'cancelled', version = version + 1, updated_at_ms = $2 \
+     WHERE id{{by_bytes}} = $1 AND status = 'confirmed'"
 );
 statement!(
     DELAY = WRITE_RESERVATION,

@@ -2,8 +2,8 @@
 
 /// Matches an `outcome_unknown` key as the operator saw it, unless the release job is working on
 /// it: that worker may be about to send something.
-pub(super) const UNKNOWN_AND_IDLE: &str = "reference{by_bytes} = $1 AND attempt = $2 AND state = \
-     'outcome_unknown' AND (lease_until_ms IS NULL OR lease_until_ms <= {now})";
+pub(super) const UNKNOWN_AND_IDLE: &str = "reference{by_bytes} = $1 AND attempt = $2 \
+     AND state = 'outcome_unknown' AND (lease_until_ms IS NULL OR lease_until_ms <= {now})";
 
 /// Matches a key that is marked as not sent (`unsent.rs`).
 pub(super) const UNSENT: &str = "state = 'in_progress' AND unsent_attempt = attempt";
@@ -13,12 +13,11 @@ pub(super) const UNSENT: &str = "state = 'in_progress' AND unsent_attempt = atte
 /// gets the mark. A worker that ended its lease stored when it last sent.
 pub(super) fn new_attempt() -> String {
     format!(
-        "attempt = attempt + 1, lease_ended_at_ms = NULL, \
-         unsent_attempt = CASE WHEN {UNSENT} THEN attempt + 1 END, unsent_version = NULL, \
-         maybe_sent_until_ms = CASE WHEN {UNSENT} THEN maybe_sent_until_ms \
-         WHEN lease_ended_at_ms IS NULL AND lease_until_ms IS NOT NULL \
-         AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) \
-         THEN lease_until_ms ELSE maybe_sent_until_ms END"
+        "attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE \
+         WHEN {UNSENT} THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE \
+         WHEN {UNSENT} THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL \
+         AND lease_until_ms IS NOT NULL AND (maybe_sent_until_ms IS NULL \
+         OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END"
     )
 }
 
@@ -29,7 +28,7 @@ pub(super) const SAME_ATTEMPT: &str = "reference{by_bytes} = $1 AND attempt = $2
 /// `column` becomes the time `ago` milliseconds ago, unless it is later already or `ago` is null.
 pub(super) fn later_of(column: &str, ago: &str) -> String {
     format!(
-        "CASE WHEN {ago} IS NULL OR {column} >= {{now}} - {ago} THEN {column} ELSE {{now}} - {ago} \
-         END"
+        "CASE WHEN {ago} IS NULL OR {column} >= {{now}} - {ago} THEN {column} \
+         ELSE {{now}} - {ago} END"
     )
 }

@@ -12,8 +12,7 @@ use crate::key::{COLUMNS, Event, Record};
 statement!(
     END_LEASE = Event::EndLease.as_str(),
     "UPDATE idempotency_key SET lease_until_ms = {{now}}, lease_ended_at_ms = {{now}}, \
-     maybe_sent_until_ms = {} \
-     WHERE digest = $1 AND lease_token = $2 AND {}",
+     maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = $2 AND {}",
     later_of("maybe_sent_until_ms", "$3"),
     Event::EndLease.state_filter()
 );
@@ -48,10 +47,9 @@ fn sweep(event: Event, due: &str, order: &str) -> String {
     // MATERIALIZED: PostgreSQL may run a plain subquery once per row and so exceed the LIMIT. State
     // and deadline are compared again.
     format!(
-        "WITH due AS MATERIALIZED \
-         (SELECT digest FROM idempotency_key WHERE {state} AND {due} ORDER BY {order} LIMIT $3 \
-         {{skip_locked}}) \
-         UPDATE idempotency_key SET {new_attempt}, lease_token = $1, lease_until_ms = {{now}} + $2 \
+        "WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key WHERE {state} AND {due} \
+         ORDER BY {order} LIMIT $3 {{skip_locked}}) UPDATE idempotency_key \
+         SET {new_attempt}, lease_token = $1, lease_until_ms = {{now}} + $2 \
          WHERE digest IN (SELECT digest FROM due) AND {state} AND {due} RETURNING {}",
         *COLUMNS
     )

@@ -14,8 +14,8 @@ use crate::key::{Event, Record, State};
 pub(super) fn has_no_reservation(account: &str, order: &str) -> String {
     format!(
         "(SELECT 1 FROM reservation WHERE reservation.account{{by_bytes}} = {account} \
-         AND reservation.client_reference{{by_bytes}} = {order} AND reservation.client_reference \
-         <> '' LIMIT 1) IS NULL"
+         AND reservation.client_reference{{by_bytes}} = {order} \
+         AND reservation.client_reference <> '' LIMIT 1) IS NULL"
     )
 }
 

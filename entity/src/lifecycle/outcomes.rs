@@ -16,9 +16,9 @@ statement!(
 // waiting for an event.
 statement!(
     UNCLAIM_WITHOUT_EVENT = Event::Unclaim.as_str(),
-    "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 AND {} \
-     AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook WHERE webhook.account = \
-     idempotency_key.account))",
+    "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 \
+     AND {} AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook \
+     WHERE webhook.account = idempotency_key.account))",
     Event::Unclaim.state_filter(),
     Operation::Create.as_str()
 );
@@ -27,19 +27,19 @@ statement!(
 // state: the same transaction deletes the key.
 statement!(
     TELL_NOT_BOOKED = "tell not booked",
-    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = \
-     NULL, expires_at_ms = {{now}}, \
-     next_look_at_ms = NULL WHERE digest = $1 AND lease_token = $2 AND {}",
+    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
+     lease_ended_at_ms = NULL, expires_at_ms = {{now}}, next_look_at_ms = NULL \
+     WHERE digest = $1 AND lease_token = $2 AND {}",
     Event::Unclaim.state_filter()
 );
 statement!(DELETE_TOLD = Event::Unclaim.as_str(), "DELETE FROM idempotency_key WHERE digest = $1");
 
 statement!(
     RELEASE = Event::Release.as_str(),
-    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = \
-     NULL, looks = 0, maybe_sent_until_ms = {}, \
-     next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5 WHERE digest = $1 AND \
-     lease_token = $2 AND {}",
+    "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
+     lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = {}, \
+     next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5 \
+     WHERE digest = $1 AND lease_token = $2 AND {}",
     later_of("maybe_sent_until_ms", "$3"),
     Event::Release.state_filter()
 );
@@ -47,9 +47,8 @@ statement!(
 statement!(
     MARK_UNKNOWN = Event::MarkUnknown.as_str(),
     "UPDATE idempotency_key SET state = 'outcome_unknown', lease_until_ms = NULL, \
-     lease_ended_at_ms = NULL, looks = looks + 1, \
-     next_look_at_ms = {{now}} + $4, maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = \
-     $2 AND {}",
+     lease_ended_at_ms = NULL, looks = looks + 1, next_look_at_ms = {{now}} + $4, \
+     maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = $2 AND {}",
     later_of("maybe_sent_until_ms", "$3"),
     Event::MarkUnknown.state_filter()
 );

@@ -57,9 +57,9 @@ statement!(BACKLOG as Sql, {
     Sql::new(
         "read backlog",
         &format!(
-            "SELECT {} AS in_progress, {} AS lapsed, {} AS outcome_unknown, {} AS released, {} AS \
-             oldest_lapsed_ms, \
-             {} AS oldest_unknown_ms, {} AS oldest_expired_ms, {{now}} AS now_ms",
+            "SELECT {} AS in_progress, {} AS lapsed, {} AS outcome_unknown, {} AS released, \
+             {} AS oldest_lapsed_ms, {} AS oldest_unknown_ms, {} AS oldest_expired_ms, \
+             {{now}} AS now_ms",
             count("state = 'in_progress'"),
             count(lapsed),
             count(unknown),

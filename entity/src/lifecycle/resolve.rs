@@ -12,8 +12,8 @@ use crate::tables::operator_action::OperatorAction;
 statement!(
     RELEASE = Event::Release.as_str(),
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, looks = 0, \
-     maybe_sent_until_ms = NULL, \
-     next_look_at_ms = {{now}} + $3, expires_at_ms = {{now}} + $4 WHERE {UNKNOWN_AND_IDLE} AND {}",
+     maybe_sent_until_ms = NULL, next_look_at_ms = {{now}} + $3, expires_at_ms = {{now}} + $4 \
+     WHERE {UNKNOWN_AND_IDLE} AND {}",
     Event::Release.state_filter()
 );
 

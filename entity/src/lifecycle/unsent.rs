@@ -49,16 +49,14 @@ statement!(WRITE as BatchSql<6>, {
         ("leave_for_ms", Kind::Number),
     ];
     let template = format!(
-        " UPDATE idempotency_key SET unsent_version = new_version, \
-         unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, \
-         unsent_failed_at_ms = coalesce(unsent_failed_at_ms, \
+        " UPDATE idempotency_key SET unsent_version = new_version, unsent_attempt = CASE \
+         WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, \
          CASE WHEN has_failed = 1 THEN {{now}} END), \
-         lease_until_ms = coalesce({{now}} + leave_for_ms, lease_until_ms), \
-         lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms \
-         ELSE {{now}} END \
-         FROM batch WHERE digest = leased_digest AND lease_token = leased_token AND {} \
-         AND coalesce(unsent_version, 0) <= new_version \
-         AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE {} END \
+         lease_until_ms = coalesce({{now}} + leave_for_ms, lease_until_ms), lease_ended_at_ms = \
+         CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE {{now}} END \
+         FROM batch WHERE digest = leased_digest AND lease_token = leased_token \
+         AND {} AND coalesce(unsent_version, 0) <= new_version AND CASE \
+         WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE {} END \
          RETURNING digest, lease_token, unsent_version",
         Event::EndLease.state_filter(),
         has_no_row("leased_digest")

@@ -12,19 +12,17 @@ use crate::key::{KeyDigest, Operation};
 statement!(
     INSERT = "insert write check",
     "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, \
-     request, reservation_id, reference, \
-     lease_token, lease_until_ms, state, attempt, created_at_ms) \
-     VALUES ($1, 'write-check', 'createReservation', 0, $1, $2, $3, $3, $3, {{now}}, \
-     'in_progress', 1, {{now}})"
+     request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, \
+     created_at_ms) VALUES ($1, 'write-check', 'createReservation', 0, $1, $2, $3, $3, $3, \
+     {{now}}, 'in_progress', 1, {{now}})"
 );
 // The key gets an account that has a webhook, so that the trigger writes an event.
 statement!(
     COMPLETE = "complete write check",
-    "UPDATE idempotency_key SET account = coalesce((SELECT min(account) FROM webhook WHERE \
-     disabled_at_ms IS NULL), account), \
-     state = 'completed', lease_until_ms = NULL, answer_status = 204, answer_body = digest, \
-     completed_at_ms = {{now}}, \
-     expires_at_ms = {{now}} WHERE digest = $1"
+    "UPDATE idempotency_key SET account = coalesce((SELECT min(account) FROM webhook \
+     WHERE disabled_at_ms IS NULL), account), state = 'completed', lease_until_ms = NULL, \
+     answer_status = 204, answer_body = digest, completed_at_ms = {{now}}, expires_at_ms = {{now}} \
+     WHERE digest = $1"
 );
 statement!(SAVE = "save write check", "SAVEPOINT claimed");
 statement!(UNDO = "undo write check", "ROLLBACK TO claimed");
@@ -32,9 +30,8 @@ statement!(DELETE = "delete write check", "DELETE FROM idempotency_key WHERE dig
 statement!(
     INSERT_RESERVATION = "insert reservation for write check",
     "INSERT INTO reservation (id, account, client_reference, status, item_code, quantity, \
-     reserved_by, note, booking_id, created_at_ms, \
-     updated_at_ms) VALUES ($1, 'write-check', NULL, 'confirmed', 'write-check', 1, 'write-check', \
-     $2, $1, {{now}}, {{now}})"
+     reserved_by, note, booking_id, created_at_ms, updated_at_ms) VALUES ($1, 'write-check', NULL, \
+     'confirmed', 'write-check', 1, 'write-check', $2, $1, {{now}}, {{now}})"
 );
 statement!(
     DELETE_RESERVATION = "delete reservation for write check",

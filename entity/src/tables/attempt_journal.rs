@@ -75,12 +75,10 @@ statement!(WRITE as BatchSql<11>, {
         ("unclaimed_digest", Kind::Bytes),
     ];
     let template = format!(
-        " INSERT INTO attempt_journal \
-         (id, reference, attempt, what, result, status, duration_ms, at_ms, worker, request_id, \
-         unclaimed) {{with_id}} \
-         SELECT {ROW_ID} + tie, reference, attempt, what, result, status, duration_ms, {{now}} - \
-         ended_ms_ago, worker, request, unclaimed_digest \
-         FROM batch"
+        " INSERT INTO attempt_journal (id, reference, attempt, what, result, \
+         status, duration_ms, at_ms, worker, request_id, unclaimed) {{with_id}} \
+         SELECT {ROW_ID} + tie, reference, attempt, what, result, status, duration_ms, \
+         {{now}} - ended_ms_ago, worker, request, unclaimed_digest FROM batch"
     );
     BatchSql::new("write journal", columns, &template, &template)
 });
@@ -150,10 +148,10 @@ pub async fn find(
 statement!(DELETE as Sql, {
     Sql::new(
         "delete journal",
-        "WITH due AS MATERIALIZED (SELECT id FROM attempt_journal AS old WHERE at_ms <= {now} - $1 \
-         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = \
-         old.reference) ORDER BY at_ms LIMIT $2 \
-         {skip_locked}) DELETE FROM attempt_journal WHERE id IN (SELECT id FROM due)",
+        "WITH due AS MATERIALIZED (SELECT id FROM attempt_journal AS old \
+         WHERE at_ms <= {now} - $1 AND NOT EXISTS (SELECT 1 FROM idempotency_key \
+         WHERE idempotency_key.reference{by_bytes} = old.reference) ORDER BY at_ms \
+         LIMIT $2 {skip_locked}) DELETE FROM attempt_journal WHERE id IN (SELECT id FROM due)",
     )
 });
 

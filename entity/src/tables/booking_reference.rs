@@ -28,9 +28,8 @@ impl ActiveModelBehavior for ActiveModel {}
 
 /// The latest reference has the highest id. The database must not count alone: PostgreSQL begins at
 /// 1 again in a copy that logical replication has made.
-const INSERT: &str = "INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) \
-     {with_id} \
-     SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference)";
+const INSERT: &str = "INSERT INTO booking_reference (id, reference, reservation_id, \
+     created_at_ms) {with_id} SELECT (SELECT coalesce(max(id), 0) + 1 FROM booking_reference)";
 
 // Only the owner of the lease may book under another reference.
 statement!(NOTE as Sql, {
@@ -56,12 +55,11 @@ statement!(NOTE_ADOPTED = "note reference", "{INSERT}, $1, $2, {{now}}");
 statement!(DELETE as Sql, {
     Sql::new(
         "delete references",
-        "DELETE FROM booking_reference WHERE id IN (SELECT id FROM booking_reference AS old WHERE \
-         created_at_ms <= {now} - $1 \
-         AND NOT EXISTS (SELECT 1 FROM reservation WHERE reservation.id{by_bytes} = \
-         old.reservation_id) \
-         AND NOT EXISTS (SELECT 1 FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = \
-         old.reservation_id) LIMIT $2)",
+        "DELETE FROM booking_reference WHERE id IN (SELECT id FROM booking_reference AS old \
+         WHERE created_at_ms <= {now} - $1 AND NOT EXISTS (SELECT 1 FROM reservation \
+         WHERE reservation.id{by_bytes} = old.reservation_id) AND NOT EXISTS (SELECT 1 \
+         FROM idempotency_key WHERE idempotency_key.reference{by_bytes} = old.reservation_id) \
+         LIMIT $2)",
     )
 });
 

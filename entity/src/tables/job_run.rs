@@ -34,9 +34,8 @@ pub struct LastSuccess {
 statement!(SUCCEEDED as Sql, {
     Sql::new(
         "note job run",
-        "INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, {now}, $2) \
-         ON CONFLICT (job) DO UPDATE SET last_success_ms = excluded.last_success_ms, worker = \
-         excluded.worker",
+        "INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, {now}, $2) ON CONFLICT \
+         (job) DO UPDATE SET last_success_ms = excluded.last_success_ms, worker = excluded.worker",
     )
 });
 

@@ -127,9 +127,9 @@ struct Row {
     now_ms: i64,
 }
 
-const LATEST_REFERENCE: &str = "(SELECT booking_reference.reference FROM booking_reference \
-     WHERE booking_reference.reservation_id = reservation.id ORDER BY booking_reference.id DESC \
-     LIMIT 1)";
+const LATEST_REFERENCE: &str = "(SELECT booking_reference.reference \
+     FROM booking_reference WHERE booking_reference.reservation_id = reservation.id \
+     ORDER BY booking_reference.id DESC LIMIT 1)";
 
 /// Adds what a [`Row`] has besides its table. So a change need not ask for the reference of its
 /// booking.

@@ -9,11 +9,10 @@ pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 
 /// Notes a change in the statement that stores it. The new values are `$2` to `$5`.
 pub(crate) const NOTE_CHANGE: &str = "noted_changes = coalesce(noted_changes, 0) + 1, \
-     changed_members = coalesce(changed_members, 0) \
-     | CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END \
-     | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END \
-     | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END \
-     | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END";
+     changed_members = coalesce(changed_members, 0) | CASE WHEN quantity IS DISTINCT FROM $2 \
+     THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 \
+     ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE \
+     WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END";
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Past {

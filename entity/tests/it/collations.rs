@@ -18,11 +18,9 @@ const BEFORE: u32 = 6;
 
 /// Unique indexes over text that is not compared by its bytes.
 const OTHER_COLLATIONS: &str = "SELECT format('%s.%s', i.indexrelid::regclass, a.attname) AS name \
-     FROM pg_index i \
-     JOIN pg_attribute a ON a.attrelid = i.indexrelid JOIN pg_collation c ON c.oid = \
-     a.attcollation \
-     JOIN pg_class t ON t.oid = i.indrelid WHERE t.relnamespace = 'public'::regnamespace AND \
-     i.indisunique AND c.collname <> 'C'";
+     FROM pg_index i JOIN pg_attribute a ON a.attrelid = i.indexrelid \
+     JOIN pg_collation c ON c.oid = a.attcollation JOIN pg_class t ON t.oid = i.indrelid \
+     WHERE t.relnamespace = 'public'::regnamespace AND i.indisunique AND c.collname <> 'C'";
 
 async fn names(raw: &impl ConnectionTrait, sql: &str) -> Vec<String> {
     let rows =
@@ -64,8 +62,8 @@ async fn a_migration_that_waits_for_a_reader_blocks_no_request() {
         let upgrade = tokio::spawn(async move {
             migration::up(&upgrade, migration::session::Sessions::Own).await
         });
-        let waiting = "SELECT count(*) FROM pg_stat_activity WHERE datname = current_database() \
-             AND wait_event_type = 'Lock'";
+        let waiting = "SELECT count(*) FROM pg_stat_activity \
+             WHERE datname = current_database() AND wait_event_type = 'Lock'";
         let read = async {
             while number(&request, waiting).await == 0 {}
             number(&request, &format!("SELECT count(*) FROM {table}")).await
@@ -87,14 +85,11 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     // The statements of this release stand in for those of the earlier one, but they need what
     // later migrations add.
     let column = "ALTER TABLE idempotency_key ADD COLUMN trace text; ALTER TABLE reservation ADD \
-         COLUMN client_reference text; \
-                  ALTER TABLE reservation ADD COLUMN extras text; \
-                  CREATE TABLE booking_reference (id bigserial PRIMARY KEY, reference text, \
-                  reservation_id text, created_at_ms bigint); \
-                  INSERT INTO seaql_migrations (version, applied_at) VALUES \
-                  ('m20261217_000008_create_booking_reference', 0), \
-                  ('m20261217_000009_add_trace', 0), ('m20261220_000015_add_client_reference', 0), \
-                  ('m20261225_000029_add_extras', 0)";
+         COLUMN client_reference text; ALTER TABLE reservation ADD COLUMN extras text; CREATE \
+         TABLE booking_reference (id bigserial PRIMARY KEY, reference text, reservation_id text, \
+         created_at_ms bigint); INSERT INTO seaql_migrations (version, applied_at) \
+         VALUES ('m20261217_000008_create_booking_reference', 0), ('m20261217_000009_add_trace', \
+         0), ('m20261220_000015_add_client_reference', 0), ('m20261225_000029_add_extras', 0)";
     raw.execute_unprepared(column).await.unwrap();
     let db = Database::connect(&DatabaseSettings {
         url: url.clone(),
@@ -186,8 +181,8 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     as_the_service.execute_unprepared("SET LOCAL enable_seqscan = off").await.unwrap();
     for (sql, index) in [
         (
-            "SELECT id FROM reservation WHERE account = 'nobody' COLLATE \"C\" AND id < 'z' \
-             COLLATE \"C\" ORDER BY id COLLATE \"C\" DESC LIMIT 9",
+            "SELECT id FROM reservation WHERE account = 'nobody' COLLATE \"C\" \
+             AND id < 'z' COLLATE \"C\" ORDER BY id COLLATE \"C\" DESC LIMIT 9",
             "reservation_account_c_idx",
         ),
         ("SELECT account FROM reservation WHERE id COLLATE \"C\" = 'x'", "reservation_id_c_idx"),

@@ -19,8 +19,8 @@ async fn a_claim_whose_commit_fails_is_an_error() {
     for sql in [
         "CREATE TABLE parent (id integer PRIMARY KEY)",
         "CREATE TABLE child (id integer REFERENCES parent (id) DEFERRABLE INITIALLY DEFERRED)",
-        "CREATE TRIGGER fail AFTER INSERT ON idempotency_key BEGIN INSERT INTO child VALUES (1); \
-         END",
+        "CREATE TRIGGER fail AFTER INSERT ON idempotency_key BEGIN INSERT INTO child \
+         VALUES (1); END",
     ] {
         fresh.raw.execute_unprepared(sql).await.unwrap();
     }
@@ -39,8 +39,8 @@ async fn commits_hold_after_sqlite_has_ended_a_transaction_by_itself() {
     let fresh = Fresh::sqlite().await;
     let (db, keys) = (&fresh.db, &fresh.keys);
     let leased = lease(keys, &new_key("k")).await;
-    let end = "CREATE TRIGGER fail BEFORE INSERT ON reservation BEGIN SELECT RAISE(ROLLBACK, 'the \
-         disk is full'); END";
+    let end = "CREATE TRIGGER fail BEFORE INSERT ON reservation BEGIN \
+         SELECT RAISE(ROLLBACK, 'the disk is full'); END";
     fresh.raw.execute_unprepared(end).await.unwrap();
     assert!(keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.is_err());
     fresh.raw.execute_unprepared("DROP TRIGGER fail").await.unwrap();

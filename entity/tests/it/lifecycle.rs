@@ -313,11 +313,10 @@ async fn a_reservation_that_the_release_before_stores_keeps_its_client_reference
         .await;
     }
     // The statements of that release name these columns.
-    let insert = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
-         starts_at_us, ends_at_us, note, \
-                  booking_id, created_at_ms, updated_at_ms) \
-                  SELECT reservation_id, account, 'confirmed', 'ROOM', 1, 'taro', NULL, NULL, \
-                  NULL, 'BK-' || digest, 1, 1";
+    let insert = "INSERT INTO reservation (id, account, status, item_code, quantity, \
+         reserved_by, starts_at_us, ends_at_us, note, booking_id, created_at_ms, updated_at_ms) \
+         SELECT reservation_id, account, 'confirmed', 'ROOM', 1, 'taro', NULL, NULL, NULL, \
+         'BK-' || digest, 1, 1";
     let stored = match fresh.raw.get_database_backend() {
         DatabaseBackend::Postgres => {
             format!(
@@ -385,8 +384,7 @@ async fn the_schema_refuses_impossible_states(fresh: Fresh) {
         "state = 'completed', answer_status = 201, answer_body = digest, completed_at_ms = 1, \
          expires_at_ms = 1, lease_until_ms = NULL",
         "state = 'completed', answer_status = 201, answer_content_type = 'x', answer_body = '', \
-         completed_at_ms = 1, expires_at_ms = 1, \
-         lease_until_ms = NULL",
+         completed_at_ms = 1, expires_at_ms = 1, lease_until_ms = NULL",
         "lease_token = NULL",
         "lease_until_ms = NULL",
         "state = 'released'",

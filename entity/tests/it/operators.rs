@@ -27,14 +27,11 @@ crate::on_both_databases![
 async fn journal_and_audit_go_on_in_a_copy_of_the_database() {
     let fresh = Fresh::postgres().await;
     let earlier = "INSERT INTO attempt_journal (reference, attempt, what, result, duration_ms, \
-         at_ms, worker) VALUES ('r', 1, 'a', 'b', 1, 1, 'w'); \
-         INSERT INTO operator_action (at_ms, reference, account, attempt, said, reason, operator) \
-         VALUES (1, 'r', 'a', 1, 's', 'r', 'o'); \
-         INSERT INTO booking_reference (reference, reservation_id, created_at_ms) VALUES ('a', \
-         'r', 1), ('b', 'r', 1); \
-         ALTER TABLE attempt_journal ALTER id RESTART; ALTER TABLE operator_action ALTER id \
-         RESTART; \
-         ALTER TABLE booking_reference ALTER id RESTART";
+         at_ms, worker) VALUES ('r', 1, 'a', 'b', 1, 1, 'w'); INSERT INTO operator_action (at_ms, \
+         reference, account, attempt, said, reason, operator) VALUES (1, 'r', 'a', 1, 's', \
+         'r', 'o'); INSERT INTO booking_reference (reference, reservation_id, created_at_ms) \
+         VALUES ('a', 'r', 1), ('b', 'r', 1); ALTER TABLE attempt_journal ALTER id RESTART; ALTER \
+         TABLE operator_action ALTER id RESTART; ALTER TABLE booking_reference ALTER id RESTART";
     fresh.raw.execute_unprepared(earlier).await.unwrap();
     for _ in 0..2 {
         attempt_journal::write(&fresh.db, "w", &vec![entry("r", 0); BATCH]).await.unwrap();
@@ -184,9 +181,9 @@ async fn a_person_is_erased_only_from_settled_keys(fresh: Fresh) {
 async fn reservations_are_restored_without_a_search_path() {
     let fresh = Fresh::postgres().await;
     confirmed(&fresh).await;
-    let restore = "CREATE TEMP TABLE saved AS SELECT * FROM reservation; UPDATE saved SET \
-         client_reference = ''; DELETE FROM reservation; \
-         SET LOCAL search_path = ''; INSERT INTO public.reservation SELECT * FROM pg_temp.saved";
+    let restore = "CREATE TEMP TABLE saved AS SELECT * FROM reservation; UPDATE saved \
+         SET client_reference = ''; DELETE FROM reservation; SET LOCAL search_path = ''; \
+         INSERT INTO public.reservation SELECT * FROM pg_temp.saved";
     fresh.raw.execute_unprepared(restore).await.unwrap();
 }
 

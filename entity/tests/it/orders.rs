@@ -84,10 +84,9 @@ pub async fn claim_during(fresh: &Fresh, sql: &str, new: NewKey) -> ClaimResult 
 async fn a_key_that_is_booked_and_deleted_during_a_claim_is_not_claimed_anew() {
     let fresh = Fresh::postgres().await;
     lease(&fresh.keys, &order("o")).await;
-    let book_and_delete = "DELETE FROM idempotency_key; \
-         INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
-         booking_id, created_at_ms, updated_at_ms, client_reference) \
-         VALUES ('1', 'local', 'confirmed', 'ROOM', 1, 'taro', 'b', 1, 1, 'o')";
+    let book_and_delete = "DELETE FROM idempotency_key; INSERT INTO reservation (id, account, \
+         status, item_code, quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, \
+         client_reference) VALUES ('1', 'local', 'confirmed', 'ROOM', 1, 'taro', 'b', 1, 1, 'o')";
     let claimed = claim_during(&fresh, book_and_delete, order("o")).await;
     assert!(matches!(claimed, ClaimResult::InProgress(_)), "{claimed:?}");
     assert_eq!(fresh.keys.find(&order("o").digest).await.unwrap(), None);

@@ -23,8 +23,8 @@ async fn value<T: sea_orm::TryGetable>(raw: &DatabaseConnection, sql: &str) -> T
 async fn scans(url: &str) -> i64 {
     counted(
         url,
-        "SELECT sum(seq_scan)::bigint FROM pg_stat_user_tables WHERE relname IN \
-         ('idempotency_key', 'reservation')",
+        "SELECT sum(seq_scan)::bigint FROM pg_stat_user_tables \
+         WHERE relname IN ('idempotency_key', 'reservation')",
     )
     .await
 }
@@ -34,8 +34,8 @@ async fn scans(url: &str) -> i64 {
 async fn counted(url: &str, sql: &str) -> i64 {
     let mut options = ConnectOptions::new(url);
     let raw = sea_orm::Database::connect(options.max_connections(1).clone()).await.unwrap();
-    let end_others = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname \
-         = current_database() AND pid <> pg_backend_pid()";
+    let end_others = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity \
+         WHERE datname = current_database() AND pid <> pg_backend_pid()";
     while value::<i64>(&raw, end_others).await > 0 {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
@@ -51,12 +51,11 @@ async fn a_list_reads_only_what_it_returns() {
         "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
     let url = Fresh::postgres_database().await;
     let fresh = Fresh::connect(url.clone(), None).await;
-    let many = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
-         booking_id, created_at_ms, updated_at_ms, client_reference) \
-         SELECT lpad(i::text, 9, '0'), CASE WHEN i <= 500 THEN 'small' ELSE 'large' END, CASE WHEN \
-         i % 500 = 1 THEN 'cancelled' ELSE 'confirmed' END, \
-         'ROOM', 1, 'taro', 'b', 1, 1, CASE WHEN i % 100 = 7 THEN 'order' END FROM \
-         generate_series(1, 50000) AS i";
+    let many = "INSERT INTO reservation (id, account, status, item_code, quantity, \
+         reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference) \
+         SELECT lpad(i::text, 9, '0'), CASE WHEN i <= 500 THEN 'small' ELSE 'large' END, CASE \
+         WHEN i % 500 = 1 THEN 'cancelled' ELSE 'confirmed' END, 'ROOM', 1, 'taro', 'b', 1, 1, \
+         CASE WHEN i % 100 = 7 THEN 'order' END FROM generate_series(1, 50000) AS i";
     fresh.raw.execute_unprepared(many).await.unwrap();
     fresh.raw.execute_unprepared("ANALYZE reservation").await.unwrap();
     drop(fresh);
@@ -99,8 +98,8 @@ async fn a_list_by_start_reads_only_its_page_or_its_period() {
         "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
     let url = Fresh::postgres_database().await;
     let fresh = Fresh::connect(url.clone(), None).await;
-    let many = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
-         booking_id, created_at_ms, updated_at_ms, client_reference, starts_at_us) \
+    let many = "INSERT INTO reservation (id, account, status, item_code, quantity, \
+         reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference, starts_at_us) \
          SELECT '00000000-0000-0000-0000-' || lpad(i::text, 12, '0'), 'shop-' || i % 2, \
          'confirmed', 'ROOM', 1, 'taro', i, 1, 1, NULL, greatest(i, 10000) \
          FROM generate_series(1, 20000) AS i; ANALYZE reservation";
@@ -131,9 +130,9 @@ async fn a_list_by_start_reads_only_its_page_or_its_period() {
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
 async fn an_order_reads_no_other_reservation_of_its_account() {
-    const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname \
-         = 'reservation') + \
-         (SELECT seq_tup_read FROM pg_stat_user_tables WHERE relname = 'reservation'))::bigint";
+    const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes \
+         WHERE relname = 'reservation') + (SELECT seq_tup_read FROM pg_stat_user_tables \
+         WHERE relname = 'reservation'))::bigint";
     let url = Fresh::postgres_database().await;
     let fresh = Fresh::connect(url.clone(), None).await;
     for number in 0..200 {
@@ -226,11 +225,10 @@ async fn no_request_reads_a_whole_table() {
 #[ignore = "needs PostgreSQL"]
 async fn no_statement_is_compiled_to_machine_code() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
-        let record = "CREATE TABLE seen (jit text); \
-             CREATE FUNCTION record_jit() RETURNS trigger LANGUAGE plpgsql \
-             AS $$ BEGIN INSERT INTO seen VALUES (current_setting('jit')); RETURN NULL; END $$; \
-             CREATE TRIGGER record_jit AFTER INSERT ON idempotency_key EXECUTE FUNCTION \
-             record_jit()";
+        let record = "CREATE TABLE seen (jit text); CREATE FUNCTION record_jit() RETURNS trigger \
+             LANGUAGE plpgsql AS $$ BEGIN INSERT INTO seen \
+             VALUES (current_setting('jit')); RETURN NULL; END $$; CREATE TRIGGER record_jit \
+             AFTER INSERT ON idempotency_key EXECUTE FUNCTION record_jit()";
         fresh.raw.execute_unprepared(record).await.unwrap();
         lease(&fresh.keys, &new_key("k")).await;
         assert_eq!(value::<String>(&fresh.raw, "SELECT jit FROM seen").await, "off");

@@ -102,12 +102,11 @@ async fn nobody_waits_for_a_lock_without_a_limit() {
         )
         .await;
         assert!(claimed.expect("it gives up").is_err());
-        let record_the_setting = "CREATE TABLE seen (ends text); CREATE FUNCTION see() RETURNS \
-             trigger LANGUAGE plpgsql AS \
-             'BEGIN INSERT INTO seen VALUES \
-             (current_setting(''idle_in_transaction_session_timeout'')); RETURN NULL; END'; \
-             CREATE TRIGGER see AFTER INSERT OR UPDATE ON reservation FOR EACH STATEMENT EXECUTE \
-             FUNCTION see()";
+        let record_the_setting = "CREATE TABLE seen \
+             (ends text); CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN \
+             INSERT INTO seen VALUES (current_setting(''idle_in_transaction_session_timeout'')); \
+             RETURN NULL; END'; CREATE TRIGGER see AFTER INSERT OR UPDATE ON reservation \
+             FOR EACH STATEMENT EXECUTE FUNCTION see()";
         other.rollback().await.unwrap();
         fresh.raw.execute_unprepared(record_the_setting).await.unwrap();
         confirmed(&fresh).await;
@@ -129,10 +128,9 @@ async fn nobody_waits_for_a_lock_without_a_limit() {
 #[ignore = "needs PostgreSQL"]
 async fn a_statement_on_which_the_server_still_works_is_awaited() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
-        let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM \
-             pg_sleep(7); RETURN NEW; END'; \
-             CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION \
-             wait()";
+        let slow = "CREATE FUNCTION wait() RETURNS trigger \
+             LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(7); RETURN NEW; END'; CREATE TRIGGER wait \
+             BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait()";
         fresh.raw.execute_unprepared(slow).await.unwrap();
         lease(&fresh.keys, &new_key("k")).await;
     }
@@ -144,11 +142,10 @@ async fn a_statement_on_which_the_server_still_works_is_awaited() {
 #[ignore = "needs PostgreSQL"]
 async fn a_connection_is_not_given_up_because_one_question_about_it_fails() {
     let fresh = Fresh::postgres().await;
-    let slow = "CREATE FUNCTION wait() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN PERFORM \
-         pg_sleep(3); RETURN NEW; END'; \
-         CREATE TRIGGER wait BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION \
-         wait(); \
-         UPDATE pg_database SET datallowconn = false WHERE datname = current_database()";
+    let slow = "CREATE FUNCTION wait() RETURNS trigger \
+         LANGUAGE plpgsql AS 'BEGIN PERFORM pg_sleep(3); RETURN NEW; END'; CREATE TRIGGER wait \
+         BEFORE INSERT ON idempotency_key FOR EACH ROW EXECUTE FUNCTION wait(); UPDATE pg_database \
+         SET datallowconn = false WHERE datname = current_database()";
     fresh.raw.execute_unprepared(slow).await.unwrap();
     lease(&fresh.keys, &new_key("k")).await;
 }
@@ -178,8 +175,8 @@ async fn a_worker_can_note_a_new_reference_while_others_do() {
     let mut others = Vec::new();
     for id in 1..=3 {
         let other = fresh.raw.begin().await.unwrap();
-        let insert = "INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) \
-             OVERRIDING SYSTEM VALUE";
+        let insert = "INSERT INTO booking_reference (id, reference, reservation_id, \
+             created_at_ms) OVERRIDING SYSTEM VALUE";
         other.execute_unprepared(&format!("{insert} VALUES ({id}, 'r', 'r', 1)")).await.unwrap();
         let own =
             Statement::from_string(DatabaseBackend::Postgres, "SELECT pg_backend_pid() AS pid");
@@ -218,10 +215,9 @@ async fn a_migration_waits_for_the_keys_before_it_locks_the_reservations() {
     let request = raw.begin().await.unwrap();
     request.execute_unprepared("LOCK TABLE idempotency_key IN ROW EXCLUSIVE MODE").await.unwrap();
     let upgrading = tokio::spawn(async move { migration::up(&upgrade, Sessions::Own).await });
-    let waits = "SELECT EXISTS (SELECT 1 FROM pg_locks AS held WHERE held.pid = waits.pid AND \
-         held.granted \
-         AND held.relation = 'reservation'::regclass AND held.mode <> 'ShareUpdateExclusiveLock') \
-         AS holds FROM pg_locks AS waits \
+    let waits = "SELECT EXISTS (SELECT 1 FROM pg_locks AS held \
+         WHERE held.pid = waits.pid AND held.granted AND held.relation = 'reservation'::regclass \
+         AND held.mode <> 'ShareUpdateExclusiveLock') AS holds FROM pg_locks AS waits \
          WHERE NOT waits.granted AND waits.relation = 'idempotency_key'::regclass";
     let holds = async {
         loop {
@@ -259,12 +255,11 @@ async fn a_start_waits_for_a_lock_that_lasts() {
 #[ignore = "needs PostgreSQL"]
 async fn only_the_deletion_of_expired_keys_does_not_wait_for_the_disk() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
-        let record_the_setting = "CREATE TABLE seen (operation text, waits boolean); \
-             CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS \
-             'BEGIN INSERT INTO seen VALUES (TG_OP, current_setting(''synchronous_commit'') <> \
-             ''off''); RETURN NULL; END'; \
-             CREATE TRIGGER see AFTER INSERT OR UPDATE OR DELETE ON idempotency_key FOR EACH \
-             STATEMENT EXECUTE FUNCTION see()";
+        let record_the_setting = "CREATE TABLE seen (operation text, \
+             waits boolean); CREATE FUNCTION see() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN \
+             INSERT INTO seen VALUES (TG_OP, current_setting(''synchronous_commit'') <> ''off''); \
+             RETURN NULL; END'; CREATE TRIGGER see AFTER INSERT OR UPDATE \
+             OR DELETE ON idempotency_key FOR EACH STATEMENT EXECUTE FUNCTION see()";
         fresh.raw.execute_unprepared(record_the_setting).await.unwrap();
         let leased = lease(&fresh.keys, &new_key("old")).await;
         fresh.keys.finalize(&leased.lease, &response("x"), &Effect::Refused, 0).await.unwrap();

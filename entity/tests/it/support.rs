@@ -211,9 +211,9 @@ pub async fn unknown(fresh: &Fresh, name: &str) -> Record {
 }
 
 /// The columns of a completed key.
-pub const COMPLETED: &str = "state = 'completed', lease_until_ms = NULL, next_look_at_ms = NULL, \
-     answer_status = 204, answer_body = digest, \
-     completed_at_ms = 1, expires_at_ms = 9000000000000000";
+pub const COMPLETED: &str = "state = 'completed', lease_until_ms = NULL, next_look_at_ms = \
+     NULL, answer_status = 204, answer_body = digest, completed_at_ms = 1, expires_at_ms = \
+     9000000000000000";
 
 /// Returns when a session waits for another one's lock. SQLite does not show that, so there this
 /// waits for long enough.
@@ -221,8 +221,8 @@ pub async fn until_one_waits(fresh: &Fresh) {
     if fresh.raw.get_database_backend() == DatabaseBackend::Sqlite {
         return tokio::time::sleep(Duration::from_millis(500)).await;
     }
-    let sql = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND \
-         wait_event_type = 'Lock'";
+    let sql = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() \
+         AND wait_event_type = 'Lock'";
     for _ in 0..6000 {
         if fresh
             .raw

@@ -44,9 +44,8 @@ async fn use_all_triggers(fresh: &Fresh) {
     )
     .await;
     let old = "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
-         booking_id, created_at_ms, updated_at_ms) \
-         SELECT reference, account, 'confirmed', 'ROOM', 1, 'taro', 'b', 1, 1 FROM idempotency_key \
-         WHERE state = 'in_progress'";
+         booking_id, created_at_ms, updated_at_ms) SELECT reference, account, 'confirmed', 'ROOM', \
+         1, 'taro', 'b', 1, 1 FROM idempotency_key WHERE state = 'in_progress'";
     fresh.raw.execute_unprepared(old).await.unwrap();
     assert_eq!(
         fresh
@@ -88,8 +87,8 @@ async fn triggers_work_after_their_owner_has_changed() {
     let fresh = Fresh::connect(with(&url, &format!("role%3D{app}")), None).await;
     fresh.raw.execute_unprepared(WEBHOOK).await.unwrap();
     let reassign = format!(
-        "REASSIGN OWNED BY {app} TO CURRENT_USER; GRANT USAGE ON SCHEMA {app} TO {app}; \
-         GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {app} TO {app}"
+        "REASSIGN OWNED BY {app} TO CURRENT_USER; GRANT USAGE ON SCHEMA {app} TO {app}; GRANT \
+         SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {app} TO {app}"
     );
     admin.execute_unprepared(&reassign).await.unwrap();
     use_all_triggers(&fresh).await;
@@ -108,9 +107,9 @@ async fn triggers_work_after_their_owner_has_changed() {
 #[ignore = "needs PostgreSQL"]
 async fn no_function_keeps_the_search_path_of_its_migration() {
     let fresh = Fresh::postgres().await;
-    let frozen = "SELECT FROM pg_proc, unnest(proconfig) AS setting WHERE pronamespace = \
-         'public'::regnamespace \
-         AND setting LIKE 'search_path=%' AND setting <> 'search_path=pg_catalog, pg_temp'";
+    let frozen = "SELECT FROM pg_proc, unnest(proconfig) AS setting \
+         WHERE pronamespace = 'public'::regnamespace AND setting LIKE 'search_path=%' \
+         AND setting <> 'search_path=pg_catalog, pg_temp'";
     let frozen = fresh.raw.execute_unprepared(frozen).await.unwrap().rows_affected();
     assert_eq!(
         frozen, 0,
@@ -160,8 +159,8 @@ async fn the_write_check_fails_if_no_event_can_be_stored(fresh: Fresh) {
     let refuse = match fresh.raw.get_database_backend() {
         DatabaseBackend::Postgres => "ALTER TABLE webhook_event ADD CHECK (false)",
         _ => {
-            "CREATE TRIGGER full BEFORE INSERT ON webhook_event BEGIN SELECT RAISE(ABORT, \
-             'database or disk is full'); END"
+            "CREATE TRIGGER full BEFORE INSERT ON webhook_event BEGIN \
+             SELECT RAISE(ABORT, 'database or disk is full'); END"
         }
     };
     fresh.raw.execute_unprepared(refuse).await.unwrap();

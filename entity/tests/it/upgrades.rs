@@ -12,8 +12,8 @@ use crate::support::Fresh;
 /// The number of migrations in release 0.3.0.
 const RELEASED: u32 = 16;
 
-const ONE_RESERVATION: &str = "INSERT INTO reservation (id, account, status, item_code, quantity, \
-     reserved_by, booking_id, created_at_ms, updated_at_ms, starts_at_us) \
+const ONE_RESERVATION: &str = "INSERT INTO reservation (id, account, status, item_code, \
+     quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, starts_at_us) \
      VALUES (gen_random_uuid(), 'a', 'confirmed', 'ROOM', 1, 'taro', 'b', 1, 1, 1)";
 
 async fn texts(raw: &DatabaseConnection, sql: &str) -> Vec<String> {
@@ -39,8 +39,8 @@ async fn an_upgrade_waits_for_a_vacuum_with_a_lock_that_stops_no_request() {
             .await
             .unwrap();
         let upgrading = tokio::spawn(async move { migration::up(&upgrade, Sessions::Own).await });
-        let waits = "SELECT mode FROM pg_locks JOIN pg_stat_activity USING (pid) WHERE NOT granted \
-             AND datname = current_database()";
+        let waits = "SELECT mode FROM pg_locks JOIN pg_stat_activity USING (pid) \
+             WHERE NOT granted AND datname = current_database()";
         let (mut modes, began) = (Vec::new(), Instant::now());
         while modes.is_empty() {
             assert!(!upgrading.is_finished(), "the upgrade did not wait for {table}");
@@ -62,10 +62,9 @@ async fn an_upgrade_waits_for_a_vacuum_with_a_lock_that_stops_no_request() {
 #[ignore = "needs PostgreSQL"]
 async fn no_new_migration_builds_an_index_on_a_large_table() {
     let raw = sea_orm::Database::connect(Fresh::postgres_database().await).await.unwrap();
-    let files = "SELECT relname || ' ' || relfilenode FROM pg_class JOIN pg_index ON indexrelid = \
-         oid \
-         WHERE indrelid::regclass::text IN ('attempt_journal', 'booking_reference', \
-         'idempotency_key', 'reservation', 'webhook_event')";
+    let files = "SELECT relname || ' ' || relfilenode FROM pg_class JOIN pg_index \
+         ON indexrelid = oid WHERE indrelid::regclass::text IN ('attempt_journal', \
+         'booking_reference', 'idempotency_key', 'reservation', 'webhook_event')";
     migration::up_to(&raw, RELEASED).await.unwrap();
     let one_event = "INSERT INTO webhook_event (webhook_id, event_type, operation, reservation_id, \
          key_id, created_at_ms) VALUES (1, 't', 'o', 'r', 'k', 1)";
@@ -77,8 +76,8 @@ async fn no_new_migration_builds_an_index_on_a_large_table() {
         texts(&raw, files).await.into_iter().filter(|index| !before.contains(index)).collect();
     assert!(
         built.is_empty(),
-        "{built:?} would block bookings: use CREATE INDEX CONCURRENTLY, after the transaction of \
-         `migration::up`"
+        "{built:?} would block bookings: use CREATE INDEX CONCURRENTLY, \
+         after the transaction of `migration::up`"
     );
 }
 

@@ -201,8 +201,8 @@ async fn two_accounts_that_get_their_webhooks_at_once_both_have_events() {
         .await
         .unwrap();
     let first = fresh.raw.begin().await.unwrap();
-    let insert = "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES \
-         ('local', '', '', 0, 0)";
+    let insert = "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) \
+         VALUES ('local', '', '', 0, 0)";
     first.execute_unprepared(insert).await.unwrap();
     let db = fresh.db.clone();
     let second = tokio::spawn(async move { webhook::create(&db, "other", "", "", false).await });
@@ -235,8 +235,8 @@ async fn a_webhook_that_is_made_while_the_last_one_is_deleted_has_events() {
     let last = hook(&fresh, "other").await;
     assert_eq!(triggers().await, 1);
     let making = fresh.raw.begin().await.unwrap();
-    let insert = "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES \
-         ('local', '', '', 0, 0) RETURNING id";
+    let insert = "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) \
+         VALUES ('local', '', '', 0, 0) RETURNING id";
     making.execute_unprepared(insert).await.unwrap();
     let db = fresh.db.clone();
     let deleting = tokio::spawn(async move { webhook::delete(&db, last).await });
@@ -265,8 +265,8 @@ async fn webhooks_go_on_after_an_upgrade() {
     migration::up_to(&raw, BEFORE).await.unwrap();
     let insert = |account| {
         format!(
-            "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) VALUES \
-             ('{account}', '', '', 0, 0)"
+            "INSERT INTO webhook (account, url, secret, allows_private, created_at_ms) \
+             VALUES ('{account}', '', '', 0, 0)"
         )
     };
     raw.execute_unprepared(&insert("local")).await.unwrap();
@@ -275,8 +275,8 @@ async fn webhooks_go_on_after_an_upgrade() {
     let other = raw.begin().await.unwrap();
     other.execute_unprepared("ALTER FUNCTION webhook_event SET work_mem = '1MB'").await.unwrap();
     let until_so_many_wait = async |count| {
-        let waits = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND \
-             wait_event_type = 'Lock'";
+        let waits = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() \
+             AND wait_event_type = 'Lock'";
         while raw.execute_unprepared(waits).await.unwrap().rows_affected() < count {}
     };
     let (upgrade, maker) = (sea_orm::Database::connect(&url).await.unwrap(), raw.clone());
@@ -303,9 +303,8 @@ async fn webhooks_go_on_after_an_upgrade() {
 #[ignore = "needs PostgreSQL"]
 async fn a_copy_of_the_database_goes_on_with_webhooks_and_events() {
     let fresh = Fresh::postgres().await;
-    let replicated = "SET LOCAL session_replication_role = replica; \
-         INSERT INTO webhook (id, account, url, secret, allows_private, created_at_ms) OVERRIDING \
-         SYSTEM VALUE \
+    let replicated = "SET LOCAL session_replication_role = replica; INSERT INTO webhook (id, \
+         account, url, secret, allows_private, created_at_ms) OVERRIDING SYSTEM VALUE \
          VALUES (1, 'local', '', '', 0, 0), (2, 'other', '', '', 0, 0)";
     fresh.raw.execute_unprepared(replicated).await.unwrap();
     for name in ["a", "b", "c", "d"] {
@@ -335,8 +334,8 @@ async fn events_of_one_reservation_are_sent_one_after_the_other(fresh: Fresh) {
     fresh
         .raw
         .execute_unprepared(
-            "UPDATE idempotency_key SET state = 'released', next_look_at_ms = NULL, expires_at_ms \
-             = 9000000000000000",
+            "UPDATE idempotency_key SET state = 'released', next_look_at_ms = NULL, \
+             expires_at_ms = 9000000000000000",
         )
         .await
         .unwrap();

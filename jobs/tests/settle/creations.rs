@@ -317,8 +317,8 @@ async fn a_worker_that_lost_its_lease_stores_no_reservation() {
     let worker = start_worker(world.settler(NEITHER), leased.clone(), Trigger::Request);
     let request = world.booking.next_request().await;
     let take_over = format!(
-        "UPDATE idempotency_key SET lease_token = 'other', lease_until_ms = lease_until_ms + \
-         {LEASE_MS}"
+        "UPDATE idempotency_key SET lease_token = 'other', \
+         lease_until_ms = lease_until_ms + {LEASE_MS}"
     );
     world.execute(&take_over).await;
     respond(request, 201, &booking_json(&leased.record.reference, 1)).await;

@@ -24,8 +24,8 @@ CREATE TABLE reservation (
     updated_at_ms {int} NOT NULL,
     CONSTRAINT reservation_status CHECK (status IN ('confirmed', 'cancelled')),
     CONSTRAINT reservation_quantity CHECK (quantity BETWEEN 1 AND 2147483647),
-    CONSTRAINT reservation_period CHECK (starts_at_us IS NULL OR ends_at_us IS NULL OR ends_at_us \
-      > starts_at_us),
+    CONSTRAINT reservation_period CHECK (starts_at_us IS NULL OR ends_at_us IS NULL \
+      OR ends_at_us > starts_at_us),
     CONSTRAINT reservation_version CHECK (version >= 1)
 ){table_end}";
 

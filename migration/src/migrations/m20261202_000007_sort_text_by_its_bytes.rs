@@ -26,12 +26,12 @@ impl MigrationTrait for Migration {
             return Ok(());
         }
         let one_change = format!(
-            "CREATE UNIQUE INDEX idempotency_key_one_change_c_idx ON idempotency_key \
-             (reservation_id COLLATE \"C\") {UNSETTLED_CHANGE}"
+            "CREATE UNIQUE INDEX idempotency_key_one_change_c_idx \
+             ON idempotency_key (reservation_id COLLATE \"C\") {UNSETTLED_CHANGE}"
         );
         let change = format!(
-            "CREATE INDEX idempotency_key_change_hash_idx ON idempotency_key USING hash \
-             (reservation_id) {UNSETTLED_CHANGE}"
+            "CREATE INDEX idempotency_key_change_hash_idx ON idempotency_key \
+             USING hash (reservation_id) {UNSETTLED_CHANGE}"
         );
         crate::run(
             manager,
@@ -45,27 +45,27 @@ impl MigrationTrait for Migration {
                  EXCLUSIVE MODE",
                 "SET LOCAL lock_timeout TO DEFAULT",
                 // Create the new indexes.
-                "CREATE UNIQUE INDEX idempotency_key_reference_c_idx ON idempotency_key (reference \
-                 COLLATE \"C\")",
-                "CREATE INDEX idempotency_key_reference_hash_idx ON idempotency_key USING hash \
-                 (reference)",
+                "CREATE UNIQUE INDEX idempotency_key_reference_c_idx \
+                 ON idempotency_key (reference COLLATE \"C\")",
+                "CREATE INDEX idempotency_key_reference_hash_idx ON idempotency_key \
+                 USING hash (reference)",
                 &one_change,
                 &change,
                 "CREATE UNIQUE INDEX reservation_id_c_idx ON reservation (id COLLATE \"C\")",
                 "CREATE INDEX reservation_id_hash_idx ON reservation USING hash (id)",
-                "CREATE INDEX reservation_account_c_idx ON reservation (account COLLATE \"C\", id \
-                 COLLATE \"C\")",
-                "CREATE INDEX reservation_account_status_c_idx ON reservation (account COLLATE \
-                 \"C\", status COLLATE \"C\", id COLLATE \"C\")",
+                "CREATE INDEX reservation_account_c_idx \
+                 ON reservation (account COLLATE \"C\", id COLLATE \"C\")",
+                "CREATE INDEX reservation_account_status_c_idx \
+                 ON reservation (account COLLATE \"C\", status COLLATE \"C\", id COLLATE \"C\")",
                 "CREATE UNIQUE INDEX job_run_job_c_idx ON job_run (job COLLATE \"C\")",
-                "CREATE UNIQUE INDEX seaql_migrations_version_c_idx ON seaql_migrations (version \
-                 COLLATE \"C\")",
+                "CREATE UNIQUE INDEX seaql_migrations_version_c_idx \
+                 ON seaql_migrations (version COLLATE \"C\")",
                 // Logical replication identifies rows by the primary key by default, and a primary
                 // key cannot have its own collation.
                 "ALTER TABLE reservation REPLICA IDENTITY USING INDEX reservation_id_c_idx",
                 "ALTER TABLE job_run REPLICA IDENTITY USING INDEX job_run_job_c_idx",
-                "ALTER TABLE seaql_migrations REPLICA IDENTITY USING INDEX \
-                 seaql_migrations_version_c_idx",
+                "ALTER TABLE seaql_migrations REPLICA IDENTITY \
+                 USING INDEX seaql_migrations_version_c_idx",
                 // Drop the old indexes. The columns stay NOT NULL.
                 "DROP INDEX idempotency_key_reference_idx, idempotency_key_one_change_idx",
                 "DROP INDEX reservation_account_idx, reservation_account_status_idx",

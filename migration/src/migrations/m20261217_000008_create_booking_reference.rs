@@ -18,8 +18,8 @@ impl MigrationTrait for Migration {
                     reservation_id text NOT NULL,
                     created_at_ms  {int} NOT NULL
                 ){table_end}",
-                "CREATE INDEX booking_reference_reservation_idx ON booking_reference \
-                 (reservation_id)",
+                "CREATE INDEX booking_reference_reservation_idx \
+                 ON booking_reference (reservation_id)",
             ],
         )
         .await

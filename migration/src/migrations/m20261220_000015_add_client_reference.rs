@@ -23,13 +23,13 @@ impl MigrationTrait for Migration {
                 manager,
                 &[
                     ADD,
-                    "CREATE INDEX reservation_client_reference_idx ON reservation (account, \
-                     client_reference, id) WHERE client_reference <> ''",
-                    "CREATE TRIGGER reservation_client_reference AFTER INSERT ON reservation WHEN \
-                     NEW.client_reference = '' BEGIN
+                    "CREATE INDEX reservation_client_reference_idx \
+                     ON reservation (account, client_reference, id) WHERE client_reference <> ''",
+                    "CREATE TRIGGER reservation_client_reference AFTER INSERT ON reservation \
+                         WHEN NEW.client_reference = '' BEGIN
                         UPDATE reservation SET client_reference =
-                            (SELECT json_extract(CAST(request AS text), '$.client_reference') FROM \
-                              idempotency_key WHERE reference = NEW.id)
+                            (SELECT json_extract(CAST(request AS text), '$.client_reference') \
+                              FROM idempotency_key WHERE reference = NEW.id)
                         WHERE id = NEW.id;
                     END",
                 ],
@@ -51,14 +51,14 @@ impl MigrationTrait for Migration {
                     (account COLLATE \"C\", client_reference COLLATE \"C\", id COLLATE \"C\") \
                       WHERE client_reference <> ''",
                 "CREATE FUNCTION reservation_client_reference() RETURNS trigger LANGUAGE plpgsql \
-                 SET search_path FROM CURRENT AS $$ BEGIN
-                    NEW.client_reference := (SELECT convert_from(request, 'UTF8')::json ->> \
-                      'client_reference'
+                     SET search_path FROM CURRENT AS $$ BEGIN
+                    NEW.client_reference := (SELECT convert_from(request, \
+                      'UTF8')::json ->> 'client_reference'
                         FROM idempotency_key WHERE reference COLLATE \"C\" = NEW.id);
                     RETURN NEW;
                 END $$",
-                "CREATE TRIGGER reservation_client_reference BEFORE INSERT ON reservation FOR EACH \
-                 ROW WHEN (NEW.client_reference = '')
+                "CREATE TRIGGER reservation_client_reference BEFORE INSERT ON reservation \
+                     FOR EACH ROW WHEN (NEW.client_reference = '')
                     EXECUTE FUNCTION reservation_client_reference()",
             ],
         )

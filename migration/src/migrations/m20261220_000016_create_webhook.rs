@@ -44,10 +44,10 @@ const TABLES: &[&str] = &[
         delivered_at_ms    {int},
         last_answer        text
     ){table_end}",
-    "CREATE INDEX webhook_event_waiting_idx ON webhook_event (id) WHERE next_attempt_at_ms IS NOT \
-     NULL",
-    "CREATE INDEX webhook_event_due_idx ON webhook_event (webhook_id, next_attempt_at_ms) WHERE \
-     next_attempt_at_ms IS NOT NULL",
+    "CREATE INDEX webhook_event_waiting_idx ON webhook_event (id) \
+     WHERE next_attempt_at_ms IS NOT NULL",
+    "CREATE INDEX webhook_event_due_idx ON webhook_event (webhook_id, next_attempt_at_ms) \
+     WHERE next_attempt_at_ms IS NOT NULL",
     "CREATE INDEX webhook_event_order_idx ON webhook_event (webhook_id, reservation_id {bytewise}, \
      id) WHERE next_attempt_at_ms IS NOT NULL",
 ];
@@ -71,8 +71,8 @@ const WRITE_EVENTS: &str = "INSERT INTO webhook_event
             ELSE 'reservation.rejected'
         END, NEW.operation, NEW.reservation_id, NEW.reference, CASE
             WHEN NEW.operation <> 'createReservation'
-            THEN (SELECT NULLIF(client_reference, '') FROM reservation WHERE reservation.id \
-              {bytewise} = NEW.reservation_id)
+            THEN (SELECT NULLIF(client_reference, '') FROM reservation \
+              WHERE reservation.id {bytewise} = NEW.reservation_id)
             WHEN {has_reference} THEN {reference}
         END, {now}, {now}
     FROM webhook WHERE account = NEW.account AND disabled_at_ms IS NULL;";
@@ -106,8 +106,8 @@ impl MigrationTrait for Migration {
                 "CAST(round(unixepoch('subsec') * 1000) AS INTEGER)",
             );
             let trigger = format!(
-                "CREATE TRIGGER webhook_event AFTER UPDATE ON idempotency_key WHEN {SETTLED} BEGIN \
-                 {write_events} END"
+                "CREATE TRIGGER webhook_event AFTER UPDATE ON idempotency_key \
+                 WHEN {SETTLED} BEGIN {write_events} END"
             );
             return crate::run(manager, &[&trigger]).await;
         }
@@ -120,10 +120,10 @@ impl MigrationTrait for Migration {
                 // made. And the functions run with the rights of the role that migrates: the
                 // service need not own the tables.
                 &format!(
-                    "CREATE FUNCTION webhook_event() RETURNS trigger LANGUAGE plpgsql SECURITY \
-                     DEFINER SET search_path FROM CURRENT AS $$ BEGIN
-                        PERFORM setval('webhook_event_id_seq', last.id) FROM (SELECT max(id) AS id \
-                          FROM webhook_event) AS last
+                    "CREATE FUNCTION webhook_event() RETURNS trigger LANGUAGE plpgsql \
+                         SECURITY DEFINER SET search_path FROM CURRENT AS $$ BEGIN
+                        PERFORM setval('webhook_event_id_seq', last.id) \
+                          FROM (SELECT max(id) AS id FROM webhook_event) AS last
                             WHERE last.id > (SELECT last_value FROM webhook_event_id_seq);
                         {write_events}
                         RETURN NULL;
@@ -132,16 +132,16 @@ impl MigrationTrait for Migration {
                 // Requests queue behind this lock, so it waits briefly. It comes first: of two
                 // webhooks made at once, the second must see the first.
                 &format!(
-                    "CREATE FUNCTION webhook_watch() RETURNS trigger LANGUAGE plpgsql SECURITY \
-                     DEFINER
+                    "CREATE FUNCTION webhook_watch() RETURNS trigger LANGUAGE plpgsql \
+                         SECURITY DEFINER
                     SET search_path FROM CURRENT SET lock_timeout = '2s' AS $$ BEGIN
                         LOCK TABLE idempotency_key IN SHARE ROW EXCLUSIVE MODE;
-                        EXECUTE 'CREATE OR REPLACE TRIGGER webhook_event AFTER UPDATE ON \
-                          idempotency_key FOR EACH ROW WHEN (NEW.account IN ('
+                        EXECUTE 'CREATE OR REPLACE TRIGGER webhook_event AFTER UPDATE \
+                          ON idempotency_key FOR EACH ROW WHEN (NEW.account IN ('
                             || coalesce((SELECT string_agg(DISTINCT quote_literal(account), ', ') \
                               FROM webhook), 'NULL')
-                            || $condition$) AND {SETTLED}) EXECUTE FUNCTION \
-                              webhook_event()$condition$;
+                            || $condition$) AND {SETTLED}) \
+                              EXECUTE FUNCTION webhook_event()$condition$;
                         RETURN NULL;
                     END $$"
                 ),
@@ -151,14 +151,14 @@ impl MigrationTrait for Migration {
                  EXECUTE FUNCTION webhook_watch()",
                 "ALTER TABLE webhook ENABLE ALWAYS TRIGGER webhook_watch",
                 "CREATE FUNCTION webhook_count() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER \
-                 SET search_path FROM CURRENT AS $$ BEGIN
-                    PERFORM setval('webhook_id_seq', last.id) FROM (SELECT max(id) AS id FROM \
-                      webhook) AS last
+                     SET search_path FROM CURRENT AS $$ BEGIN
+                    PERFORM setval('webhook_id_seq', last.id) \
+                      FROM (SELECT max(id) AS id FROM webhook) AS last
                         WHERE last.id > (SELECT last_value FROM webhook_id_seq);
                     RETURN NULL;
                 END $$",
-                "CREATE TRIGGER webhook_count BEFORE INSERT ON webhook FOR EACH STATEMENT EXECUTE \
-                 FUNCTION webhook_count()",
+                "CREATE TRIGGER webhook_count BEFORE INSERT ON webhook FOR EACH STATEMENT \
+                 EXECUTE FUNCTION webhook_count()",
             ],
         )
         .await

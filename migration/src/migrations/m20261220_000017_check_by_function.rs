@@ -14,19 +14,19 @@ pub struct Migration;
 /// Every row that is there obeys the rules already. NOT VALID means that it is not read again,
 /// which would block all requests meanwhile.
 const REPLACE: &str = "DO $do$ DECLARE rules text; drops text; columns text; parameters text; BEGIN
-    SELECT string_agg(format('(%s)', pg_get_expr(conbin, conrelid)), ' AND ' ORDER BY conname), \
-      string_agg(format('DROP CONSTRAINT %I', conname), ', ')
+    SELECT string_agg(format('(%s)', pg_get_expr(conbin, conrelid)), ' AND ' \
+      ORDER BY conname), string_agg(format('DROP CONSTRAINT %I', conname), ', ')
         INTO rules, drops FROM pg_constraint WHERE conrelid = '{table}'::regclass AND contype = 'c';
-    SELECT string_agg(attname, ', ' ORDER BY attnum), string_agg(format('%s %s', attname, \
-      atttypid::regtype), ', ' ORDER BY attnum)
+    SELECT string_agg(attname, ', ' ORDER BY attnum), \
+      string_agg(format('%s %s', attname, atttypid::regtype), ', ' ORDER BY attnum)
         INTO columns, parameters FROM pg_attribute WHERE attrelid = '{table}'::regclass
-        AND attnum IN (SELECT unnest(conkey) FROM pg_constraint WHERE conrelid = \
-          '{table}'::regclass AND contype = 'c');
-    EXECUTE format('CREATE FUNCTION {table}_is_valid(%s) RETURNS boolean LANGUAGE plpgsql \
-      IMMUTABLE AS $$ BEGIN RETURN %s; END $$', parameters, rules);
+        AND attnum IN (SELECT unnest(conkey) FROM pg_constraint \
+          WHERE conrelid = '{table}'::regclass AND contype = 'c');
+    EXECUTE format('CREATE FUNCTION {table}_is_valid(%s) RETURNS boolean \
+      LANGUAGE plpgsql IMMUTABLE AS $$ BEGIN RETURN %s; END $$', parameters, rules);
     GRANT EXECUTE ON FUNCTION {table}_is_valid TO PUBLIC;
-    EXECUTE format('ALTER TABLE {table} %s, ADD CONSTRAINT {table}_is_valid CHECK \
-      ({table}_is_valid(%s)) NOT VALID', drops, columns);
+    EXECUTE format('ALTER TABLE {table} %s, ADD CONSTRAINT {table}_is_valid \
+      CHECK ({table}_is_valid(%s)) NOT VALID', drops, columns);
 END $do$";
 
 #[async_trait::async_trait]

@@ -11,10 +11,10 @@ use super::m20261220_000016_create_webhook::{SETTLED, write_events_on_postgres};
 #[derive(DeriveMigrationName)]
 pub struct Migration;
 
-const CREATE_TRIGGER: &str = "CREATE OR REPLACE TRIGGER webhook_event AFTER UPDATE ON \
-     idempotency_key
-    REFERENCING OLD TABLE AS keys_before NEW TABLE AS keys_after FOR EACH STATEMENT EXECUTE \
-      FUNCTION webhook_event();";
+const CREATE_TRIGGER: &str = "CREATE OR REPLACE TRIGGER webhook_event AFTER UPDATE \
+     ON idempotency_key
+    REFERENCING OLD TABLE AS keys_before NEW TABLE AS keys_after FOR EACH STATEMENT \
+      EXECUTE FUNCTION webhook_event();";
 
 #[async_trait::async_trait]
 impl MigrationTrait for Migration {
@@ -25,8 +25,8 @@ impl MigrationTrait for Migration {
         let by_statement = |sql: &str| sql.replace("NEW.", "key.").replace("OLD.", "before.");
         let insert = by_statement(&write_events_on_postgres()).replace(
             "FROM webhook WHERE account",
-            "FROM webhook, keys_after AS key JOIN keys_before AS before USING (digest) WHERE \
-             webhook.account",
+            "FROM webhook, keys_after AS key JOIN keys_before AS before USING (digest) \
+             WHERE webhook.account",
         );
         let settled = by_statement(SETTLED);
         crate::run(
@@ -42,10 +42,10 @@ impl MigrationTrait for Migration {
                 "SET LOCAL lock_timeout TO DEFAULT",
                 &format!(
                     "CREATE OR REPLACE FUNCTION webhook_event() RETURNS trigger LANGUAGE plpgsql \
-                     SECURITY DEFINER SET search_path FROM CURRENT AS $$ BEGIN
+                         SECURITY DEFINER SET search_path FROM CURRENT AS $$ BEGIN
                         IF EXISTS (SELECT FROM keys_after JOIN webhook USING (account)) THEN
-                            PERFORM setval('webhook_event_id_seq', last.id) FROM (SELECT max(id) \
-                              AS id FROM webhook_event) AS last
+                            PERFORM setval('webhook_event_id_seq', last.id) \
+                              FROM (SELECT max(id) AS id FROM webhook_event) AS last
                                 WHERE last.id > (SELECT last_value FROM webhook_event_id_seq);
                             {} AND {settled};
                         END IF;
@@ -58,7 +58,7 @@ impl MigrationTrait for Migration {
                 // the lock, because somebody may just have made another webhook.
                 &format!(
                     "CREATE OR REPLACE FUNCTION webhook_watch() RETURNS trigger LANGUAGE plpgsql \
-                     SECURITY DEFINER
+                         SECURITY DEFINER
                     SET search_path FROM CURRENT SET lock_timeout = '2s' AS $$ BEGIN
                         IF TG_OP = 'INSERT' THEN
                             {CREATE_TRIGGER}
@@ -75,8 +75,8 @@ impl MigrationTrait for Migration {
                     END $$"
                 ),
                 &format!(
-                    "DO $do$ BEGIN IF EXISTS (SELECT FROM webhook) THEN {CREATE_TRIGGER} END IF; \
-                     END $do$"
+                    "DO $do$ BEGIN IF EXISTS (SELECT \
+                     FROM webhook) THEN {CREATE_TRIGGER} END IF; END $do$"
                 ),
             ],
         )

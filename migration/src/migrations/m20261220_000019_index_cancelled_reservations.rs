@@ -15,8 +15,8 @@ impl MigrationTrait for Migration {
             return crate::run(
                 manager,
                 &[
-                    "CREATE INDEX reservation_cancelled_idx ON reservation (account, id) WHERE \
-                     status = 'cancelled'",
+                    "CREATE INDEX reservation_cancelled_idx ON reservation (account, id) \
+                     WHERE status = 'cancelled'",
                     "DROP INDEX reservation_account_status_idx",
                 ],
             )
@@ -30,8 +30,8 @@ impl MigrationTrait for Migration {
                 "SET LOCAL lock_timeout = '500ms'",
                 "DROP INDEX reservation_account_status_c_idx",
                 "SET LOCAL lock_timeout TO DEFAULT",
-                "CREATE INDEX reservation_cancelled_idx ON reservation (account COLLATE \"C\", id \
-                 COLLATE \"C\") WHERE status = 'cancelled'",
+                "CREATE INDEX reservation_cancelled_idx ON reservation (account COLLATE \"C\", \
+                 id COLLATE \"C\") WHERE status = 'cancelled'",
             ],
         )
         .await

@@ -19,17 +19,17 @@ pub struct Migration;
 /// The schema is that of the function, not `TG_TABLE_SCHEMA`: some of them run with their owner's
 /// rights, and anybody may attach them to a table of their own.
 const REWRITE: &str = "DO $do$ DECLARE old_function record; BEGIN
-    FOR old_function IN SELECT oid, prosrc FROM pg_proc WHERE pronamespace = (SELECT oid FROM \
-      pg_namespace WHERE nspname = current_schema())
+    FOR old_function IN SELECT oid, prosrc FROM pg_proc \
+      WHERE pronamespace = (SELECT oid FROM pg_namespace WHERE nspname = current_schema())
         AND proname IN ('reservation_client_reference', 'webhook_count', 'webhook_event', \
           'webhook_watch')
     LOOP
         EXECUTE replace(pg_get_functiondef(old_function.oid), old_function.prosrc, $first$ BEGIN
             PERFORM set_config('search_path', pronamespace::regnamespace || ', pg_temp', true)
-                FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid WHERE tgrelid = TG_RELID AND \
-                  tgname = TG_NAME;
-            $first$ || replace(old_function.prosrc, $$TG_OP = 'INSERT'$$, $$TG_OP <> 'DELETE'$$) \
-              || '; END');
+                FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid \
+                  WHERE tgrelid = TG_RELID AND tgname = TG_NAME;
+            $first$ || replace(old_function.prosrc, $$TG_OP = 'INSERT'$$, \
+              $$TG_OP <> 'DELETE'$$) || '; END');
         EXECUTE format('ALTER FUNCTION %s SET search_path = pg_catalog, pg_temp', \
           old_function.oid::regprocedure);
     END LOOP;
@@ -46,8 +46,8 @@ impl MigrationTrait for Migration {
             &[
                 REWRITE,
                 "SET LOCAL lock_timeout = '500ms'",
-                "CREATE OR REPLACE TRIGGER webhook_watch AFTER INSERT OR DELETE OR UPDATE OF \
-                 account ON webhook
+                "CREATE OR REPLACE TRIGGER webhook_watch AFTER INSERT \
+                     OR DELETE OR UPDATE OF account ON webhook
                     FOR EACH ROW EXECUTE FUNCTION webhook_watch()",
                 // Logical replication runs only triggers of this kind.
                 "ALTER TABLE webhook ENABLE ALWAYS TRIGGER webhook_watch",

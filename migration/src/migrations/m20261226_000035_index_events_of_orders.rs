@@ -10,8 +10,8 @@ pub struct Migration;
 pub(crate) const INDEX: LateIndex = LateIndex {
     name: "webhook_event_reference_idx",
     table: "webhook_event",
-    entries: "(webhook_id, client_reference {bytewise}, id) \
-              WHERE next_attempt_at_ms IS NOT NULL AND client_reference IS NOT NULL",
+    entries: "(webhook_id, client_reference {bytewise}, id) WHERE next_attempt_at_ms IS NOT NULL \
+         AND client_reference IS NOT NULL",
 };
 
 #[async_trait::async_trait]

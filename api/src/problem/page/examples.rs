@@ -29,8 +29,8 @@ fn command(code: Code) -> String {
             format!("for i in 1 2; do {} & done; wait", post("\"two-at-once\"", &data("SLOW-5")))
         }
         Code::ReservationBusy => format!(
-            "# while another request changes the reservation\ncurl -i -X DELETE \
-             {SERVER}/reservations/$ID"
+            "# while another request changes the reservation\n\
+             curl -i -X DELETE {SERVER}/reservations/$ID"
         ),
         Code::OutcomeUnknown => {
             format!(

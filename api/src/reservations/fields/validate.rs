@@ -361,9 +361,9 @@ mod tests {
             (json!({"starts_at": "2030-01-02"}), "/starts_at"),
             (json!({"starts_at": 1}), "/starts_at"),
             (
-                json!(
-                    {"starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T19:00:00+09:00"}
-                ),
+                json!({
+                    "starts_at": "2030-01-02T10:00:00Z", "ends_at": "2030-01-02T19:00:00+09:00"
+                }),
                 "/ends_at",
             ),
         ] {
@@ -402,9 +402,9 @@ mod tests {
             (0..count).map(|n| (format!("{n:字>40}"), json!("値".repeat(500)))).collect()
         };
         let email = |length: usize| format!("{}@b", "a".repeat(length - 2));
-        let largest = json!(
-            {"contact": {"email": email(254), "phone": "０".repeat(32)}, "metadata": pairs(50)}
-        );
+        let largest = json!({
+            "contact": {"email": email(254), "phone": "０".repeat(32)}, "metadata": pairs(50)
+        });
         assert_eq!(json!(creation(&base(&largest)).unwrap().extras), largest);
         assert!(create(&base(&largest)).is_err(), "they are never dropped silently");
         for wrong in ["", "a", "@b", "a@", "a b@c", "a@b\r\n", &email(255)] {

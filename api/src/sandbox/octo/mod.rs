@@ -129,8 +129,7 @@ fn overview() -> Response {
         products::PRODUCTS.iter().map(|(id, _, note)| format!("{id:<14}{note}\n")).collect();
     Response::builder().content_type("text/plain; charset=utf-8").body(format!(
         "An OCTO supplier to try with. Below /variant it behaves like some real suppliers that \
-         deviate from the standard.\n\n\
-         GET /products, GET /bookings\n\n{list}"
+         deviate from the standard.\n\nGET /products, GET /bookings\n\n{list}"
     ))
 }
 

@@ -42,11 +42,10 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
         Some(header) => Err(Problem::new(
             Code::Forbidden,
             format!(
-                "The header `{header}` shows that a proxy passed this request on. A server without \
-                 tokens accepts only requests from its own \
-                 machine. Nothing was done. Create a token with {CREATE_TOKEN}, start the server \
-                 again, and send \
-                 `Authorization: Bearer TOKEN`."
+                "The header `{header}` shows that a proxy passed this request on. \
+                 A server without tokens accepts only requests from its own machine. \
+                 Nothing was done. Create a token with {CREATE_TOKEN}, start the server again, and \
+                 send `Authorization: Bearer TOKEN`."
             ),
         )),
     }

@@ -141,10 +141,12 @@ impl Case {
 
     /// Ends the leases of all workers, as time would.
     pub async fn lapse_leases(&self) {
-        self.database.execute(
-            "UPDATE idempotency_key SET lease_until_ms = created_at_ms WHERE lease_until_ms IS NOT \
-             NULL"
-        ).await;
+        self.database
+            .execute(
+                "UPDATE idempotency_key SET lease_until_ms = created_at_ms \
+             WHERE lease_until_ms IS NOT NULL",
+            )
+            .await;
     }
 
     /// Pauses the process at a moment at which it locks no SQLite file.

@@ -85,8 +85,8 @@ impl Cluster {
             }
         };
         let follows = format!(
-            "SELECT count(*) AS n FROM pg_stat_replication WHERE state = 'streaming' AND \
-             sync_state = '{kind}'"
+            "SELECT count(*) AS n FROM pg_stat_replication \
+             WHERE state = 'streaming' AND sync_state = '{kind}'"
         );
         eventually("the standby follows", async || {
             (database.number(&follows).await == 1).then_some(())

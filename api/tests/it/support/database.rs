@@ -120,8 +120,8 @@ impl Database {
                 Engine::Sqlite => format!("SELECT name FROM pragma_table_info('{table}')"),
                 Engine::Postgres => {
                     format!(
-                        "SELECT column_name::text AS name FROM information_schema.columns WHERE \
-                         table_name = '{table}'"
+                        "SELECT column_name::text AS name FROM information_schema.columns \
+                         WHERE table_name = '{table}'"
                     )
                 }
             };
@@ -224,8 +224,8 @@ impl Database {
     /// Counts the sessions that have been idle in an open transaction for half a second
     /// (PostgreSQL).
     pub async fn idle_in_transaction(&self) -> i64 {
-        let idle = "SELECT count(*) AS n FROM pg_stat_activity WHERE datname = current_database() \
-             AND state LIKE 'idle in transaction%' \
+        let idle = "SELECT count(*) AS n FROM pg_stat_activity \
+             WHERE datname = current_database() AND state LIKE 'idle in transaction%' \
              AND now() - state_change > interval '500 milliseconds'";
         self.number(idle).await
     }

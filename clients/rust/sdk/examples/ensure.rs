@@ -33,9 +33,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let headers = [(reqwest::header::AUTHORIZATION, format!("Bearer {token}").parse()?)];
     let http = reqwest::Client::builder().default_headers(headers.into_iter().collect());
     let api = Client::new_with_client(url, http.timeout(Duration::from_secs(40)).build()?);
-    let order = serde_json::json!(
-        {"item_code": "ROOM", "quantity": 1, "reserved_by": number, "client_reference": number}
-    );
+    let order = serde_json::json!({
+        "item_code": "ROOM", "quantity": 1, "reserved_by": number, "client_reference": number
+    });
     let found = ensure(&api, serde_json::from_value(order)?).await;
     println!("{}", found.map_err(|error| format!("{:?}", error.status()))?.id);
     Ok(())

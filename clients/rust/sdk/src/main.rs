@@ -37,9 +37,9 @@ async fn create(
     note: &str,
     prefer: &str,
 ) -> Created {
-    let body = serde_json::json!(
-        {"item_code": item, "quantity": quantity, "reserved_by": "rust", "note": note}
-    );
+    let body = serde_json::json!({
+        "item_code": item, "quantity": quantity, "reserved_by": "rust", "note": note
+    });
     let body: types::CreateReservation = serde_json::from_value(body).expect("a valid request");
     client
         .create_reservation()

@@ -74,11 +74,10 @@ fn row<T>(response: [T; RESPONSE.len()], fields: [T; FIELDS.len()]) -> [T; COLUM
 
 statement!(COMPLETE_BATCH as BatchSql<COLUMNS>, {
     let update = format!(
-        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, lease_ended_at_ms \
-         = NULL, next_look_at_ms = NULL, \
-         answer_status = status, answer_content_type = content_type, answer_location = location, \
-         answer_etag = etag, answer_body = body, completed_at_ms = {{now}}, expires_at_ms = \
-         {{now}} + retention_ms \
+        "UPDATE idempotency_key SET state = 'completed', lease_until_ms = NULL, \
+         lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = status, \
+         answer_content_type = content_type, answer_location = location, answer_etag = etag, \
+         answer_body = body, completed_at_ms = {{now}}, expires_at_ms = {{now}} + retention_ms \
          FROM batch WHERE digest = leased_digest AND lease_token = leased_token AND {}",
         Event::Finalize.state_filter()
     );
@@ -94,13 +93,12 @@ statement!(COMPLETE_BATCH as BatchSql<COLUMNS>, {
     // and needs a second one.
     let postgres = format!(
         ", completed AS ({update} RETURNING leased_digest, leased_token, reservation_id, account, \
-         created_at_ms), \
-         booked AS ({}) SELECT leased_digest, leased_token FROM completed",
+         created_at_ms), booked AS ({}) SELECT leased_digest, leased_token FROM completed",
         book("completed JOIN batch USING (leased_digest, leased_token) WHERE true")
     );
     // CROSS JOIN keeps SQLite from reading all keys for each row.
-    let completed = "batch CROSS JOIN idempotency_key WHERE digest = leased_digest AND lease_token \
-         = leased_token AND state = 'completed'";
+    let completed = "batch CROSS JOIN idempotency_key WHERE digest = leased_digest \
+         AND lease_token = leased_token AND state = 'completed'";
     let sqlite = format!(" {update} RETURNING digest, lease_token; {}", book(completed));
     BatchSql::new(Event::Finalize.as_str(), row(RESPONSE, FIELDS), &postgres, &sqlite)
 });

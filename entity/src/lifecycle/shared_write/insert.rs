@@ -106,13 +106,11 @@ fn insert_if([on_postgres, on_sqlite]: [String; 2]) -> BatchSql<10> {
     let insert = |condition: &str, order: &str| {
         format!(
             "INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, \
-             fingerprint, request, reservation_id, reference, \
-             lease_token, lease_until_ms, state, attempt, created_at_ms, trace) \
-             SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, \
-             request, reference, reference, \
-             lease_token, {{now}} + lease_ms, 'in_progress', 1, {{now}}, new_trace FROM batch \
-             WHERE {condition} {order} \
-             ON CONFLICT DO NOTHING RETURNING {}",
+             fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, \
+             attempt, created_at_ms, trace) SELECT new_digest, account, 'createReservation', \
+             fingerprint_version, fingerprint, request, reference, reference, lease_token, \
+             {{now}} + lease_ms, 'in_progress', 1, {{now}}, new_trace FROM batch \
+             WHERE {condition} {order} ON CONFLICT DO NOTHING RETURNING {}",
             *COLUMNS
         )
     };

@@ -28,10 +28,10 @@ statement!(RENEW as BatchSql<3>, {
     // A worker that marks its key unknown leaves its token there, but no deadline. Its last renewal
     // may arrive after that.
     let template = format!(
-        " UPDATE idempotency_key SET lease_until_ms = {{now}} + lease_ms FROM batch \
-         WHERE digest = leased_digest AND lease_token = leased_token \
-         AND lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL AND {} RETURNING digest, \
-         lease_token",
+        " UPDATE idempotency_key SET lease_until_ms = {{now}} + lease_ms \
+         FROM batch WHERE digest = leased_digest AND lease_token = leased_token \
+         AND lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL AND {} \
+         RETURNING digest, lease_token",
         Event::Renew.state_filter()
     );
     BatchSql::new(Event::Renew.as_str(), columns, &template, &template)

@@ -132,12 +132,11 @@ statement!(ANSWERED as BatchSql<6>, {
         ("pause_ms", Kind::Number),
         ("is_delivered", Kind::Number),
     ];
-    let update = " UPDATE webhook_event SET last_answer = answer, next_attempt_at_ms = {now} + \
-         pause_ms, \
-         delivered_at_ms = CASE WHEN is_delivered = 1 THEN {now} ELSE delivered_at_ms END \
-         FROM batch WHERE id = event_id AND attempts = attempt \
-         AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL AND is_delivered = \
-         1))";
+    let update = " UPDATE webhook_event \
+         SET last_answer = answer, next_attempt_at_ms = {now} + pause_ms, delivered_at_ms = CASE \
+         WHEN is_delivered = 1 THEN {now} ELSE delivered_at_ms END FROM batch \
+         WHERE id = event_id AND attempts = attempt AND (next_attempt_at_ms = held_until_ms \
+         OR (next_attempt_at_ms IS NULL AND is_delivered = 1))";
     BatchSql::new("note answers", columns, update, update)
 });
 

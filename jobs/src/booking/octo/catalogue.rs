@@ -328,9 +328,9 @@ mod tests {
                 "requiredContactFields": []
             }
         );
-        let option = json!(
-            {"id": "DEFAULT", "restrictions": {"minUnits": 0, "maxUnits": null}, "units": [unit]}
-        );
+        let option = json!({
+            "id": "DEFAULT", "restrictions": {"minUnits": 0, "maxUnits": null}, "units": [unit]
+        });
         let mut product = json!(
             {
                 "id": PRODUCT,

@@ -61,10 +61,10 @@ pub async fn check_continuity(
     // A sample has only letters, digits and hyphens.
     let value = ours.map_or_else(|| "NULL".into(), |sample| format!("'{sample}'"));
     Err(format!(
-        "this database was used {was}, and these settings find none of its latest bookings. Use \
-         the earlier settings or another DATABASE_URL. \
-         If all bookings are over, run: INSERT INTO booking_system VALUES (1, '', {value}) ON \
-         CONFLICT (id) DO UPDATE SET mapping = {value}"
+        "this database was used {was}, and these settings find none of its latest bookings. \
+         Use the earlier settings or another DATABASE_URL. If all bookings are over, run: \
+         INSERT INTO booking_system VALUES (1, '', {value}) ON CONFLICT (id) DO UPDATE \
+         SET mapping = {value}"
     )
     .into())
 }
@@ -92,9 +92,10 @@ pub async fn refuse_bookings_of_sandbox(
     if finds_bookings(keys, booking).await? {
         return Ok(());
     }
-    Err("this database has reservations of the sandbox, and the booking system at BOOKING_URL \
-         does not show them. Use another DATABASE_URL, or delete the folder data/. If they are \
-         real, run: INSERT INTO booking_system VALUES (1, '', NULL)"
+    Err("this database has reservations of the sandbox, \
+         and the booking system at BOOKING_URL does not show them. Use another DATABASE_URL, \
+         or delete the folder data/. If they are real, run: INSERT INTO booking_system \
+         VALUES (1, '', NULL)"
         .into())
 }
 

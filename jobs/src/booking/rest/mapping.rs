@@ -281,8 +281,7 @@ fn changeable(
                      times, use `window`"
         ))),
         name if SHOWN.contains(&name) && !booking.shows(name) => Err(node.place.mistake(format!(
-            "has `{name}`, which [booking] does not read; no lookup could tell \
-                         whether it changed"
+            "has `{name}`, which [booking] does not read; no lookup could tell whether it changed"
         ))),
         name => Ok(name.to_owned()),
     }

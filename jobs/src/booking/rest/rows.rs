@@ -117,10 +117,8 @@ impl RowReader {
             // service would book again.
             if mentions(&names["row"], &reference.to_ascii_lowercase()) {
                 return Ok(Owner::Doubtful(self.reference.place.mistake(
-                    "does not give our reference, although the \
-                     booking contains it; compare it with where [create] puts `reference`, and \
-                     with \
-                     the `row` of the rule",
+                    "does not give our reference, although the booking contains it; compare it \
+                     with where [create] puts `reference`, and with the `row` of the rule",
                 )));
             }
             return Ok(if named.is_empty() { Owner::Nobody } else { Owner::Other });

@@ -70,8 +70,8 @@ pub async fn run(
                 let closed = "This is the first token. After its next start, the server is no \
                      longer open: every request needs a token.";
                 let local = "Existing reservations and keys belong to the account `local`, and a \
-                     retry under another account books again. \
-                             To keep using them, create a token with --account local.";
+                     retry under another account books again. To keep using them, create a token \
+                     with --account local.";
                 if strands_local { format!("{closed} {local}") } else { closed.to_owned() }
             });
             Ok((format!("{token}\n"), note))
