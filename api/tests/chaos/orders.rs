@@ -39,8 +39,10 @@ pub async fn cancel(world: &World, dice: &mut Dice, item: &str) {
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
     };
-    tokio::join!(cancelling, retry_until_final(world, dice, &ensure));
-    attempt(world, dice, &ensure).await;
+    // A caller that has given up must not ask again.
+    if let ((), End::Final(_)) = tokio::join!(cancelling, retry_until_final(world, dice, &ensure)) {
+        attempt(world, dice, &ensure).await;
+    }
 }
 
 pub async fn ensure(world: &World, dice: &mut Dice, item: &str) {
