@@ -324,7 +324,7 @@ struct Foreign(Arc<dyn BookingSystem>);
 impl Adapter for Foreign {
     fn habits(&self) -> Habits {
         let any = self.0.holds_first();
-        Habits { holds: any, asks_first: any, repeats_changes: any }
+        Habits { holds: any, asks_first: any, repeats_changes: any, ..Habits::default() }
     }
 
     fn form_of(&self, reference: &str) -> String {

@@ -178,6 +178,10 @@ async fn only_a_booking_that_is_gone_is_cancelled_here_only(case: &Case) {
     assert_eq!(ask().await["there"]["quantity"], 4);
     assert_eq!(desk.refusal(&id, json!({"here_only": true})).await, "booking_stands");
 
+    let replaced = json!({"booking_id": "another", "reference": id}).to_string();
+    upstream.on_lookup([vec![Packed("identity", Arc::new(replaced.into_bytes()))]]);
+    assert_eq!(desk.refusal(&id, json!({"here_only": true})).await, "booking_stands");
+
     upstream.on_lookup([vec![Status(404)]]);
     assert_eq!(ask().await["result"], "not_found");
     assert_eq!(desk.cancel(&id, json!({"here_only": true})).await.json()["state"], "cancelled");

@@ -397,6 +397,9 @@ async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) 
         service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).until_final().await.status,
         200
     );
+    server.call("PATCH", "/bookings/1", &json!({"people": 1})).await;
+    let follow = service.request("POST", &format!("/reservations/{id}/refresh?follow=changes"));
+    follow.await.expect_problem(409, "reservation-busy");
     server.call("PATCH", "/bookings/1", &json!({"reference": "not indexed yet"})).await;
     assert!(matches!(service.delete(&id).await.status, 409 | 503));
 }

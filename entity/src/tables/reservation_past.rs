@@ -19,6 +19,8 @@ pub struct Past {
     /// The number of changes whose members are known. A refresh and an earlier version note none.
     pub noted_changes: i64,
     changed_members: i64,
+    /// Since the reservation was last altered.
+    pub age_ms: i64,
     /// An operator made the reservation from its booking.
     pub is_adopted: bool,
 }
@@ -34,8 +36,8 @@ impl Past {
 
 statement!(
     READ = "read past",
-    "SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0) FROM reservation \
-     WHERE id{{by_bytes}} = $1"
+    "SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), {{now}} - updated_at_ms \
+     FROM reservation WHERE id{{by_bytes}} = $1"
 );
 
 pub async fn of(db: &Database, reservation_id: &str) -> Result<Past, StoreError> {
@@ -46,6 +48,7 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<Past, StoreError>
     Ok(Past {
         noted_changes: row.try_get_by_index(0)?,
         changed_members: row.try_get_by_index(1)?,
+        age_ms: row.try_get_by_index(2)?,
         is_adopted: actions.iter().any(|action| action.said == "adopted"),
     })
 }

@@ -85,6 +85,8 @@ pub struct Habits {
     /// The system does not recognise a repeated change, even if it recognises a repeated booking.
     /// So a delayed copy may undo a later change.
     pub repeats_changes: bool,
+    /// A lookup may show the old values for this long after a change.
+    pub lags_for: Duration,
 }
 
 /// Result of a request that creates, changes or cancels a booking.

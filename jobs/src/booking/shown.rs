@@ -88,8 +88,15 @@ impl Shown {
     /// The values to send for a change from `before` to `after`. A member that it leaves alone
     /// keeps the shown value, because staff may have changed it.
     pub(super) fn kept(&self, before: &Details, after: &Details) -> Details {
+        // The caller repeats our values, to put right what staff have changed.
+        if before == after {
+            return after.clone();
+        }
+        // The caller's start beside the shown end would be a period that nobody asked for.
+        let keeps_period = before.starts_at == after.starts_at
+            && (self.ends_at.is_none() || before.ends_at == after.ends_at);
         let time = |shown: Option<Option<ShownTime>>, old: Option<Timestamp>, new| match shown {
-            Some(shown) if old == new && !ShownTime::is(shown, new) => {
+            Some(shown) if keeps_period && old == new && !ShownTime::is(shown, new) => {
                 shown.and_then(ShownTime::at)
             }
             _ => new,

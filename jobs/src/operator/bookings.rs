@@ -209,7 +209,11 @@ impl Operator {
             return Err(OperatorError::Taken);
         }
         // The booking may have been changed since its request.
-        let unchanged = requested.filter(|requested| shown.differences(requested).is_empty());
+        let size = |details: &Details| (details.quantity, details.starts_at, details.ends_at);
+        let unchanged = requested.filter(|requested| {
+            shown.differences(requested).is_empty()
+                && given.as_ref().is_none_or(|given| size(given) == size(requested))
+        });
         let described = match (booking.describe(&known_as).await, given) {
             (Some(shown), Some(given)) if shown != given => {
                 return Err(OperatorError::DescribedOtherwise);

@@ -80,9 +80,8 @@ impl Operator {
             // that shows the booking.
             let stands = match Refresher::new(self.keys.clone(), booking).compare(&seen).await? {
                 Refreshed::Same => true,
-                Refreshed::Differs(members) => {
-                    !members.contains(&"booking_id") && !members.contains(&"status")
-                }
+                // Only a booking that has ended under another id differs in both.
+                Refreshed::Differs(members) => members != ["booking_id", "status"],
                 Refreshed::Busy => return Err(NotDone::busy()),
                 _ => false,
             };

@@ -7,10 +7,12 @@ use entity::database::StoreError;
 use entity::lifecycle::{ERASED_NAME, Keys};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
+use entity::tables::reservation_past;
 use serde_json::{Map, Value, json};
 
 use crate::booking::adapter::{self, Adapter};
 use crate::booking::{BookingSystem, Context, Standing, Unknown, is_same_id};
+use crate::process::boot_clock::millis;
 
 /// The words for the audit. The reason of a change that was followed is its new values, as JSON.
 pub(super) const REFRESHED: &str = "refresh";
@@ -88,6 +90,11 @@ impl Refresher {
         };
         let mut is_outdated = false;
         if let Some(there) = there.as_ref().filter(|_| follows_changes) {
+            // A search that lags shows the values before the caller's last change.
+            let past = reservation_past::of(self.keys.db(), &seen.id).await?;
+            if past.noted_changes > 0 && past.age_ms < millis(self.booking.habits().lags_for) {
+                return Ok((Refreshed::Busy, None));
+            }
             let (names, values): (Vec<_>, Map<String, Value>) =
                 changes(seen, there).map(|(name, value)| (name, (name.to_owned(), value))).unzip();
             found = Refreshed::Changed(names);

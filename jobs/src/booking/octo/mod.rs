@@ -307,7 +307,7 @@ impl Adapter for OctoBookingSystem {
     }
 
     fn habits(&self) -> Habits {
-        Habits { holds: true, asks_first: true, repeats_changes: true }
+        Habits { holds: true, asks_first: true, repeats_changes: true, ..Habits::default() }
     }
 }
 

@@ -106,11 +106,11 @@ impl RestBookingSystem {
     /// As [`Self::find_all`]. Nothing with an effect has been sent if this fails.
     async fn existing(&self, context: &Context<'_>) -> Result<Vec<Row>, Unanswered> {
         match self.find_all(context).await {
-            Ok(rows) if !rows.is_empty() => Ok(rows),
+            Ok(rows) if rows.iter().any(|row| row.tells_of(context.booking_id)) => Ok(rows),
             Ok(_) if context.is_recent => Err(Unanswered::NoEffect(Fault::NotListedYet)),
             Ok(_) if self.must_show(context) => Err(Unanswered::NoEffect(Fault::Missing)),
             Err(Unanswered::Unknown(why)) => Err(Unanswered::NoEffect(why)),
-            other => other,
+            other => other.map(|_| Vec::new()),
         }
     }
 

@@ -68,7 +68,8 @@ impl RestBookingSystem {
         }
         // A guest may quote our reference in the note of another booking. But unless a row shows
         // that the mapping reads references right, such a row may be ours.
-        match unreadable.or(doubtful.filter(|_| ended.is_empty())) {
+        let has_own_row = ended.iter().any(|row| row.tells_of(context.booking_id));
+        match unreadable.or(doubtful.filter(|_| !has_own_row)) {
             _ if !standing.is_empty() => Ok(standing),
             Some(mistake) => Err(mistake.into()),
             None if complete => {

@@ -405,7 +405,8 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
-        match self.find(context).await {
+        let found = self.find(context).await;
+        match found.map(|row| row.filter(|row| row.tells_of(context.booking_id))) {
             // The booking exists, and the search lags. After a refused cancellation, "not found"
             // would count as cancelled.
             Ok(None) if context.is_recent && context.booking_id.is_some() => {
@@ -460,7 +461,8 @@ impl Adapter for RestBookingSystem {
     }
 
     fn habits(&self) -> Habits {
-        Habits { holds: false, asks_first: true, repeats_changes: true }
+        let lags_for = self.mapping.absent_after;
+        Habits { holds: false, asks_first: true, repeats_changes: true, lags_for }
     }
 }
 

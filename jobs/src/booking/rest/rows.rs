@@ -37,6 +37,12 @@ impl Row {
         matches!(self.state, State::Booked | State::Pending)
     }
 
+    /// A booking that has ended under another id may be a predecessor. It says nothing about the
+    /// booking with this `id`.
+    pub(super) fn tells_of(&self, id: Option<&str>) -> bool {
+        self.stands() || id.is_none() || self.has_id(id)
+    }
+
     pub(super) fn has_id(&self, id: Option<&str>) -> bool {
         id.is_some_and(|id| is_same_id(id, &self.booking.booking_id))
     }

@@ -252,3 +252,39 @@ async fn our_reference_in_another_note_matters_only_without_our_own_row() {
     assert!(matches!(mapped.look_up(&[(200, &with_ours)]).await, LookupResult::Refused(_)));
     assert!(matches!(mapped.look_up(&[(200, &list(&[quoting]))]).await, LookupResult::Unknown(_)));
 }
+
+#[tokio::test]
+async fn a_cancelled_predecessor_does_not_stand_for_our_booking() {
+    let mut mapped = Mapped::with(&[KEEPS]).await;
+    let ours = Reservation { booking_id: "2".into(), ..reservation(&json!({})) };
+    let context = Context::of(ID, None, Some(&ours));
+    let edited = row_with(2, &json!({"ref": format!("{ID} called back")}));
+    for rows in [list(&[row(1, "cancelled")]), list(&[row(1, "cancelled"), edited])] {
+        let responses = [(200, &*rows)];
+        let sent = mapped.cancel(&context, &responses).await;
+        assert!(matches!(sent, SendResult::NoEffect(_)), "{rows}: {sent:?}");
+        let (found, ()) =
+            tokio::join!(mapped.system.look_up_with(&context), mapped.server.respond(&responses));
+        assert!(matches!(found, LookupResult::Unknown(_)), "{rows}: {found:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_change_sends_the_values_and_the_period_that_its_caller_names() {
+    let [three, four, five] = [15, 16, 17].map(|hour| format!("2031-07-01T{hour}:00:00Z"));
+    let with_end = [
+        ("[change]", "ends_at = \"= row.until\"\n[change]"),
+        ("version = ", "until = \"= ends_at\", version = "),
+    ];
+    let mut mapped = Mapped::with(&[&TIMED[..], &with_end].concat()).await;
+    let ours = reservation(&json!({"starts_at": three}));
+    // The system has chosen an end, and staff have moved the start.
+    let found = list(&[row_with(1, &json!({"at": "2031-07-01T14:00:00Z", "until": four}))]);
+    for start in [&five, &three] {
+        let changed = row_with(1, &json!({"at": start, "until": null})).to_string();
+        let (context, after) = (Context::of(ID, None, Some(&ours)), json!({"starts_at": start}));
+        mapped.change(&context, &after, &[(200, &found), (200, &changed)]).await;
+        let sent = mapped.last_body();
+        assert_eq!((&sent["at"], &sent["until"]), (&json!(start), &Value::Null));
+    }
+}
