@@ -45,14 +45,14 @@ pub(crate) async fn answer(
     if let Some(problem) = others.into_iter().next() {
         return Err(goes_on(problem));
     }
-    if has_more {
-        return Err(goes_on(outcome_pending_soon()));
+    if !has_more {
+        // If this fails, the release job checks the order once more.
+        let keys = service.keys.clone();
+        let _ = service.storage(async move { keys.end_order_checks(&order).await }).await;
     }
-    // If this fails, the release job checks the order once more.
-    let keys = service.keys.clone();
-    let _ = service.storage(async move { keys.end_order_checks(&order).await }).await;
     match refusals.into_iter().next() {
         Some(refusal) => Err(refusal),
+        None if has_more => Err(goes_on(outcome_pending_soon())),
         None => Ok(Content::new(&representation::cancelled(), &service.public_base).into()),
     }
 }

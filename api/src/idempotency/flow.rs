@@ -118,7 +118,8 @@ async fn try_to_answer(
         },
     };
 
-    // 4. The claim is committed, and the work begins in a task of its own.
+    // 4. The claim is committed, and the work begins in a task of its own. Its statement makes all
+    // checks that protect a booking, so step 1 may be skipped (`entity/src/lifecycle/claim.rs`).
     match claim(service, request, policy, new, ticket, seat).await? {
         // 5. The request only waits for the outcome.
         Claimed::Work(work) => outcome::wait(service, request, policy, work).await.map(Some),

@@ -14,6 +14,8 @@ tests!(both [
 ] sqlite [
     a_stopping_process_serves_its_queue,
     a_promise_ends_after_its_time,
+    a_queue_that_was_taken_over_is_not_fed_into_failures,
+    a_paused_item_does_not_keep_the_release_job_from_others,
     an_unanswered_lookup_unclaims_nothing,
     a_cancellation_does_not_wait_behind_new_bookings,
     a_request_that_gives_up_does_not_deny_its_waiting_duplicate,
@@ -266,4 +268,39 @@ async fn one_account_leaves_room_in_the_queue(case: &Case) {
     let post = |token| service.post(&case.key(), &case.body()).token(token).prefer("respond-async");
     while post(&greedy).await.status == 202 {}
     assert_eq!(post(&other).await.status, 202);
+}
+
+/// Leaves these requests marked, as a crash does.
+async fn leave_marked(case: &Case, upstream: &Upstream, bodies: &[&Value]) -> Vec<String> {
+    let service = one_at_a_time(case, upstream).set("BOOKING_RATE", "1/h").start().await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    let keys: Vec<_> = bodies.iter().map(|_| case.key()).collect();
+    for (key, body) in keys.iter().zip(bodies) {
+        assert_eq!(service.post(key, body).prefer("respond-async").await.status, 202);
+    }
+    service.kill_9();
+    case.lapse_leases().await;
+    keys
+}
+
+async fn a_queue_that_was_taken_over_is_not_fed_into_failures(case: &Case) {
+    let (upstream, body) = (case.upstream_with(false, false).await, case.body());
+    upstream.on_post(&body, [vec![Status(502)]]);
+    leave_marked(case, &upstream, &[&body; 10]).await;
+    let service = one_at_a_time(case, &upstream).start().await;
+    eventually("the gate pauses", async || {
+        service.get("/metrics").await.text().contains("booking_gate_paused 1\n").then_some(())
+    })
+    .await;
+    assert!(upstream.posts(&body).len() < 10);
+}
+
+async fn a_paused_item_does_not_keep_the_release_job_from_others(case: &Case) {
+    let (upstream, throttled, other) = (case.upstream().await, case.body(), case.body());
+    upstream.on_post(&throttled, [vec![Busy(429, "3600")]]);
+    let keys = leave_marked(case, &upstream, &[&throttled, &throttled, &throttled, &other]).await;
+    let setup = one_at_a_time(case, &upstream).set("RECOVERY_CALLS", 1);
+    let service = setup.set("BOOKING_TIMEOUT", "10m").set("ANSWER_WITHIN", "10m").start().await;
+    service.wait_for_state(&keys[3], "completed").await;
+    assert_eq!(upstream.posts(&throttled).len(), 1);
 }

@@ -13,6 +13,7 @@ tests!(both [
     no_booking_follows_a_204_in_a_race,
 ] sqlite [
     the_body_names_one_order,
+    a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key,
     an_order_belongs_to_its_account,
 ]);
 
@@ -194,4 +195,20 @@ async fn an_order_belongs_to_its_account(case: &Case) {
     }
     ensure(&service, &later).token(&owner).await.expect_created();
     assert_eq!(standing(&upstream, &booked), 1);
+}
+
+async fn a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "10m").set("ANSWER_WITHIN", "10m");
+    let (service, body) = (setup.start().await, order(case));
+    ensure(&service, &body).await.expect_created();
+    upstream.on_change([vec![Busy(429, "3600")]]);
+    cancel(&service, &body).await.expect_problem(503, "booking-system-busy");
+    eventually("the release job waits for its turn", async || {
+        service.get("/metrics").await.text().contains("booking_gate_waiting 1\n").then_some(())
+    })
+    .await;
+    ensure(&service, &order(case)).await.expect_created();
+    let unsettled = "SELECT count(*) AS n FROM idempotency_key WHERE expires_at_ms IS NULL";
+    assert_eq!((case.database.number(unsettled).await, upstream.requests("DELETE").len()), (0, 1));
 }

@@ -64,6 +64,8 @@ statement!(
      AND (SELECT 1 FROM idempotency_key WHERE idempotency_key.digest = closed_order.digest \
      AND expires_at_ms IS NULL AND ({UNSENT}) IS NOT TRUE) IS NULL ORDER BY next_check_at_ms \
      LIMIT $2 {{skip_locked}}) UPDATE closed_order SET next_check_at_ms = {{now}} + $1 \
+     + CASE WHEN closed_at_ms < {{now}} - 3000000 THEN 300000 \
+     ELSE ({{now}} - closed_at_ms) / 10 END \
      WHERE digest IN (SELECT digest FROM due) AND next_check_at_ms <= {{now}} \
      RETURNING account, client_reference"
 );
@@ -92,7 +94,7 @@ impl Keys {
     }
 
     /// Returns at most `limit` closed orders whose check is due. Each is postponed by `hold_ms`, so
-    /// that no other process checks it meanwhile.
+    /// that no other process checks it meanwhile, and by a tenth of its age, up to five minutes.
     pub async fn take_closed_orders(
         &self,
         hold_ms: i64,

@@ -10,6 +10,7 @@ use entity::lifecycle::{
 };
 use entity::tables::reservation::{self, Reservation};
 use futures_util::future::join_all;
+use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::representation;
@@ -17,6 +18,7 @@ use super::settle::policy::Trigger;
 use super::settle::{Outcome, Promise, Settler};
 use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
+use crate::gate::{Kind, Lane, Priority};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The cancellations of one order that are under way at once.
@@ -80,6 +82,13 @@ impl Settler {
     /// [`StoreError`]: the claim may be stored. Then the release job sends the cancellation.
     pub async fn cancel(&self, reservation: &Reservation) -> Result<Cancelled, StoreError> {
         let Reservation { account, id, version, .. } = reservation;
+        // As for a request, the turn comes before the claim. So no key waits without a send.
+        let lane = Lane::new(account, &reservation.details.item_code, Kind::Send);
+        let mut ticket = self.gate().line_up(lane, Priority::Settling);
+        if timeout(self.settings().answer_within, ticket.wait()).await != Ok(true) {
+            let retry_after_s = self.gate().retry_after_s();
+            return Ok(Cancelled::NotSent(Fault::NoTurn { retry_after_s }));
+        }
         let request = b"null".to_vec();
         let key = Arc::new(NewKey {
             digest: KeyDigest::of(account, Operation::Cancel, id),
@@ -103,8 +112,9 @@ impl Settler {
             ClaimResult::PreconditionFailed => return Ok(Cancelled::Busy),
             _ => return Ok(Cancelled::Pending),
         };
-        let ended =
-            self.run_claim(leased, sent_at, Trigger::Request, None, Promise::default()).await;
+        let ended = self
+            .run_claim(leased, sent_at, Trigger::Request, Some(ticket), Promise::default())
+            .await;
         Ok(match ended.outcome {
             Outcome::Completed(_) => Cancelled::Done,
             Outcome::CancellationRefused(refusal) => Cancelled::Refused(refusal),

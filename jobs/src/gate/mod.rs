@@ -158,6 +158,18 @@ impl Gate {
         )
     }
 
+    /// How long this lane has been paused without an answered probe.
+    pub(crate) fn paused_for(&self, lane: Lane) -> Option<Duration> {
+        let since = self.lock().schedule.pauses.since(lane)?;
+        Some(self.0.started.elapsed().saturating_sub(since))
+    }
+
+    /// How long a pause of its own item still holds this lane back.
+    pub(crate) fn item_held_for(&self, lane: Lane) -> Duration {
+        let probe_at = self.lock().schedule.pauses.item_probes_at(lane);
+        probe_at.unwrap_or_default().saturating_sub(self.0.started.elapsed())
+    }
+
     fn lock(&self) -> MutexGuard<'_, State> {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }

@@ -30,6 +30,7 @@ pub(super) struct Pauses {
 
 #[derive(Debug, Clone, Copy)]
 struct Pause {
+    since: Duration,
     probe_at: Duration,
     /// Between two probes. It doubles with each.
     gap: Duration,
@@ -47,6 +48,16 @@ impl Pauses {
 
     pub(super) fn holds(&self, lane: Lane, now: Duration) -> bool {
         scopes(lane).iter().any(|scope| self.pauses.get(scope).is_some_and(|p| now < p.probe_at))
+    }
+
+    /// When the oldest pause of this lane began.
+    pub(super) fn since(&self, lane: Lane) -> Option<Duration> {
+        scopes(lane).iter().filter_map(|scope| Some(self.pauses.get(scope)?.since)).min()
+    }
+
+    /// When the item of this lane gets its next probe, if it has a pause of its own.
+    pub(super) fn item_probes_at(&self, lane: Lane) -> Option<Duration> {
+        self.pauses.get(&(Some(lane.item), lane.kind)).map(|pause| pause.probe_at)
     }
 
     /// `None`: no pause holds a call back now.
@@ -117,7 +128,7 @@ impl Pauses {
         let wait = wait.max(RECONNECT_AFTER);
         let gap = wait.min(self.timeout / 2);
         for kind in [Kind::Send, Kind::Lookup] {
-            let new = Pause { probe_at: now + gap, gap, is_for_429 };
+            let new = Pause { since: now, probe_at: now + gap, gap, is_for_429 };
             let pause = self.pauses.entry((item, kind)).or_insert(new);
             pause.probe_at = pause.probe_at.min(now.saturating_add(wait));
         }
@@ -129,6 +140,7 @@ impl Pauses {
         if *count >= IN_A_ROW {
             let gap = self.timeout / 10;
             self.pauses.entry(scope).or_insert(Pause {
+                since: now,
                 probe_at: now + gap,
                 gap,
                 is_for_429: false,

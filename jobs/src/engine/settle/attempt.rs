@@ -17,7 +17,7 @@ use super::{Outcome, SettleSettings, Settler};
 use crate::booking::NoEffect;
 use crate::booking::adapter::Fault;
 use crate::engine::representation::{self, UnreadableRequest};
-use crate::gate::{Kind, Lane, Priority, Ticket, Turn};
+use crate::gate::{Kind, Lane, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 use crate::process::telemetry::REQUEST_ID;
 
@@ -247,11 +247,15 @@ impl<'a> Attempt<'a> {
             .answer_left_ms()
             .filter(|_| kind == Kind::Send)
             .map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
-        let ticket = self.settler.gate().line_up(self.lane(kind), Priority::Settling);
+        let ticket = self.line_up(kind);
         timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(ticket)).await.ok()?
     }
 
     pub(super) fn lane(&self, kind: Kind) -> Lane {
+        // The key of a cancellation has no item.
+        if let Some(before) = &self.before {
+            return Lane::new(&self.record.account, &before.details.item_code, kind);
+        }
         let item = representation::stored_details(&self.record)
             .map(|details| details.item_code)
             .unwrap_or_default();

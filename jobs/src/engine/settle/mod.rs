@@ -142,7 +142,7 @@ impl Settler {
             gate,
             unclaimed_logs: LogLimiter::default(),
             tasks,
-            promises: Promises::new(retry_accepted_for),
+            promises: Promises { retry_for: retry_accepted_for, hand_over: Default::default() },
         }))
     }
 

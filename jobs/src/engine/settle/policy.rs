@@ -46,7 +46,7 @@ impl Timing {
 /// Why a worker works on a key.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Trigger {
-    /// A caller wants the booking. The worker tries until `ANSWER_WITHIN`.
+    /// Somebody has just asked for the work. The worker tries until `ANSWER_WITHIN`.
     Request,
     /// The release job wants to know what happened. It tries once, and again in a later run.
     Recovery {

@@ -4,8 +4,11 @@
 //! While nothing can have had an effect, the key is marked as not sent, so any worker may send it.
 //! A worker commits "sending" at its turn. A request with a free turn is never marked, and pays
 //! nothing for this.
+//!
+//! Three facts are kept apart: whether the caller has a 202 ([`Promise`]), whether the database may
+//! hold the mark (`may_be_marked`), and whether the mark would be true ([`Effects`]).
 
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use entity::lifecycle::{Keys, Lease, Mark, Origin, Transition};
@@ -21,7 +24,10 @@ use crate::gate::{Kind, Priority, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The release job takes a key again after this time, so it does not spin on one that cannot go.
-const LEAVE_FOR_MS: i64 = 1000;
+const LEAVE_FOR: Duration = Duration::from_secs(1);
+/// The release job does not wait out a longer pause of one item, because keys of other items need
+/// its place.
+const SHORT_PAUSE: Duration = Duration::from_secs(2);
 
 /// Decides once whether the caller of a request gets a 202, or hears that nothing was done. The
 /// request and its worker each have a clone.
@@ -48,8 +54,8 @@ impl Promise {
         matches!(timeout_at(until, keys.mark(lease, 1, mark)).await, Ok(Ok(Transition::Applied)))
     }
 
-    /// Returns false, and rules a 202 out from now on, unless the caller has one.
-    fn binds(&self) -> bool {
+    /// Returns whether the caller has a 202. If not, it never gets one.
+    fn decide(&self) -> bool {
         *self.decision.get_or_init(|| false)
     }
 }
@@ -58,51 +64,9 @@ impl Promise {
 #[derive(Debug)]
 pub(super) struct Promises {
     /// `RETRY_ACCEPTED_FOR`.
-    retry_for: Duration,
+    pub(super) retry_for: Duration,
     /// The process stops, and a send that began now might not end within the grace.
     pub(super) hand_over: CancellationToken,
-    /// Sends have failed without an effect since this time, the last one in this way. No key was
-    /// completed meanwhile.
-    outage: Mutex<Option<(BootInstant, Fault)>>,
-}
-
-impl Promises {
-    pub(super) fn new(retry_for: Duration) -> Self {
-        Self { retry_for, hand_over: CancellationToken::new(), outage: Mutex::default() }
-    }
-
-    fn send_failed(&self, fault: &Fault) {
-        let mut outage = self.outage();
-        let since = outage.take().map_or_else(BootInstant::now, |(since, _)| since);
-        *outage = Some((since, fault.clone()));
-    }
-
-    pub(super) fn key_completed(&self) {
-        *self.outage() = None;
-    }
-
-    fn outage(&self) -> MutexGuard<'_, Option<(BootInstant, Fault)>> {
-        self.outage.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Returns once a request has waited through an outage of `RETRY_ACCEPTED_FOR`. Only probes go
-    /// out during an outage, so most requests never fail by themselves.
-    async fn outage_outlasts(&self, waits_since: BootInstant) -> Fault {
-        loop {
-            sleep(Duration::from_secs(1)).await;
-            let outage = self.outage().clone();
-            if let Some((since, fault)) = outage
-                && self.is_over(since)
-                && self.is_over(waits_since)
-            {
-                return fault;
-            }
-        }
-    }
-
-    fn is_over(&self, since: BootInstant) -> bool {
-        since.elapsed_ms() >= millis(self.retry_for)
-    }
 }
 
 /// What the calls under a key may have done.
@@ -163,6 +127,9 @@ impl Attempt<'_> {
             let retry_for_ms = millis(self.settler.promises().retry_for);
             unsent.give_up_at =
                 mark.first_failure_ms_ago.map(|ago| BootInstant::now().plus_ms(retry_for_ms - ago));
+            let age_ms = (self.record.now_ms - self.record.created_at_ms).unsigned_abs();
+            let claimed = self.arrived.checked_sub(Duration::from_millis(age_ms));
+            self.arrived = claimed.unwrap_or(self.arrived);
             if self.trigger != Trigger::Request {
                 self.trigger = Trigger::Recovery { rebook: true };
             }
@@ -172,18 +139,48 @@ impl Attempt<'_> {
 
     /// Waits for the turn of the ticket. `None`: the process stops, or the promise is given up.
     pub(super) async fn turn_of(&mut self, ticket: Ticket) -> Option<Turn> {
-        let promises = self.settler.promises();
-        let may_leave = self.unsent.promise.may_be_marked;
-        let may_give_up = may_leave && self.origin == Origin::First;
+        if !self.unsent.promise.may_be_marked {
+            return ticket.turn().await;
+        }
         tokio::select! {
             biased;
-            () = promises.hand_over.cancelled(), if may_leave => None,
+            () = self.settler.promises().hand_over.cancelled() => None,
             turn = ticket.turn() => turn,
-            fault = promises.outage_outlasts(self.started), if may_give_up => {
-                self.unsent.given_up_for = Some(fault);
+            given_up_for = self.pause_lasts_too_long() => {
+                self.unsent.given_up_for = given_up_for;
                 None
             }
         }
+    }
+
+    /// Returns when a pause of the gate ends the wait, with a fault if it also ends the promise.
+    /// Only probes go out during a pause, so most requests never fail by themselves.
+    async fn pause_lasts_too_long(&self) -> Option<Fault> {
+        let (gate, lane) = (self.settler.gate(), self.lane(Kind::Send));
+        loop {
+            if self.trigger != Trigger::Request && gate.item_held_for(lane) > SHORT_PAUSE {
+                return None;
+            }
+            sleep(Duration::from_secs(1)).await;
+            let paused_ms =
+                gate.paused_for(lane).map(|time| millis(time).min(self.started.elapsed_ms()));
+            let is_over = paused_ms >= Some(millis(self.settler.promises().retry_for));
+            if is_over && self.origin == Origin::First {
+                return Some(Fault::NoTurn { retry_after_s: gate.retry_after_s() });
+            }
+        }
+    }
+
+    /// Lines up for the next call. The first send of a marked key is a new request, whoever sends
+    /// it: it keeps its order of arrival, and its failure counts towards a pause.
+    pub(super) fn line_up(&self, kind: Kind) -> Ticket {
+        let (gate, lane) = (self.settler.gate(), self.lane(kind));
+        if kind == Kind::Lookup || !self.unsent.promise.may_be_marked {
+            return gate.line_up(lane, Priority::Settling);
+        }
+        let mut ticket = gate.line_up_since(lane, Priority::New, self.arrived);
+        ticket.keep_through_stop();
+        ticket
     }
 
     /// Commits "sending" if the key may be marked. Returns false if nothing may be sent: the key is
@@ -216,10 +213,13 @@ impl Attempt<'_> {
     /// Acts on a send without an effect, when no earlier one may have had any. Returns the outcome
     /// of the attempt, or `None` if it has lined up again.
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
+        // Only a key in progress can be unclaimed.
+        if self.origin == Origin::Recheck {
+            return Some(self.stop().await);
+        }
         self.call_failed(&why);
-        self.settler.promises().send_failed(&why);
         let may_pass = !matches!(why.clone().into(), NoEffect::Misconfigured { .. });
-        if !self.unsent.promise.binds() || !may_pass || self.unsent.given_up_for.is_some() {
+        if !self.unsent.promise.decide() || !may_pass || self.unsent.given_up_for.is_some() {
             return Some(self.unclaim(why).await);
         }
         if self.unsent.effects == Effects::OfLastSend {
@@ -240,19 +240,14 @@ impl Attempt<'_> {
         let pause = sleep(Duration::from_millis(policy::pause_ms(1, self.pauses)));
         self.pauses += 1;
         self.settler.promises().hand_over.run_until_cancelled(pause).await;
-        let (gate, lane) = (self.settler.gate(), self.lane(Kind::Send));
-        let mut ticket = gate.line_up_since(lane, Priority::New, self.arrived);
-        if self.unsent.promise.may_be_marked {
-            ticket.keep_through_stop();
-        }
-        self.ticket = Some(ticket);
+        self.ticket = Some(self.line_up(Kind::Send));
         None
     }
 
     /// Ends an attempt that has sent nothing although its caller has a 202, and leaves the key to
     /// the release job. `None`: the usual rules apply.
     pub(super) async fn stop_unsent(&mut self) -> Option<Outcome> {
-        if !self.unsent.promise.binds() || self.unsent.effects != Effects::None {
+        if !self.unsent.promise.decide() || self.unsent.effects != Effects::None {
             return None;
         }
         match self.unsent.given_up_for.take() {
@@ -264,7 +259,8 @@ impl Attempt<'_> {
         }
         self.live_lease.close();
         let has_failed = self.unsent.give_up_at.is_some();
-        let mark = Mark::NotSent { has_failed, leave_for_ms: Some(LEAVE_FOR_MS) };
+        let leave_for = self.settler.gate().item_held_for(self.lane(Kind::Send)).max(LEAVE_FOR);
+        let mark = Mark::NotSent { has_failed, leave_for_ms: Some(millis(leave_for)) };
         Some(store::ended(self.write_mark(mark).await, Outcome::Pending))
     }
 

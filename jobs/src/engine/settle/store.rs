@@ -27,7 +27,6 @@ impl Attempt<'_> {
         response: Arc<StoredResponse>,
         effect: Effect,
     ) -> Outcome {
-        self.settler.promises().key_completed();
         let retention_ms = millis(self.settings().retention);
         let stored = self
             .store(|| self.settler.keys().finalize(&self.lease, &response, &effect, retention_ms))
