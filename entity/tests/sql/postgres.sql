@@ -26,7 +26,9 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
-  SET state = 'in_progress', attempt = attempt + 1, lease_ended_at_ms = NULL, maybe_sent_until_ms = CASE WHEN lease_ended_at_ms IS NULL
+  SET state = 'in_progress', attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL
   WHERE reference COLLATE "C" = $1
@@ -41,18 +43,50 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
-  SET state = 'in_progress', attempt = attempt + 1, lease_ended_at_ms = NULL, maybe_sent_until_ms = CASE WHEN lease_ended_at_ms IS NULL
+  SET state = 'in_progress', attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND state IN ('released')
   AND (expires_at_ms IS NULL OR expires_at_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND CASE WHEN $5 IS NULL THEN true ELSE order_is_open(idempotency_key.digest) END
   AND (SELECT 1 FROM reservation
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::closed_order::CLOSE
+INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
+  SELECT $1, $2, $3, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
+  WHERE order_is_locked($1)
+  ON CONFLICT (digest) DO UPDATE
+  SET next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms);
+
+-- entity::lifecycle::closed_order::END_CHECKS
+UPDATE closed_order
+  SET next_check_at_ms = NULL
+  WHERE digest = $1;
+
+-- entity::lifecycle::closed_order::FIND
+SELECT closed_at_ms FROM closed_order
+  WHERE digest = $1;
+
+-- entity::lifecycle::closed_order::TAKE
+WITH due AS MATERIALIZED (SELECT digest FROM closed_order
+  WHERE next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (SELECT 1 FROM idempotency_key
+  WHERE idempotency_key.digest = closed_order.digest
+  AND expires_at_ms IS NULL
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt) IS NOT TRUE) IS NULL ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE closed_order
+  SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN closed_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 3000000 THEN 300000 ELSE ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 END
+  WHERE digest IN (SELECT digest FROM due)
+  AND next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  RETURNING account, client_reference;
 
 -- entity::lifecycle::erase::DELETE_KEY
 DELETE FROM idempotency_key
@@ -129,7 +163,7 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::CHANGE
 UPDATE reservation
-  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = coalesce(changed_members, 0) | CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE id COLLATE "C" = $1
   AND version = $6 - 1
   AND status = 'confirmed';
@@ -157,6 +191,15 @@ UPDATE idempotency_key
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND state IN ('in_progress', 'outcome_unknown');
 
+-- entity::lifecycle::finalize::COMPLETE_UNSENT
+UPDATE idempotency_key
+  SET lease_token = NULL, state = 'completed', lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, answer_status = $3, answer_content_type = $4, answer_location = $5, answer_etag = $6, answer_body = $7, completed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  WHERE digest = $1
+  AND reference COLLATE "C" = $2
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt
+  AND state IN ('in_progress', 'outcome_unknown');
+
 -- entity::lifecycle::finalize::DELAY
 UPDATE reservation
   SET busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
@@ -174,7 +217,9 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('outcome_unknown')
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, maybe_sent_until_ms = CASE WHEN lease_ended_at_ms IS NULL
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
   WHERE digest IN (SELECT digest FROM due)
@@ -186,13 +231,37 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('in_progress')
-  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
-  SET attempt = attempt + 1, lease_ended_at_ms = NULL, maybe_sent_until_ms = CASE WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt) IS NOT TRUE ORDER BY lease_until_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
   AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
   WHERE digest IN (SELECT digest FROM due)
   AND state IN ('in_progress')
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (state = 'in_progress'
+  AND unsent_attempt = attempt) IS NOT TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::lease::TAKE_OVER_UNSENT
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE state IN ('in_progress')
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND state IN ('in_progress')
+  AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
@@ -358,7 +427,8 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND reservation.client_reference COLLATE "C" = new_order
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
   AND (SELECT 1 FROM idempotency_key
-  WHERE digest = new_digest) IS NULL ORDER BY new_digest
+  WHERE digest = new_digest) IS NULL
+  AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
@@ -372,7 +442,8 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND reservation.client_reference COLLATE "C" = new_order
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
   AND (SELECT 1 FROM idempotency_key
-  WHERE digest = new_digest) IS NULL ORDER BY new_digest
+  WHERE digest = new_digest) IS NULL
+  AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
@@ -397,6 +468,34 @@ WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1
   AND lease_ended_at_ms IS NULL
   AND state IN ('in_progress', 'outcome_unknown')
   RETURNING digest, lease_token;
+
+-- entity::lifecycle::unsent::READ
+SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - unsent_failed_at_ms FROM idempotency_key
+  WHERE digest = $1
+  AND lease_token = $2
+  AND state = 'in_progress'
+  AND unsent_attempt = attempt;
+
+-- entity::lifecycle::unsent::WRITE
+WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[]) AS item) UPDATE idempotency_key
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM batch
+  WHERE digest = leased_digest
+  AND lease_token = leased_token
+  AND state IN ('in_progress')
+  AND coalesce(unsent_version, 0) <= new_version
+  AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = leased_digest) IS NULL END
+  RETURNING digest, lease_token, unsent_version;
+-- for one row
+WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint, $5::bigint, $6::bigint) UPDATE idempotency_key
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
+  WHERE digest = leased_digest
+  AND lease_token = leased_token
+  AND state IN ('in_progress')
+  AND coalesce(unsent_version, 0) <= new_version
+  AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
+  WHERE closed_order.digest = leased_digest) IS NULL END
+  RETURNING digest, lease_token, unsent_version;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key
@@ -473,6 +572,10 @@ INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (extract(epoch FR
 
 -- entity::tables::operator_action::WRITE
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) OVERRIDING SYSTEM VALUE VALUES ((extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + $1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, $3, $4, $5, $6, $7);
+
+-- entity::tables::reservation_past::READ
+SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint - updated_at_ms FROM reservation
+  WHERE id COLLATE "C" = $1;
 
 -- entity::tables::webhook::delivery::ANSWERED
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[]) AS item) UPDATE webhook_event
