@@ -42,7 +42,8 @@ pub(super) enum Claimed {
 /// The key is ours, and its work has begun.
 pub(super) struct Work {
     pub(super) record: Arc<Record>,
-    pub(super) outcome: oneshot::Receiver<Ended>,
+    /// With whether a duplicate of the request was waiting when the key was unclaimed.
+    pub(super) outcome: oneshot::Receiver<(Ended, bool)>,
     pub(super) promise: Promise,
 }
 
@@ -213,17 +214,17 @@ impl Claim {
         None
     }
 
-    async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> Ended {
+    async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> (Ended, bool) {
         let Self { service, key, order, ticket, seat, promise, .. } = self;
         let (settler, record) = (&service.settler, Arc::clone(&leased.record));
-        let Ended { outcome, unclaimed_for } =
+        let ended =
             settler.run_claim(leased, claim_sent_at, Trigger::Request, ticket, promise).await;
         drop(seat);
-        // A duplicate that waits goes on now, and may book. Then "nothing was booked" is untrue.
-        let is_superseded = matches!(outcome, Outcome::Unclaimed(_))
+        // The next line wakes the duplicates, so they are counted first.
+        let has_duplicate = matches!(ended.outcome, Outcome::Unclaimed(_))
             && (service.waiting_room.has(&key.digest) || service.waiting.has(&key.digest));
-        service.note_outcome(&record, order.is_some(), &outcome, claim_sent_at);
-        Ended { outcome: if is_superseded { Outcome::Pending } else { outcome }, unclaimed_for }
+        service.note_outcome(&record, order.is_some(), &ended.outcome, claim_sent_at);
+        (ended, has_duplicate)
     }
 }
 

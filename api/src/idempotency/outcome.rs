@@ -30,12 +30,15 @@ pub(super) async fn wait(
     }
     match timeout_at(policy.answer_at, outcome).await {
         // The key of an order may hold the response to another body by now.
-        Ok(Ok(Ended { outcome: Outcome::LeaseLost, .. }))
+        Ok(Ok((Ended { outcome: Outcome::LeaseLost, .. }, _)))
             if matches!(request.intent, Intent::Order { .. }) =>
         {
             Err(problems::outcome_pending(record))
         }
-        Ok(Ok(ended)) => first_response(service, record, ended).await,
+        Ok(Ok((ended, has_duplicate))) => {
+            let response = first_response(service, record, ended).await;
+            if has_duplicate { response.map_err(problems::duplicate_goes_on) } else { response }
+        }
         Err(_elapsed) if policy.accepts_202() && promise.make() => {
             accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
         }

@@ -125,6 +125,14 @@ pub(super) fn unclaimed(why: &Fault, operation: Operation) -> Problem {
     unanswered(why, format!("{} {nothing}", why.for_caller()))
 }
 
+/// The key was unclaimed, but "nothing was booked" would soon be untrue.
+pub(super) fn duplicate_goes_on(problem: Problem) -> Problem {
+    problem.detail_is(
+        "This attempt had no effect, but a duplicate of the request goes on, and may succeed. Send \
+         the same request again.",
+    )
+}
+
 /// A call to the booking system had no effect and no result.
 pub(crate) fn unanswered(why: &Fault, detail: String) -> Problem {
     let (code, retry_after_s) = match NoEffect::from(why.clone()) {

@@ -255,7 +255,8 @@ async fn an_unclaimed_request_does_not_deny_its_waiting_duplicate(case: &Case) {
     let duplicate = service.post(&key, &body).prefer("wait=60").in_flight();
     until_waiting(&service, 2).await;
     upstream.open_gate("go on");
-    first.await.unwrap().expect_problem(503, "outcome-pending");
+    let problem = first.await.unwrap().expect_problem(503, "booking-system-busy").json();
+    assert!(problem["detail"].as_str().unwrap().contains("a duplicate of the request goes on"));
     duplicate.await.unwrap().expect_created();
 }
 

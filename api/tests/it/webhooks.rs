@@ -221,9 +221,9 @@ async fn an_answer_decides_what_follows(case: &Case) {
 
 async fn a_202_is_followed_by_an_event_if_nothing_was_sent(case: &Case) {
     let upstream = case.upstream().await;
-    let busy = case.api(&upstream).start().await;
-    let away = case
-        .api(&upstream)
+    let setup = || case.api(&upstream).set("RETRY_ACCEPTED_FOR", "1s");
+    let busy = setup().start().await;
+    let away = setup()
         .set("BOOKING_URL", format!("http://127.0.0.1:{}", free_port()))
         .set("SCHEDULER", "off")
         .start()
