@@ -32,6 +32,13 @@ impl Response {
         assert!(self.head.contains("application/json"), "{}", self.head);
         serde_json::from_slice(&self.body).unwrap()
     }
+
+    /// Only a lookup shows the tickets.
+    fn without_tickets(&self) -> Value {
+        let mut booking = self.json();
+        assert!(booking.as_object_mut().unwrap().remove("details").is_some());
+        booking
+    }
 }
 
 impl Sandbox {
@@ -126,7 +133,7 @@ async fn one_key_makes_one_booking() {
     let again = sandbox.post("r1", "ROOM").await;
     assert_eq!((again.status, again.json()), (200, booking.clone()));
     let found = sandbox.get("/bookings/r1").await;
-    assert_eq!((found.status, found.json()), (200, booking));
+    assert_eq!((found.status, found.without_tickets()), (200, booking));
     let other = sandbox.call(&post_head("another-key"), &body("r1", "ROOM")).await;
     assert_eq!(other.status, 409);
     assert_eq!(sandbox.get("/bookings").await.json()["items"].as_array().unwrap().len(), 1);
@@ -144,7 +151,7 @@ async fn a_key_changes_a_booking_once_and_a_cancelled_booking_is_gone() {
         sandbox.patch("r1", "k1", &json!({"quantity": 3, "note": "a"})).await.json(),
         first.json()
     );
-    assert_eq!(sandbox.get("/bookings/r1").await.json(), second);
+    assert_eq!(sandbox.get("/bookings/r1").await.without_tickets(), second);
 
     for status in [200, 404] {
         assert_eq!(sandbox.call("DELETE /bookings/r1 HTTP/1.1", "").await.status, status);
@@ -202,7 +209,10 @@ async fn a_slow_booking_is_made_even_if_its_caller_disconnects() {
     assert!(started.elapsed() >= Duration::from_secs(1));
     let again = timeout(Duration::from_secs(60), sandbox.post("slow", "SLOW-600")).await;
     let again = again.expect("a key that has booked does not wait");
-    assert_eq!((again.status, again.json()), (200, sandbox.get("/bookings/slow").await.json()));
+    assert_eq!(
+        (again.status, again.json()),
+        (200, sandbox.get("/bookings/slow").await.without_tickets())
+    );
 }
 
 #[tokio::test]
@@ -285,7 +295,7 @@ async fn bookings_survive_a_restart_and_are_shared_between_processes() {
     two.stop().await;
     let three = Sandbox::start(storage).await;
     assert_eq!(three.get("/bookings/r1").await.status, 404);
-    assert_eq!(three.get("/bookings/r2").await.json(), left.json());
+    assert_eq!(three.get("/bookings/r2").await.without_tickets(), left.json());
 }
 
 #[tokio::test]
