@@ -200,12 +200,14 @@ async fn an_order_belongs_to_its_account(case: &Case) {
 async fn a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "10m").set("ANSWER_WITHIN", "10m");
-    let (service, body) = (setup.start().await, order(case));
+    let (service, body) = (setup.set("RECOVERY_CALLS", 1).start().await, order(case));
     ensure(&service, &body).await.expect_created();
     upstream.on_change([vec![Busy(429, "3600")]]);
     cancel(&service, &body).await.expect_problem(503, "booking-system-busy");
-    eventually("the release job waits for its turn", async || {
-        service.get("/metrics").await.text().contains("booking_gate_waiting 1\n").then_some(())
+    let checked = "SELECT count(*) AS n FROM closed_order \
+         WHERE next_check_at_ms > closed_at_ms + 15000";
+    eventually("the release job has come twice", async || {
+        (case.database.number(checked).await == 1).then_some(())
     })
     .await;
     ensure(&service, &order(case)).await.expect_created();

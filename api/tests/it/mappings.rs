@@ -19,6 +19,7 @@ tests!("needs json-server": both [
     a_mistake_in_the_settings_stops_the_start,
     no_process_speaks_another_language_than_its_database,
     a_moved_booking_that_no_search_shows_yet_is_not_cancelled,
+    a_request_that_waited_long_leaves_the_search_its_time,
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping,
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_another_system,
     an_absent_booking_is_cancelled_with_a_note_unless_the_system_keeps_them,
@@ -392,7 +393,7 @@ async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) 
         .start()
         .await;
     let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
-    case.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+    case.age_reservations().await;
     assert_eq!(
         service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).until_final().await.status,
         200
@@ -594,7 +595,7 @@ async fn an_absent_booking_is_cancelled_with_a_note_unless_the_system_keeps_them
     let keeping = server.program(case, "api", &[KEEPS]).start().await;
     let id = keeping.settle(&case.key(), &request("taro")).await.expect_reserved().id();
     keeping.kill_9();
-    case.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+    case.age_reservations().await;
     server.call("PATCH", "/bookings/1", &json!({"reference": "edited by the guest"})).await;
     keeping.restart().await;
     keeping.delete(&id).await.expect_problem(502, "booking-system-misconfigured");
@@ -694,4 +695,22 @@ async fn the_check_names_a_wrong_address(case: &Case) {
     let closed = format!("http://127.0.0.1:{}", free_port());
     let exit = check(&closed).await;
     assert!(exit.stderr.contains(&format!("{closed}: Connection refused")), "{exit:?}");
+}
+
+async fn a_request_that_waited_long_leaves_the_search_its_time(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let lags = [("absent_after = \"5s\"", "absent_after = \"1h\"")];
+    let service = server.program(case, "api", &lags).start().await;
+    for (row, is_changed) in [("/bookings/1", false), ("/bookings/2", true)] {
+        let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+        if is_changed {
+            case.age_reservations().await;
+            let change = service.patch(&id, &case.key(), "*", &json!({"quantity": 2}));
+            assert_eq!(change.until_final().await.status, 200);
+        }
+        // These are the times of the claims.
+        case.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+        server.call("PATCH", row, &json!({"reference": "not indexed yet"})).await;
+        assert!(matches!(service.delete(&id).await.status, 409 | 503), "{row}");
+    }
 }

@@ -258,7 +258,7 @@ fn an_order_that_the_token_cannot_see_is_not_cancelled() {
         let service = pretix.program(case, "api", &[]).start().await;
         let id = service.settle(&case.key(), &request(1)).await.expect_reserved().id();
         service.kill_9();
-        case.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+        case.age_reservations().await;
         service.restart().await;
         pretix.show_event(false).await;
         let hidden = service.delete(&id).await;

@@ -8,7 +8,8 @@ use crate::tables::operator_action;
 pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 
 /// Notes a change in the statement that stores it. The new values are `$2` to `$5`.
-pub(crate) const NOTE_CHANGE: &str = "noted_changes = coalesce(noted_changes, 0) + 1, \
+pub(crate) const NOTE_CHANGE: &str = "changed_at_ms = {now}, \
+     noted_changes = coalesce(noted_changes, 0) + 1, \
      changed_members = coalesce(changed_members, 0) | CASE WHEN quantity IS DISTINCT FROM $2 \
      THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 \
      ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE \
@@ -19,8 +20,10 @@ pub struct Past {
     /// The number of changes whose members are known. A refresh and an earlier version note none.
     pub noted_changes: i64,
     changed_members: i64,
-    /// Since the reservation was last altered.
-    pub age_ms: i64,
+    /// When its creation or its last alteration was stored. Its own times are those of the claims,
+    /// and a request may wait for minutes after its claim.
+    pub stored_at_ms: i64,
+    pub now_ms: i64,
     /// An operator made the reservation from its booking.
     pub is_adopted: bool,
 }
@@ -36,7 +39,9 @@ impl Past {
 
 statement!(
     READ = "read past",
-    "SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), {{now}} - updated_at_ms \
+    "SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), {{now}}, \
+     updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms \
+     FROM idempotency_key WHERE reference{{by_bytes}} = $1), 0) \
      FROM reservation WHERE id{{by_bytes}} = $1"
 );
 
@@ -45,10 +50,12 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<Past, StoreError>
         return Ok(Past::default());
     };
     let actions = operator_action::of_reference(db, reservation_id).await?;
+    let number = |index| row.try_get_by_index::<i64>(index);
     Ok(Past {
-        noted_changes: row.try_get_by_index(0)?,
-        changed_members: row.try_get_by_index(1)?,
-        age_ms: row.try_get_by_index(2)?,
+        noted_changes: number(0)?,
+        changed_members: number(1)?,
+        now_ms: number(2)?,
+        stored_at_ms: number(3)?.max(number(4)?).max(number(5)?),
         is_adopted: actions.iter().any(|action| action.said == "adopted"),
     })
 }

@@ -140,7 +140,13 @@ impl Settler {
     /// The release job's part for a closed order. It comes again until each booking is cancelled,
     /// or the booking system has refused that.
     pub(crate) async fn cancel_order(&self, order: &OrderId) -> Result<(), StoreError> {
-        let LeftOfOrder { confirmed, has_more } = self.left_of_order(order).await?;
+        let LeftOfOrder { mut confirmed, has_more } = self.left_of_order(order).await?;
+        // Keys of other items need the job's place, so it waits for no paused item.
+        let count = confirmed.len();
+        confirmed.retain(|Reservation { account, details, .. }| {
+            self.gate().item_held_for(Lane::new(account, &details.item_code, Kind::Send)).is_zero()
+        });
+        let has_more = has_more || confirmed.len() < count;
         let ends = join_all(confirmed.iter().map(|reservation| self.cancel(reservation))).await;
         let is_refused = |end: &_| matches!(end, Ok(Cancelled::Refused(_)));
         let is_final = |end: &_| is_refused(end) || matches!(end, Ok(Cancelled::Done));

@@ -80,8 +80,7 @@ impl Operator {
             // that shows the booking.
             let stands = match Refresher::new(self.keys.clone(), booking).compare(&seen).await? {
                 Refreshed::Same => true,
-                // Only a booking that has ended under another id differs in both.
-                Refreshed::Differs(members) => members != ["booking_id", "status"],
+                Refreshed::Differs(members) => !members.contains(&"status"),
                 Refreshed::Busy => return Err(NotDone::busy()),
                 _ => false,
             };

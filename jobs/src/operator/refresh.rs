@@ -92,7 +92,8 @@ impl Refresher {
         if let Some(there) = there.as_ref().filter(|_| follows_changes) {
             // A search that lags shows the values before the caller's last change.
             let past = reservation_past::of(self.keys.db(), &seen.id).await?;
-            if past.noted_changes > 0 && past.age_ms < millis(self.booking.habits().lags_for) {
+            let age_ms = past.now_ms - past.stored_at_ms;
+            if past.noted_changes > 0 && age_ms < millis(self.booking.habits().lags_for) {
                 return Ok((Refreshed::Busy, None));
             }
             let (names, values): (Vec<_>, Map<String, Value>) =

@@ -149,6 +149,13 @@ impl Case {
             .await;
     }
 
+    /// Makes all reservations so old that no search can lag behind them.
+    pub async fn age_reservations(&self) {
+        self.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+        let keys = "UPDATE idempotency_key SET completed_at_ms = 1 WHERE state = 'completed'";
+        self.database.execute(keys).await;
+    }
+
     /// Pauses the process at a moment at which it locks no SQLite file.
     pub async fn pause(&self, service: &Service) {
         service.pause();

@@ -106,6 +106,16 @@ impl RestBookingSystem {
     /// As [`Self::find_all`]. Nothing with an effect has been sent if this fails.
     async fn existing(&self, context: &Context<'_>) -> Result<Vec<Row>, Unanswered> {
         match self.find_all(context).await {
+            // A search that lags may show the predecessor of our last change as standing.
+            Ok(rows)
+                if context.is_recent
+                    && context.was_changed
+                    && !context.was_sent
+                    && context.booking_id.is_some()
+                    && !rows.iter().any(|row| row.has_id(context.booking_id)) =>
+            {
+                Err(Unanswered::NoEffect(Fault::NotListedYet))
+            }
             Ok(rows) if rows.iter().any(|row| row.tells_of(context.booking_id)) => Ok(rows),
             Ok(_) if context.is_recent => Err(Unanswered::NoEffect(Fault::NotListedYet)),
             Ok(_) if self.must_show(context) => Err(Unanswered::NoEffect(Fault::Missing)),

@@ -31,6 +31,8 @@ pub(super) struct Attempt<'a> {
     /// The reservation that this key changes or cancels, once its claim or this attempt has read
     /// it.
     pub(super) before: Option<Arc<Reservation>>,
+    /// When that reservation was last stored, if the lookups of this booking system may lag.
+    pub(super) before_stored_at_ms: i64,
     /// Those of the reservation that this key creates.
     pub(super) extras: Extras,
     pub(super) started: BootInstant,
@@ -78,6 +80,7 @@ impl<'a> Attempt<'a> {
             trigger,
             live_lease,
             before,
+            before_stored_at_ms: 0,
             extras: Extras::NONE,
             started,
             answer_from: started,

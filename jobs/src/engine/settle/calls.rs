@@ -39,7 +39,8 @@ impl Attempt<'_> {
         lease_lasts: LeaseLasts<'a>,
     ) -> Context<'a> {
         let age_ms = self.before.as_ref().map_or(0, |before| {
-            self.record.now_ms + self.started.elapsed_ms() - before.updated_at_ms
+            let stored_at_ms = before.updated_at_ms.max(self.before_stored_at_ms);
+            self.record.now_ms + self.started.elapsed_ms() - stored_at_ms
         });
         let is_recent = age_ms < self.timing().settles_after_ms();
         Context {

@@ -9,6 +9,7 @@ use entity::key::Operation;
 use entity::lifecycle::Effect;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
+use entity::tables::reservation_past;
 
 use super::Outcome;
 use super::attempt::Attempt;
@@ -57,6 +58,13 @@ impl Attempt<'_> {
                 }
             }
         };
+        if !self.settler.booking().habits().lags_for.is_zero() {
+            let (db, id) = (self.settler.keys().db(), &self.record.reservation_id);
+            match self.repeat(|| reservation_past::of(db, id)).await {
+                Some(past) => self.before_stored_at_ms = past.stored_at_ms,
+                None => return self.stop().await,
+            }
+        }
         loop {
             let Some(turn) = self.turn_to_send().await else { return self.stop().await };
             match self.round(turn, change.as_ref()).await {

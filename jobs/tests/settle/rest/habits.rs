@@ -288,3 +288,13 @@ async fn a_change_sends_the_values_and_the_period_that_its_caller_names() {
         assert_eq!((&sent["at"], &sent["until"]), (&json!(start), &Value::Null));
     }
 }
+
+#[tokio::test]
+async fn a_predecessor_that_still_shows_as_booked_is_not_cancelled_for_ours() {
+    let mut mapped = Mapped::with(&[]).await;
+    let ours = Reservation { booking_id: "2".into(), version: 2, ..reservation(&json!({})) };
+    let mut context = Context::of(ID, None, Some(&ours));
+    context.is_recent = true;
+    let sent = mapped.cancel(&context, &[(200, &list(&[row(1, "booked")]))]).await;
+    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+}
