@@ -148,14 +148,12 @@ async fn find(
     }
     // Not 200: release 0.3.0 ignores `status`, and would take the booking for one that stands.
     let (booking_id, reference) = (booking.booking_id, booking.request.reference);
-    let shown = json!(
-        {
-            "error": "no such booking",
-            "booking_id": booking_id,
-            "reference": reference,
-            "status": "cancelled"
-        }
-    );
+    let shown = json!({
+        "error": "no such booking",
+        "booking_id": booking_id,
+        "reference": reference,
+        "status": "cancelled"
+    });
     Ok(response(StatusCode::NOT_FOUND, &shown))
 }
 

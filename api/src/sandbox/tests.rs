@@ -105,17 +105,15 @@ fn post_head(key: &str) -> String {
 }
 
 fn body(reference: &str, item: &str) -> String {
-    json!(
-        {
-            "reference": reference,
-            "item_code": item,
-            "quantity": 2,
-            "reserved_by": "Mika",
-            "starts_at": null,
-            "ends_at": null,
-            "note": "<b>"
-        }
-    )
+    json!({
+        "reference": reference,
+        "item_code": item,
+        "quantity": 2,
+        "reserved_by": "Mika",
+        "starts_at": null,
+        "ends_at": null,
+        "note": "<b>"
+    })
     .to_string()
 }
 

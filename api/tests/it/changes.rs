@@ -42,13 +42,11 @@ async fn a_change_is_made_once_and_only_for_its_version(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let first = reserve(case, &service).await;
     let (id, key) = (first.id(), case.key());
-    let change = json!(
-        {
-            "quantity": 3,
-            "starts_at": "2031-05-06T10:00:00+09:00",
-            "ends_at": "2031-05-06T11:00:00+09:00"
-        }
-    );
+    let change = json!({
+        "quantity": 3,
+        "starts_at": "2031-05-06T10:00:00+09:00",
+        "ends_at": "2031-05-06T11:00:00+09:00"
+    });
     let done = service.patch(&id, &key, &first.etag(), &change).await;
     let now = done.json();
     assert_eq!(

@@ -17,12 +17,10 @@ tests!(both [
 ]);
 
 fn extras() -> Value {
-    json!(
-        {
-            "contact": {"email": "hanako@guests.example", "phone": "+81 3-5550-0117"},
-            "metadata": {"seat": "window \"7\"", "座席": ""}
-        }
-    )
+    json!({
+        "contact": {"email": "hanako@guests.example", "phone": "+81 3-5550-0117"},
+        "metadata": {"seat": "window \"7\"", "座席": ""}
+    })
 }
 
 fn extras_of(whole: &Value) -> Value {
@@ -216,13 +214,11 @@ async fn the_sandboxes_keep_them(case: &Case) {
             .unchecked()
             .await
             .json();
-        let contact = json!(
-            {
-                "fullName": "hanako",
-                "emailAddress": "hanako@guests.example",
-                "phoneNumber": "+81 3-5550-0117"
-            }
-        );
+        let contact = json!({
+            "fullName": "hanako",
+            "emailAddress": "hanako@guests.example",
+            "phoneNumber": "+81 3-5550-0117"
+        });
         assert_eq!(
             extras_of(&there),
             [extras(), json!({"contact": contact, "metadata": null})][index]

@@ -75,13 +75,11 @@ impl Scrapes {
             let expr = format!(
                 "count(ALERTS{{alertname=\"{alert}\", alertstate=\"firing\"}}) or vector(0)"
             );
-            json!(
-                {
-                    "expr": expr,
-                    "eval_time": format!("{}s", scrape * 30),
-                    "exp_samples": [{"labels": "{}", "value": expected}]
-                }
-            )
+            json!({
+                "expr": expr,
+                "eval_time": format!("{}s", scrape * 30),
+                "exp_samples": [{"labels": "{}", "value": expected}]
+            })
         };
         let test = json!({
             "rule_files": ["alerts.yaml"],

@@ -16,15 +16,13 @@ tests!(both [
 ]);
 
 fn tour(starts_at: &str) -> Value {
-    json!(
-        {
-            "item_code": "WALKING-TOUR",
-            "quantity": 2,
-            "reserved_by": "hanako",
-            "starts_at": starts_at,
-            "note": "vegetarian"
-        }
-    )
+    json!({
+        "item_code": "WALKING-TOUR",
+        "quantity": 2,
+        "reserved_by": "hanako",
+        "starts_at": starts_at,
+        "note": "vegetarian"
+    })
 }
 
 fn item(code: &str) -> Value {
@@ -93,15 +91,13 @@ async fn a_supplier_may_show_a_change_in_its_own_way(case: &Case) {
     for system in &SYSTEMS[1..] {
         let supplier = Supplier::start(case, *system).await;
         let service = supplier.api(case).start().await;
-        let visit = json!(
-            {
-                "item_code": "MUSEUM",
-                "quantity": 1,
-                "reserved_by": "hanako",
-                "starts_at": "2031-07-01T10:30:00+09:00",
-                "note": "guide "
-            }
-        );
+        let visit = json!({
+            "item_code": "MUSEUM",
+            "quantity": 1,
+            "reserved_by": "hanako",
+            "starts_at": "2031-07-01T10:30:00+09:00",
+            "note": "guide "
+        });
         let mut latest = service.post(&case.key(), &visit).await;
         let id = latest.expect_created()["id"].as_str().unwrap().to_owned();
         for (change, note, day) in [

@@ -206,18 +206,16 @@ async fn only_documented_query_parameters_are_accepted(case: &Case) {
                 }
                 "look-again" => json!({"reason": "r", "attempt": key["attempt"]}),
                 "settle" => {
-                    json!(
-                        {
-                            "reason": "r",
-                            "keys": [
-                                {
-                                    "reference": reference,
-                                    "attempt": key["attempt"],
-                                    "booking_id": "BK-9"
-                                }
-                            ]
-                        }
-                    )
+                    json!({
+                        "reason": "r",
+                        "keys": [
+                            {
+                                "reference": reference,
+                                "attempt": key["attempt"],
+                                "booking_id": "BK-9"
+                            }
+                        ]
+                    })
                 }
                 "search" => json!({"text": "hanako"}),
                 "refresh" => json!({}),

@@ -372,13 +372,11 @@ async fn many_keys_are_settled_over_http(case: &Case) {
 
     // The second key is no longer as it was seen.
     let decision = |at: usize, attempt: i64| {
-        json!(
-            {
-                "reference": proposals[at]["key"]["reference"],
-                "attempt": attempt,
-                "booking_id": proposals[at]["booking_id"]
-            }
-        )
+        json!({
+            "reference": proposals[at]["key"]["reference"],
+            "attempt": attempt,
+            "booking_id": proposals[at]["booking_id"]
+        })
     };
     let attempt = |at: usize| proposals[at]["key"]["attempt"].as_i64().unwrap();
     let keys = [decision(0, attempt(0)), decision(1, attempt(1) + 1)];
@@ -412,13 +410,11 @@ async fn a_settlement_goes_on_without_its_operator(case: &Case) {
     let (key, reference) = lose(case, &upstream, &service, vec![Book, Status(500)]).await;
     let attempt =
         &service.get("/operator/keys?state=outcome_unknown").unchecked().await.json()[0]["attempt"];
-    let decision = json!(
-        {
-            "reference": reference,
-            "attempt": attempt,
-            "booking_id": upstream.bookings()[0].booking_id
-        }
-    );
+    let decision = json!({
+        "reference": reference,
+        "attempt": attempt,
+        "booking_id": upstream.bookings()[0].booking_id
+    });
     upstream.on_lookup([vec![Gate(CLOSED), Answer]]);
     let page = service
         .request("POST", "/operator/settle")

@@ -36,14 +36,12 @@ async fn a_cancellation_by_staff_is_followed_with_one_event(case: &Case) {
     for (number, system) in SYSTEMS.into_iter().enumerate() {
         let supplier = Supplier::start(case, system).await;
         let service = supplier.api(case).start().await;
-        let body = json!(
-            {
-                "item_code": "ROOM-101",
-                "quantity": 1,
-                "reserved_by": "hanako",
-                "client_reference": "order-17"
-            }
-        );
+        let body = json!({
+            "item_code": "ROOM-101",
+            "quantity": 1,
+            "reserved_by": "hanako",
+            "client_reference": "order-17"
+        });
         let created = service.post(&case.key(), &body).await;
         let (id, receiver) = (created.id(), Receiver::start(|_| Then::Say("204 Fine")).await);
         case.program("api")
@@ -72,14 +70,12 @@ async fn a_cancellation_by_staff_is_followed_with_one_event(case: &Case) {
             );
         }
         let (_, event) = eventually("the event arrives", async || receiver.accepted().pop()).await;
-        let data = json!(
-            {
-                "reservation_id": id,
-                "operation": "refreshReservation",
-                "key_id": id,
-                "client_reference": "order-17"
-            }
-        );
+        let data = json!({
+            "reservation_id": id,
+            "operation": "refreshReservation",
+            "key_id": id,
+            "client_reference": "order-17"
+        });
         assert_eq!((&event["type"], &event["data"]), (&json!("reservation.cancelled"), &data));
         service.delete(&id).await.expect_no_content();
         for table in ["webhook_event", "idempotency_key"] {

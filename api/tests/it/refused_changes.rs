@@ -12,13 +12,11 @@ tests!(both [
 ]);
 
 async fn reserve(case: &Case, service: &Service) -> Reply {
-    let period = json!(
-        {
-            "note": "window",
-            "starts_at": "2031-05-06T10:00:00.25Z",
-            "ends_at": "2031-05-06T12:00:00Z"
-        }
-    );
+    let period = json!({
+        "note": "window",
+        "starts_at": "2031-05-06T10:00:00.25Z",
+        "ends_at": "2031-05-06T12:00:00Z"
+    });
     service.settle(&case.key(), &changed(&case.body(), period)).await.expect_reserved()
 }
 

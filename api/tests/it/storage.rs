@@ -290,14 +290,12 @@ async fn stored_responses_keep_their_bytes(case: &Case) {
     let upstream = case.upstream().await;
     let one = case.api(&upstream).start().await;
     let key = case.key();
-    let body = json!(
-        {
-            "item_code": "\u{4e88}/\"\\-1",
-            "quantity": 2147483647,
-            "reserved_by": "e\u{301}\u{1f600}",
-            "note": "\t<&>\u{2028}\u{7f} 1.10"
-        }
-    );
+    let body = json!({
+        "item_code": "\u{4e88}/\"\\-1",
+        "quantity": 2147483647,
+        "reserved_by": "e\u{301}\u{1f600}",
+        "note": "\t<&>\u{2028}\u{7f} 1.10"
+    });
     let first = one.post(&key, &body).await;
     let reservation = first.expect_created();
     for (name, value) in body.as_object().unwrap() {

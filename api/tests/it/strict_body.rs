@@ -148,15 +148,13 @@ async fn a_request_is_the_same_in_every_spelling(case: &Case) {
 async fn a_body_with_another_meaning_is_another_request(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let key = case.key();
-    let body = json!(
-        {
-            "item_code": "OTHER-1",
-            "quantity": 1,
-            "reserved_by": "Jos\u{e9}",
-            "note": "n",
-            "starts_at": "2031-05-06T10:00:00Z"
-        }
-    );
+    let body = json!({
+        "item_code": "OTHER-1",
+        "quantity": 1,
+        "reserved_by": "Jos\u{e9}",
+        "note": "n",
+        "starts_at": "2031-05-06T10:00:00Z"
+    });
     let first = service.post(&key, &body).await;
     first.expect_created();
     for (change, pointer) in [
@@ -239,14 +237,12 @@ async fn all_errors_of_a_body_are_reported_together(case: &Case) {
 
 async fn lengths_are_counted_in_characters(case: &Case) {
     let (_upstream, service) = case.start_service().await;
-    let body = json!(
-        {
-            "item_code": "\u{4e88}".repeat(64),
-            "quantity": 2147483647,
-            "reserved_by": "\u{7d04}".repeat(128),
-            "note": "\u{1f600}".repeat(1000)
-        }
-    );
+    let body = json!({
+        "item_code": "\u{4e88}".repeat(64),
+        "quantity": 2147483647,
+        "reserved_by": "\u{7d04}".repeat(128),
+        "note": "\u{1f600}".repeat(1000)
+    });
     let key = case.key();
     let first = service.post(&key, &body).await;
     let reservation = first.expect_created();

@@ -81,14 +81,12 @@ impl<'a> Context<'a> {
 /// search by it.
 pub(crate) fn sample(item_code: &str) -> Option<Details> {
     let (starts_at, ends_at) = ("2040-01-02T10:00:00Z", "2040-01-02T11:00:00Z");
-    let request = serde_json::json!(
-        {
-            "item_code": item_code,
-            "quantity": 1,
-            "reserved_by": "-",
-            "starts_at": starts_at,
-            "ends_at": ends_at
-        }
-    );
+    let request = serde_json::json!({
+        "item_code": item_code,
+        "quantity": 1,
+        "reserved_by": "-",
+        "starts_at": starts_at,
+        "ends_at": ends_at
+    });
     serde_json::from_value(request).ok()
 }

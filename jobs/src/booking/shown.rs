@@ -318,16 +318,14 @@ mod tests {
     use serde_json::json;
 
     fn details(members: &Value) -> Details {
-        let mut all = json!(
-            {
-                "item_code": "A",
-                "reserved_by": "B",
-                "quantity": 1,
-                "starts_at": null,
-                "ends_at": null,
-                "note": null
-            }
-        );
+        let mut all = json!({
+            "item_code": "A",
+            "reserved_by": "B",
+            "quantity": 1,
+            "starts_at": null,
+            "ends_at": null,
+            "note": null
+        });
         for (name, value) in members.as_object().unwrap() {
             all[name] = value.clone();
         }

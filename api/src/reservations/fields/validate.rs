@@ -437,14 +437,12 @@ mod tests {
     /// `client_reference` first.
     #[test]
     fn the_canonical_form_of_extras_never_changes() {
-        let extras = json!(
-            {
-                "client_reference": "o",
-                "note": "n",
-                "contact": {"phone": "1", "email": "a@b"},
-                "metadata": {"ａ": "1", "😀": "2"}
-            }
-        );
+        let extras = json!({
+            "client_reference": "o",
+            "note": "n",
+            "contact": {"phone": "1", "email": "a@b"},
+            "metadata": {"ａ": "1", "😀": "2"}
+        });
         let canonical = r#"{"client_reference":"o","contact":{"email":"a@b","phone":"1"},"item_code":"A","metadata":{"😀":"2","ａ":"1"},"note":"n","quantity":1,"reserved_by":"b"}"#;
         assert_eq!(str::from_utf8(&creation(&base(&extras)).unwrap().canonical()), Ok(canonical));
     }

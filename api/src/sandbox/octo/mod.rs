@@ -137,14 +137,12 @@ fn overview() -> Response {
 fn supplier() -> Response {
     answer((
         StatusCode::OK,
-        json!(
-            {
-                "id": "sandbox",
-                "name": "Sandbox",
-                "endpoint": "/",
-                "contact": {"website": null, "email": null}
-            }
-        ),
+        json!({
+            "id": "sandbox",
+            "name": "Sandbox",
+            "endpoint": "/",
+            "contact": {"website": null, "email": null}
+        }),
     ))
 }
 

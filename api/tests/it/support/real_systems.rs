@@ -117,14 +117,12 @@ impl Pretix {
             product: 0,
             gateway: Gateway::with_timeout(port, Self::TIMEOUT).await,
         };
-        let product = json!(
-            {
-                "name": {"en": "Ticket"},
-                "default_price": price,
-                "admission": true,
-                "personalized": true
-            }
-        );
+        let product = json!({
+            "name": {"en": "Ticket"},
+            "default_price": price,
+            "admission": true,
+            "personalized": true
+        });
         pretix.product = pretix.call("POST", "items/", &product).await["id"].as_u64().unwrap();
         pretix.call(
             "POST",

@@ -321,25 +321,21 @@ mod tests {
     const PRODUCT: &str = "1a7213eb-3a33-4cbb-b114-64d771c201ac";
 
     fn product(change: impl Fn(&mut Value)) -> Vec<Value> {
-        let unit = json!(
-            {
-                "id": "adult",
-                "restrictions": {"minQuantity": 2, "maxQuantity": 7},
-                "requiredContactFields": []
-            }
-        );
+        let unit = json!({
+            "id": "adult",
+            "restrictions": {"minQuantity": 2, "maxQuantity": 7},
+            "requiredContactFields": []
+        });
         let option = json!({
             "id": "DEFAULT", "restrictions": {"minUnits": 0, "maxUnits": null}, "units": [unit]
         });
-        let mut product = json!(
-            {
-                "id": PRODUCT,
-                "timeZone": "Europe/London",
-                "availabilityRequired": true,
-                "availabilityType": "START_TIME",
-                "options": [option]
-            }
-        );
+        let mut product = json!({
+            "id": PRODUCT,
+            "timeZone": "Europe/London",
+            "availabilityRequired": true,
+            "availabilityType": "START_TIME",
+            "options": [option]
+        });
         change(&mut product);
         vec![json!({"id": 7, "options": "none"}), product]
     }
@@ -424,16 +420,14 @@ mod tests {
     #[test]
     fn a_name_is_split_only_if_the_supplier_asks_for_its_parts() {
         let details = |name: &str| {
-            let details = json!(
-                {
-                    "item_code": "TOUR",
-                    "quantity": 2,
-                    "reserved_by": name,
-                    "starts_at": null,
-                    "ends_at": null,
-                    "note": null
-                }
-            );
+            let details = json!({
+                "item_code": "TOUR",
+                "quantity": 2,
+                "reserved_by": name,
+                "starts_at": null,
+                "ends_at": null,
+                "note": null
+            });
             serde_json::from_value::<Details>(details).unwrap()
         };
         assert_eq!(

@@ -206,13 +206,11 @@ impl Response {
             .keys()
             .map(|name| (name.to_string(), joined(&reply.headers, name).into()))
             .collect();
-        let mut names = json!(
-            {
-                "status": reply.status,
-                "headers": headers,
-                "text": String::from_utf8_lossy(&reply.body)
-            }
-        );
+        let mut names = json!({
+            "status": reply.status,
+            "headers": headers,
+            "text": String::from_utf8_lossy(&reply.body)
+        });
         if let Ok(body) = serde_json::from_slice(&reply.body) {
             names["body"] = body;
         }
