@@ -37,6 +37,7 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
         "item_code": "ROOM", "quantity": 1, "reserved_by": number, "client_reference": number
     });
     let found = ensure(&api, serde_json::from_value(order)?).await;
-    println!("{}", found.map_err(|error| format!("{:?}", error.status()))?.id);
+    let reservation = found.map_err(|error| format!("{:?}", error.status()))?;
+    println!("{}", reservation.id.as_str());
     Ok(())
 }
