@@ -163,7 +163,7 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::CHANGE
 UPDATE reservation
-  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = coalesce(changed_members, 0) | CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = coalesce(changed_members, 0) | CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE id COLLATE "C" = $1
   AND version = $6 - 1
   AND status = 'confirmed';
@@ -574,7 +574,8 @@ INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (extract(epoch FR
 INSERT INTO operator_action (id, at_ms, reference, account, attempt, said, reason, operator) OVERRIDING SYSTEM VALUE VALUES ((extract(epoch FROM statement_timestamp()) * 1000)::bigint * 1000000 + $1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, $3, $4, $5, $6, $7);
 
 -- entity::tables::reservation_past::READ
-SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint - updated_at_ms FROM reservation
+SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
+  WHERE reference COLLATE "C" = $1), 0) FROM reservation
   WHERE id COLLATE "C" = $1;
 
 -- entity::tables::webhook::delivery::ANSWERED
