@@ -26,6 +26,18 @@ def correct_extras(body: dict) -> None:
         body["metadata"] = {CONTROL_CHARACTERS.sub("0", name[:40]) or "0": value.replace("\0", "0") for name, value in metadata.items()}
 
 
+def correct_filters(query: dict) -> None:
+    if "starts_from" in query and "starts_before" in query:
+        query["starts_from"], query["starts_before"] = "2000-01-01T00:00:00Z", LAST
+    if "starts_from" in query or "starts_before" in query:
+        # A list by start has cursors of its own, which only the service can make.
+        query.pop("cursor", None)
+    if "cursor" in query:
+        query["cursor"] = str(uuid.uuid4())
+    if isinstance(query.get("item_code"), str):
+        query["item_code"] = query["item_code"].replace("\0", "0")
+
+
 @schemathesis.hook
 def before_call(context, case, kwargs):
     if case.meta is None or case.meta.generation.mode is not GenerationMode.POSITIVE:
@@ -42,8 +54,7 @@ def before_call(context, case, kwargs):
     for values in (case.query, case.body):
         if isinstance(values, dict) and isinstance(values.get("client_reference"), str):
             values["client_reference"] = CONTROL_CHARACTERS.sub("0", values["client_reference"])
-    if "cursor" in (case.query or {}):
-        case.query["cursor"] = str(uuid.uuid4())
+    correct_filters(case.query or {})
     if isinstance(case.body, dict):
         # The service checks a changed start or end against the stored one.
         if case.body.get("starts_at") and (case.body.get("ends_at") or case.operation.label.startswith("PATCH")):
