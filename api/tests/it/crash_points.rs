@@ -99,10 +99,7 @@ impl Run {
             .set("ANSWER_WITHIN", "800ms");
         let setup = setup
             .set("KEY_RETENTION", if self.scenario == Scenario::Expired { "1400ms" } else { "1h" })
-            .set(
-                "ABSENT_AFTER",
-                if self.scenario == Scenario::Unknown { "1500ms" } else { "300ms" },
-            );
+            .set("ABSENT_AFTER", if self.scenario == Scenario::Unknown { "3s" } else { "300ms" });
         match setting {
             Some((name, value)) => setup.set(name, value).spawn(),
             None => setup.spawn(),
@@ -122,6 +119,10 @@ impl Run {
             }
             match request().attempt().await {
                 Ok(reply) if reply.status < 300 => return true,
+                // Only the release job marks the key unknown, and quick retries would keep it away.
+                Ok(reply) if reply.status == 503 && self.scenario == Scenario::Unknown => {
+                    sleep_ms(2500).await;
+                }
                 Ok(reply) if matches!(reply.status, 409 | 429 | 502 | 503) => {}
                 // An earlier process has already made the change, and this request uses the version
                 // after it.
