@@ -2,7 +2,7 @@
 //!
 //! A system that has spare workers books as fast as ever. A full one queues our calls, so they take
 //! longer. The limit is judged once per *round*: a sample of the bookings that began while more
-//! than half of the turns were in use. `docs/rush.md` tells the rule. Its numbers come from
+//! than half of the turns were in use. `ARCHITECTURE.md` tells the rule. Its numbers come from
 //! `population.rs`, so judge a change there and not by one system.
 
 use std::time::Duration;
@@ -184,6 +184,9 @@ impl Limit {
             self.step_back((self.value * factor).max(self.value.min(FIRST)), times.seconds());
             (self.ceiling, self.doubts) = (self.ceiling.min(self.value), Some(0));
         } else {
+            // Only a risk can show that a slow system has more workers. A round that was slower
+            // than usual may have met a queue after all, so it risks less.
+            let risk = (1.6 * (self.usual.seconds() / times.seconds()).powi(4)).clamp(1.0, 1.6);
             if times.mean < self.usual.mean || self.ceiling >= MOST {
                 self.usual.merge(times);
             }
@@ -194,8 +197,8 @@ impl Limit {
             self.ceiling = (self.ceiling * rise).min(MOST);
             self.doubts = self.doubts.map(|doubts| doubts.saturating_add(1));
             // If the system is full already, calls take longer by the same factor, and should still
-            // end in time. Only a risk can show that a slow system has more workers.
-            let factor = (0.7 * self.timeout / self.round.slowest).clamp(1.6, STEP);
+            // end in time.
+            let factor = (0.7 * self.timeout / self.round.slowest).clamp(risk, STEP);
             self.next_round((self.value * factor).min(self.ceiling));
         }
     }

@@ -208,7 +208,6 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
         system(WIDE, About(2.0), Burst(200)),
         system(WIDE, Between(5.9, 6.1), Burst(200)),
         steady(Between(1.0, 5.0), 10.0),
-        steady(Between(2.0, 9.0), 10.0),
         steady(Between(7.0, 9.0), 4.0),
         steady(Skewed(2.0), 20.0),
         System { refuses: 0.2, ..steady(Between(2.9, 3.1), 10.0) },
@@ -219,6 +218,11 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
     // lost calls tell the two apart.
     let deceptive =
         [system(2, Between(1.0, 3.0), Burst(200)), system(8, Between(5.9, 6.1), Burst(200))];
+    // Its slow rounds look like the queue of a full system. Fewer lost calls there come first, so
+    // these callers wait longer than the goal.
+    let uneven = steady(Between(2.0, 9.0), 10.0);
+    let waits: Vec<_> = (1000..1010).map(|seed| uneven.run(seed, None).median_wait).collect();
+    assert!(waits.iter().filter(|wait| **wait < 45.0).count() >= 7, "{waits:?}");
     for (systems, may_lose) in [(&usual[..], 0.02), (&deceptive[..], 0.07)] {
         for system in systems {
             let runs: Vec<_> = (1000..1010).map(|seed| system.judge(seed)).collect();
@@ -231,7 +235,7 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
 
 #[test]
 fn nearly_all_systems_drawn_at_random_meet_the_goals() {
-    for (is_wide, may_be_slow, may_lose) in [(true, 4, 0), (false, 10, 16)] {
+    for (is_wide, may_be_slow, may_lose) in [(true, 4, 0), (false, 6, 9)] {
         let runs: Vec<_> =
             (1000..1200).map(|seed| System::draw(seed, is_wide).judge(seed)).collect();
         let slow = runs.iter().filter(|(is_quick, _)| !is_quick).count();
