@@ -129,7 +129,10 @@ impl Query {
         let text: String = typed.trim().nfkc().collect();
         let mut matches = vec![exact.clone()];
         let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-        let words: Vec<_> = words.map(|word| self.has_word(name, word)).collect();
+        let mut words: Vec<_> = words.collect();
+        // The longest word most likely rules a row out.
+        words.sort_by_key(|word| std::cmp::Reverse(word.len()));
+        let words: Vec<_> = words.into_iter().map(|word| self.has_word(name, word)).collect();
         matches.extend((!words.is_empty()).then(|| words.join(" AND ")));
         if text.contains('@') {
             let address = self.bind(text.to_ascii_lowercase());
@@ -162,7 +165,10 @@ impl Query {
             (format!("{name} LIKE {plain}"), format!("{name} GLOB {pattern}"))
         };
         // The pattern takes several times as long, and a name in ASCII does not need it.
-        format!("CASE octet_length({name}) WHEN length({name}) THEN {in_ascii} ELSE {in_any} END")
+        format!(
+            "CASE WHEN {in_ascii} THEN true WHEN octet_length({name}) > length({name}) \
+             THEN {in_any} ELSE false END"
+        )
     }
 
     /// Most rows fail the first condition, which costs far less than taking `value` out of `column`
