@@ -1918,7 +1918,7 @@ paths:
                   "$ref": "#/components/examples/booking-system-misconfigured"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-misconfigured`: nothing was booked."
+          description: "`booking-system-misconfigured`: this request booked nothing."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -1942,7 +1942,7 @@ paths:
                   "$ref": "#/components/examples/storage-unavailable"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: nothing was booked. `outcome-pending`: retry."
+          description: "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: this request booked nothing. `outcome-pending`: retry."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -2493,7 +2493,7 @@ paths:
                   "$ref": "#/components/examples/booking-system-misconfigured"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-misconfigured`: nothing was booked."
+          description: "`booking-system-misconfigured`: this request booked nothing."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."

@@ -64,11 +64,11 @@ const OPERATIONS: &[(&str, &[Row])] = &[
                 "`key-reused`: this key belongs to another request. `booking-rejected`: the \
                  booking system refused; stored and replayed.",
             ),
-            (502, "`booking-system-misconfigured`: nothing was booked."),
+            (502, "`booking-system-misconfigured`: this request booked nothing."),
             (
                 503,
                 "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \
-                 nothing was booked. `outcome-pending`: retry.",
+                 this request booked nothing. `outcome-pending`: retry.",
             ),
         ],
     ),
@@ -97,7 +97,7 @@ const OPERATIONS: &[(&str, &[Row])] = &[
                  way, with other values. `booking-rejected`: the booking system refused; \
                  a corrected order may book. Or the order was cancelled.",
             ),
-            (502, "`booking-system-misconfigured`: nothing was booked."),
+            (502, "`booking-system-misconfigured`: this request booked nothing."),
             (
                 503,
                 "`booking-system-unavailable`, `booking-system-busy`, `storage-unavailable`: \

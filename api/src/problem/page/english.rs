@@ -163,18 +163,18 @@ pub(super) fn text(code: Code) -> Text {
         },
         Code::BookingSystemMisconfigured => Text {
             happened: "The booking system does not accept calls from this service (401, 403, 404 \
-                 or 405). Nothing was booked, and you can retry with the same key.",
+                 or 405). This attempt booked nothing, and you can retry with the same key.",
             to_do: "The operator must correct the settings. After that, send the request again \
                  with the same key.",
         },
         Code::BookingSystemUnavailable => Text {
-            happened: "The service could not connect to the booking system. Nothing was booked, \
-                 and you can retry with the same key.",
+            happened: "The service could not connect to the booking system. This attempt booked \
+                 nothing, and you can retry with the same key.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
         Code::BookingSystemBusy => Text {
-            happened: "The booking system accepts no more requests at the moment. Nothing was \
-                 booked, and you can retry with the same key.",
+            happened: "The booking system accepts no more requests at the moment. This attempt \
+                 booked nothing, and you can retry with the same key.",
             to_do: "Wait for the seconds in `Retry-After`, then send the request again with the same key.",
         },
         Code::OutcomePending => Text {
