@@ -28,12 +28,12 @@ pub(crate) async fn answer(
 ) -> Result<KeyedResponse, Problem> {
     // A closed order is stored for good, so it counts like a new key.
     service.admit(&order.account, order.digest())?;
-    let (settler, closed) = (service.settler.clone(), order.clone());
-    let left = service.storage(async move {
-        settler.keys().close_order(&closed, HEAD_START_MS).await?;
-        settler.left_of_order(&closed).await
+    let settler = service.settler.clone();
+    let closed = service.storage(async move {
+        let check = settler.keys().close_order(&order, HEAD_START_MS).await?;
+        Ok((check, settler.left_of_order(&order).await?))
     });
-    let LeftOfOrder { confirmed, has_more } = left.await?;
+    let (check, LeftOfOrder { confirmed, has_more }) = closed.await?;
 
     let ends = join_all(confirmed.into_iter().map(async |reservation| {
         let request = KeyedRequest::cancel(reservation.account, reservation.id, Ok(None));
@@ -48,7 +48,7 @@ pub(crate) async fn answer(
     if !has_more {
         // If this fails, the release job checks the order once more.
         let keys = service.keys.clone();
-        let _ = service.storage(async move { keys.end_order_checks(&order).await }).await;
+        let _ = service.storage(async move { keys.end_order_checks(&check).await }).await;
     }
     match refusals.into_iter().next() {
         Some(refusal) => Err(refusal),

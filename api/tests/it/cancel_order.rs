@@ -14,6 +14,7 @@ tests!(both [
 ] sqlite [
     the_body_names_one_order,
     a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key,
+    the_release_job_cancels_while_bookings_of_a_paused_item_wait,
     an_order_belongs_to_its_account,
 ]);
 
@@ -213,4 +214,21 @@ async fn a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key(cas
     ensure(&service, &order(case)).await.expect_created();
     let unsettled = "SELECT count(*) AS n FROM idempotency_key WHERE expires_at_ms IS NULL";
     assert_eq!((case.database.number(unsettled).await, upstream.requests("DELETE").len()), (0, 1));
+}
+
+/// Each probe of the pause would go to a waiting booking, unless the job lines up too.
+async fn the_release_job_cancels_while_bookings_of_a_paused_item_wait(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("BOOKING_TIMEOUT", "4s").start().await;
+    let body = order(case);
+    ensure(&service, &body).await.expect_created();
+    upstream.on_post(&body, [vec![Busy(429, "2")]]);
+    upstream.on_change([vec![Busy(429, "1")], vec![Answer]]);
+    let keyed = changed(&body, json!({"client_reference": null}));
+    for _ in 0..3 {
+        assert_eq!(service.post(&case.key(), &keyed).prefer("respond-async").await.status, 202);
+    }
+    assert_eq!(cancel(&service, &body).await.status, 503);
+    until_checked(case).await;
+    assert_eq!(standing(&upstream, &body), 0);
 }

@@ -3,6 +3,8 @@
 //! Once [`Keys::close_order`] has committed, each claim of the order has either committed or will
 //! fail. So a read of the key after that tells whether anything may still book.
 
+use sea_orm::{DbErr, QueryResult};
+
 use super::Keys;
 use super::fragments::UNSENT;
 use crate::database::StoreError;
@@ -24,6 +26,22 @@ impl OrderId {
     }
 }
 
+/// The right to end the checks of a closed order. It lapses when the order is closed again, because
+/// that caller may mean a booking that this check has not seen.
+#[doc(hidden)]
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct OrderCheck {
+    pub order: OrderId,
+    closings: i64,
+}
+
+impl OrderCheck {
+    fn read(row: &QueryResult) -> Result<Self, StoreError> {
+        let (account, number, closings) = row.try_get_many_by_index()?;
+        Ok(Self { order: OrderId { account, number }, closings })
+    }
+}
+
 /// The condition that the order of this digest was open when the statement began.
 pub(super) fn has_no_row(digest: &str) -> String {
     format!("(SELECT 1 FROM closed_order WHERE closed_order.digest = {digest}) IS NULL")
@@ -42,8 +60,9 @@ statement!(CLOSE as Sql, {
             "INSERT INTO closed_order (digest, account, client_reference, \
              closed_at_ms, next_check_at_ms) SELECT $1, $2, $3, {{now}}, {{now}} + $4 \
              WHERE {is_locked} ON CONFLICT (digest) DO UPDATE \
-             SET next_check_at_ms = coalesce(closed_order.next_check_at_ms, \
-             excluded.next_check_at_ms)"
+             SET closings = closed_order.closings + 1, \
+             next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms) \
+             RETURNING account, client_reference, closings"
         )
     });
     Sql::for_each("close order", &postgres, &sqlite)
@@ -53,7 +72,7 @@ statement!(FIND = "find closed order", "SELECT closed_at_ms FROM closed_order WH
 
 statement!(
     END_CHECKS = "end order checks",
-    "UPDATE closed_order SET next_check_at_ms = NULL WHERE digest = $1"
+    "UPDATE closed_order SET next_check_at_ms = NULL WHERE digest = $1 AND closings = $2"
 );
 
 // An order whose key may still book waits for that key, however long it takes, and costs no write
@@ -67,7 +86,7 @@ statement!(
      + CASE WHEN closed_at_ms < {{now}} - 3000000 THEN 300000 \
      ELSE ({{now}} - closed_at_ms) / 10 END \
      WHERE digest IN (SELECT digest FROM due) AND next_check_at_ms <= {{now}} \
-     RETURNING account, client_reference"
+     RETURNING account, client_reference, closings"
 );
 
 #[doc(hidden)]
@@ -77,14 +96,19 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: the order may or may not be closed. Closing it again is harmless.
-    pub async fn close_order(&self, order: &OrderId, check_in_ms: i64) -> Result<(), StoreError> {
+    pub async fn close_order(
+        &self,
+        order: &OrderId,
+        check_in_ms: i64,
+    ) -> Result<OrderCheck, StoreError> {
         let values = vec![
             order.digest().into(),
             order.account.clone().into(),
             order.number.clone().into(),
             check_in_ms.into(),
         ];
-        self.db.execute(&CLOSE, values).await.map(drop)
+        let row = self.db.write(&CLOSE, values).await?.pop();
+        OrderCheck::read(&row.ok_or(DbErr::RecordNotInserted)?)
     }
 
     /// When the order was closed, if it was.
@@ -99,19 +123,16 @@ impl Keys {
         &self,
         hold_ms: i64,
         limit: u64,
-    ) -> Result<Vec<OrderId>, StoreError> {
+    ) -> Result<Vec<OrderCheck>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        let mut orders = Vec::new();
-        for row in self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await? {
-            let (account, number) = (row.try_get_by_index(0)?, row.try_get_by_index(1)?);
-            orders.push(OrderId { account, number });
-        }
-        Ok(orders)
+        let rows = self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
+        rows.iter().map(OrderCheck::read).collect()
     }
 
     /// The order can book nothing any more, and each of its bookings is cancelled, or the booking
     /// system has refused that.
-    pub async fn end_order_checks(&self, order: &OrderId) -> Result<(), StoreError> {
-        self.db.execute(&END_CHECKS, vec![order.digest().into()]).await.map(drop)
+    pub async fn end_order_checks(&self, check: &OrderCheck) -> Result<(), StoreError> {
+        let values = vec![check.order.digest().into(), check.closings.into()];
+        self.db.execute(&END_CHECKS, values).await.map(drop)
     }
 }

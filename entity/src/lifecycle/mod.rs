@@ -32,7 +32,7 @@ use std::sync::Arc;
 pub use adopt::ReleasedKey;
 pub use claim::{ClaimMode, ClaimResult};
 #[doc(hidden)]
-pub use closed_order::OrderId;
+pub use closed_order::{OrderCheck, OrderId};
 pub use erase::{ERASED_NAME, Erased, Person};
 pub use finalize::Effect;
 #[doc(hidden)]

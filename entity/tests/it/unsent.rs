@@ -14,6 +14,7 @@ on_both_databases!(
     a_key_that_may_have_been_sent_gets_no_mark,
     a_refusal_and_sending_exclude_each_other,
     a_closed_order_is_neither_claimed_nor_sent,
+    only_the_latest_closing_ends_the_checks,
 );
 
 const NOT_SENT: Mark = Mark::NotSent { has_failed: false, leave_for_ms: None };
@@ -106,10 +107,23 @@ async fn a_closed_order_is_neither_claimed_nor_sent(fresh: Fresh) {
         assert!(matches!(claimed, ClaimResult::PreconditionFailed), "{number}: {claimed:?}");
     }
     assert_eq!(keys.mark(&waits.lease, 2, Mark::Sending).await.unwrap(), NotApplied);
-    let mut due = keys.take_closed_orders(LONG_MS, 9).await.unwrap();
+    let checks = keys.take_closed_orders(LONG_MS, 9).await.unwrap();
+    let mut due: Vec<_> = checks.into_iter().map(|check| check.order).collect();
     due.sort_by(|a, b| a.number.cmp(&b.number));
     assert_eq!(due, [order_id("new"), order_id("waits")], "the other waits for its final check");
     assert_eq!(keys.take_closed_orders(LONG_MS, 9).await.unwrap(), []);
+}
+
+/// The second caller may mean a booking that the first has not seen.
+async fn only_the_latest_closing_ends_the_checks(fresh: Fresh) {
+    let (keys, order) = (&fresh.keys, order_id("o"));
+    let first = keys.close_order(&order, 0).await.unwrap();
+    let second = keys.close_order(&order, 0).await.unwrap();
+    keys.end_order_checks(&first).await.unwrap();
+    let due = keys.take_closed_orders(-LONG_MS, 9).await.unwrap();
+    assert_eq!(due, [second]);
+    keys.end_order_checks(&due[0]).await.unwrap();
+    assert_eq!(keys.take_closed_orders(0, 9).await.unwrap(), []);
 }
 
 /// The claim has found the order open. The closing must not pass it, or its

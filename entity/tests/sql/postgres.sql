@@ -64,12 +64,14 @@ INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_
   SELECT $1, $2, $3, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
   WHERE order_is_locked($1)
   ON CONFLICT (digest) DO UPDATE
-  SET next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms);
+  SET closings = closed_order.closings + 1, next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
+  RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::END_CHECKS
 UPDATE closed_order
   SET next_check_at_ms = NULL
-  WHERE digest = $1;
+  WHERE digest = $1
+  AND closings = $2;
 
 -- entity::lifecycle::closed_order::FIND
 SELECT closed_at_ms FROM closed_order
@@ -86,7 +88,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN closed_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 3000000 THEN 300000 ELSE ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 END
   WHERE digest IN (SELECT digest FROM due)
   AND next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  RETURNING account, client_reference;
+  RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::erase::DELETE_KEY
 DELETE FROM idempotency_key

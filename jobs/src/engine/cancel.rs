@@ -6,7 +6,8 @@ use std::sync::Arc;
 use entity::database::StoreError;
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, OrderId, Precondition, Transition,
+    ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, OrderCheck, OrderId, Precondition,
+    Transition,
 };
 use entity::tables::reservation::{self, Reservation};
 use futures_util::future::join_all;
@@ -15,7 +16,7 @@ use uuid::Uuid;
 
 use super::representation;
 use super::settle::policy::Trigger;
-use super::settle::{Outcome, Promise, Settler};
+use super::settle::{Outcome, Promise, SHORT_PAUSE, Settler};
 use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
 use crate::gate::{Kind, Lane, Priority};
@@ -139,12 +140,12 @@ impl Settler {
 
     /// The release job's part for a closed order. It comes again until each booking is cancelled,
     /// or the booking system has refused that.
-    pub(crate) async fn cancel_order(&self, order: &OrderId) -> Result<(), StoreError> {
-        let LeftOfOrder { mut confirmed, has_more } = self.left_of_order(order).await?;
-        // Keys of other items need the job's place, so it waits for no paused item.
+    pub(crate) async fn cancel_order(&self, check: &OrderCheck) -> Result<(), StoreError> {
+        let LeftOfOrder { mut confirmed, has_more } = self.left_of_order(&check.order).await?;
         let count = confirmed.len();
         confirmed.retain(|Reservation { account, details, .. }| {
-            self.gate().item_held_for(Lane::new(account, &details.item_code, Kind::Send)).is_zero()
+            let lane = Lane::new(account, &details.item_code, Kind::Send);
+            self.gate().item_held_for(lane) <= SHORT_PAUSE
         });
         let has_more = has_more || confirmed.len() < count;
         let ends = join_all(confirmed.iter().map(|reservation| self.cancel(reservation))).await;
@@ -153,7 +154,7 @@ impl Settler {
         // A full batch of refusals would come up for ever.
         let is_stuck = ends.len() as u64 == AT_ONCE && ends.iter().all(is_refused);
         if (!has_more && ends.iter().all(is_final)) || is_stuck {
-            self.keys().end_order_checks(order).await?;
+            self.keys().end_order_checks(check).await?;
         }
         ends.into_iter().try_for_each(|end| end.map(drop))
     }

@@ -148,10 +148,10 @@ impl ReleaseStaleLeases {
             }
         }
         if let Some(left) = room(running) {
-            for order in keys.take_closed_orders(lease_ms.min(CHECK_ORDER_AGAIN_MS), left).await? {
+            for check in keys.take_closed_orders(lease_ms.min(CHECK_ORDER_AGAIN_MS), left).await? {
                 let settler = self.settler.clone();
                 running.spawn(self.settler.tasks().track_future(async move {
-                    if let Err(error) = settler.cancel_order(&order).await {
+                    if let Err(error) = settler.cancel_order(&check).await {
                         tracing::warn!(%error, "cannot cancel a closed order; it comes up again");
                     }
                     Done::OrderChecked

@@ -13,6 +13,7 @@ const TABLE: [&str; 2] = [
         account          text NOT NULL,
         client_reference text NOT NULL,
         closed_at_ms     {int} NOT NULL,
+        closings         {int} NOT NULL DEFAULT 1,
         next_check_at_ms {int}
     ){table_end}",
     "CREATE INDEX closed_order_check_idx ON closed_order (next_check_at_ms)

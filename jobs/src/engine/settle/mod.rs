@@ -53,6 +53,7 @@ use promise::Promises;
 pub(crate) use create::booked;
 #[doc(hidden)]
 pub use promise::Promise;
+pub(crate) use promise::SHORT_PAUSE;
 
 /// What a worker needs from the configuration.
 #[derive(Debug, Clone)]

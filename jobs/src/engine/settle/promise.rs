@@ -27,7 +27,7 @@ use crate::process::boot_clock::{BootInstant, millis};
 const LEAVE_FOR: Duration = Duration::from_secs(1);
 /// The release job does not wait out a longer pause of one item, because keys of other items need
 /// its place.
-const SHORT_PAUSE: Duration = Duration::from_secs(2);
+pub(crate) const SHORT_PAUSE: Duration = Duration::from_secs(2);
 
 /// Decides once whether the caller of a request gets a 202, or hears that nothing was done. The
 /// request and its worker each have a clone.
