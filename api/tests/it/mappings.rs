@@ -15,6 +15,7 @@ tests!("needs json-server": both [
     a_cancellation_never_hits_the_next_owner_of_an_id,
     the_system_gets_contact_and_metadata_and_an_item_may_require_them,
     two_bookings_under_one_reference_wait_for_a_person,
+    no_operator_cancels_here_only_what_may_stand,
     a_misspelt_filter_or_member_books_once,
     a_mistake_in_the_settings_stops_the_start,
     no_process_speaks_another_language_than_its_database,
@@ -38,6 +39,7 @@ tests!("needs json-server": both [
 const PERIOD: &str = r#"{"starts_at":"2031-07-01T10:00:00Z","ends_at":"2031-07-01T11:00:00Z"}"#;
 
 const KEEPS: (&str, &str) = ("format = 1", "format = 1\nkeeps_cancelled = true");
+const STATES: (&str, &str) = ("state = \"booked\"", "state = \"= row.state | default('booked')\"");
 
 fn request(guest: &str) -> Value {
     let period = serde_json::from_str(PERIOD).unwrap();
@@ -170,6 +172,24 @@ async fn two_bookings_under_one_reference_wait_for_a_person(case: &Case) {
         service.settle(&key, &request("taro")).await.expect_reserved().json()["booking_id"],
         "2"
     );
+}
+
+async fn no_operator_cancels_here_only_what_may_stand(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let program = |name| server.program(case, name, &[STATES]).set("BOOKING_TIMEOUT", "10s");
+    let service = program("api").start().await;
+    let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+    let command = ["reservations", "cancel", &id, "--here-only", "--reason", "gone"];
+    let cancel = async || program("jobs").arguments(command).run().await;
+    let is_refused = |exit: Exit| exit.stderr.contains("still has this booking");
+    let copy = changed(&server.rows().await[0], json!({"id": 2}));
+    server.call("POST", "/bookings", &copy).await;
+    assert!(is_refused(cancel().await), "two bookings stand");
+    server.call("DELETE", "/bookings/2", &Value::Null).await;
+    server.call("PATCH", "/bookings/1", &json!({"state": "pending"})).await;
+    assert!(is_refused(cancel().await), "one waits for approval");
+    server.call("PATCH", "/bookings/1", &json!({"state": "refused"})).await;
+    cancel().await.expect_success();
 }
 
 async fn a_misspelt_filter_or_member_books_once(case: &Case) {
@@ -388,10 +408,8 @@ async fn the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping(case: &Ca
 
 async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) {
     let server = JsonServer::start(case).await;
-    let service = server
-        .program(case, "api", &[("absent_after = \"5s\"", "absent_after = \"1h\"")])
-        .start()
-        .await;
+    let edits = [("absent_after = \"5s\"", "absent_after = \"1h\""), STATES];
+    let service = server.program(case, "api", &edits).start().await;
     let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
     case.age_reservations().await;
     assert_eq!(
@@ -401,6 +419,9 @@ async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) 
     server.call("PATCH", "/bookings/1", &json!({"people": 1})).await;
     let follow = service.request("POST", &format!("/reservations/{id}/refresh?follow=changes"));
     follow.await.expect_problem(409, "reservation-busy");
+    server.call("PATCH", "/bookings/1", &json!({"state": "cancelled"})).await;
+    let refresh = service.request("POST", &format!("/reservations/{id}/refresh"));
+    refresh.await.expect_problem(409, "reservation-busy");
     server.call("PATCH", "/bookings/1", &json!({"reference": "not indexed yet"})).await;
     assert!(matches!(service.delete(&id).await.status, 409 | 503));
 }

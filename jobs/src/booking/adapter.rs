@@ -252,6 +252,8 @@ pub enum Fault {
 }
 
 impl Fault {
+    pub(crate) const SEVERAL: Self = Self::unreadable("several bookings have this reference");
+
     pub(super) const fn unreadable(cause: &'static str) -> Self {
         Self::Unreadable(Some(cause))
     }

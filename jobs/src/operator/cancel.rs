@@ -1,14 +1,16 @@
 //! An operator cancels a reservation: in the booking system, as its caller's `DELETE` would, or
 //! here only.
 
+use std::sync::Arc;
+
 use entity::database::StoreError;
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
 
-use super::refresh::{Refreshed, Refresher};
 use super::story::id_of;
 use super::{Cause, Operator, OperatorError};
-use crate::booking::adapter::Fault;
+use crate::booking::adapter::{self, BookingState, Fault};
+use crate::booking::{BookingSystem, Context, Standing};
 use crate::engine::cancel::Cancelled;
 use crate::engine::settle::Settler;
 
@@ -75,19 +77,9 @@ impl Operator {
             return Err(NotDone::busy());
         }
         let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
-        if here_only && self.settings.capabilities.lookup {
-            // The operator may know more than a system that does not answer, but not more than one
-            // that shows the booking.
-            let stands = match Refresher::new(self.keys.clone(), booking).compare(&seen).await? {
-                Refreshed::Same => true,
-                Refreshed::Differs(members) => !members.contains(&"status"),
-                Refreshed::Busy => return Err(NotDone::busy()),
-                _ => false,
-            };
-            if stands {
-                let text = "the booking system still has this booking, so cancel it there too";
-                return Err(Cause::new("booking_stands", text).into());
-            }
+        if here_only && self.settings.capabilities.lookup && stands(booking, &seen).await {
+            let text = "the booking system still has this booking, so cancel it there too";
+            return Err(Cause::new("booking_stands", text).into());
         }
         Ok(seen)
     }
@@ -103,6 +95,21 @@ impl Operator {
         let action = OperatorAction { said: CANCELLED_HERE.into(), reason, operator };
         let is_stored = self.keys.follow_cancellation(seen, &action).await?;
         if is_stored { Ok(()) } else { Err(NotDone::busy()) }
+    }
+}
+
+/// The operator may know more than a system that does not answer, but not more than one that shows
+/// a booking.
+async fn stands(booking: Arc<dyn BookingSystem>, seen: &Reservation) -> bool {
+    let (booking, context) =
+        (adapter::of(booking), Context::of(seen.reference(), None, Some(seen)));
+    match booking.standing(&context).await {
+        Ok(Standing::Other) => {
+            let shown = booking.inspect(&context).await.ok().flatten();
+            shown.is_some_and(|shown| shown.state == BookingState::Pending)
+        }
+        Ok(standing) => matches!(standing, Standing::Booked(_)),
+        Err(why) => why == Fault::SEVERAL,
     }
 }
 

@@ -88,14 +88,18 @@ impl Refresher {
         let action = |said: &str, reason: String| {
             asked_by.map(|name| OperatorAction { said: said.into(), reason, operator: name.into() })
         };
-        let mut is_outdated = false;
-        if let Some(there) = there.as_ref().filter(|_| follows_changes) {
-            // A search that lags shows the values before the caller's last change.
+        let to_follow = there.as_ref().filter(|_| follows_changes);
+        if to_follow.is_some() || found == Refreshed::Cancelled {
+            // A search that lags shows the values before the caller's last change, or only the
+            // predecessor that it has cancelled.
             let past = reservation_past::of(self.keys.db(), &seen.id).await?;
             let age_ms = past.now_ms - past.stored_at_ms;
             if past.noted_changes > 0 && age_ms < millis(self.booking.habits().lags_for) {
                 return Ok((Refreshed::Busy, None));
             }
+        }
+        let mut is_outdated = false;
+        if let Some(there) = to_follow {
             let (names, values): (Vec<_>, Map<String, Value>) =
                 changes(seen, there).map(|(name, value)| (name, (name.to_owned(), value))).unzip();
             found = Refreshed::Changed(names);

@@ -7,13 +7,13 @@ use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
-use super::find::SEVERAL;
 use super::mapping::Call;
 use super::rows::{Owner, Row};
 use super::rules::{Meaning, Response};
 use super::template::Scope;
 use super::{Purpose, RestBookingSystem, Unanswered};
 use crate::booking::adapter::{Adapter as _, Applied, Fault, Sent};
+use crate::booking::shown::Change;
 use crate::booking::{Context, Reason, Refusal};
 
 impl RestBookingSystem {
@@ -106,13 +106,13 @@ impl RestBookingSystem {
     /// As [`Self::find_all`]. Nothing with an effect has been sent if this fails.
     async fn existing(&self, context: &Context<'_>) -> Result<Vec<Row>, Unanswered> {
         match self.find_all(context).await {
-            // A search that lags may show the predecessor of our last change as standing.
+            // A search that lags shows the time before our last change. That change may have left a
+            // predecessor, and then the stored id may be the predecessor's too.
             Ok(rows)
                 if context.is_recent
                     && context.was_changed
                     && !context.was_sent
-                    && context.booking_id.is_some()
-                    && !rows.iter().any(|row| row.has_id(context.booking_id)) =>
+                    && !rows.iter().any(|row| shows_last_change(row, context)) =>
             {
                 Err(Unanswered::NoEffect(Fault::NotListedYet))
             }
@@ -150,5 +150,16 @@ fn ours<'a>(rows: &'a [Row], context: &Context<'_>) -> Result<Option<&'a Row>, U
         return Ok(rows.first().filter(|row| row.stands()));
     }
     let named = rows.iter().find(|row| row.has_id(context.booking_id));
-    named.map(Some).ok_or(Unanswered::NoEffect(Fault::unreadable(SEVERAL)))
+    named.map(Some).ok_or(Unanswered::NoEffect(Fault::SEVERAL))
+}
+
+/// Whether the row is the booking as our last change has left it.
+fn shows_last_change(row: &Row, context: &Context<'_>) -> bool {
+    let (Some(stored), shown) = (context.details, &row.booking.shown) else { return true };
+    // Systems shorten notes, so another one holds a change back only if it would pass as its result.
+    let ignores_note =
+        context.changed_to.is_some_and(|after| shown.compare(stored, after) != Change::Applied);
+    row.stands()
+        && row.has_id(context.booking_id)
+        && shown.differences(stored).iter().all(|member| ignores_note && *member == "note")
 }

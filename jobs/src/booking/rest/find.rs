@@ -11,15 +11,13 @@ use super::{Mistake, Purpose, RestBookingSystem, Unanswered};
 use crate::booking::adapter::{Adapter as _, Fault};
 use crate::booking::{Context, transcript};
 
-pub(super) const SEVERAL: &str = "several bookings have this reference";
-
 impl RestBookingSystem {
     /// The booking of the reference: the one that stands, or else one that has ended. `None`: there
     /// is certainly none.
     pub(super) async fn find(&self, context: &Context<'_>) -> Result<Option<Row>, Unanswered> {
         let mut rows = self.find_all(context).await?;
         if rows.len() > 1 {
-            return Err(Unanswered::Unknown(Fault::unreadable(SEVERAL)));
+            return Err(Unanswered::Unknown(Fault::SEVERAL));
         }
         Ok(rows.pop())
     }
@@ -60,7 +58,7 @@ impl RestBookingSystem {
         }
         let (standing, mut ended): (Vec<_>, Vec<_>) = ours.into_iter().partition(Row::stands);
         if standing.len() > 1 {
-            transcript::note(SEVERAL);
+            transcript::note("several bookings have this reference");
             tracing::error!(
                 reference = context.reference,
                 "several bookings have this reference; cancel all but one in the booking system"

@@ -298,3 +298,34 @@ async fn a_predecessor_that_still_shows_as_booked_is_not_cancelled_for_ours() {
     let sent = mapped.cancel(&context, &[(200, &list(&[row(1, "booked")]))]).await;
     assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
 }
+
+/// The response to the last change did not show its new id, so the stored one is the predecessor's.
+#[tokio::test]
+async fn nothing_is_cancelled_until_the_search_shows_the_last_change() {
+    let mut mapped = Mapped::with(&[]).await;
+    let ours = Reservation { version: 2, ..reservation(&json!({"note": "new"})) };
+    let mut context = Context::of(ID, None, Some(&ours));
+    context.is_recent = true;
+    for members in [json!({"note": "old"}), json!({"note": "new", "state": "cancelled"})] {
+        let sent = mapped.cancel(&context, &[(200, &list(&[row_with(1, &members)]))]).await;
+        assert!(matches!(sent, SendResult::NoEffect(_)), "{members}: {sent:?}");
+    }
+    let shown = list(&[row_with(1, &json!({"note": "new"}))]);
+    let sent = mapped.cancel(&context, &[(200, &shown), (200, "{}")]).await;
+    assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+}
+
+/// After a refusal, the same outdated row would say that the change was made.
+#[tokio::test]
+async fn a_change_back_waits_until_the_search_shows_the_last_change() {
+    let mut mapped = Mapped::with(&[]).await;
+    let ours = Reservation { version: 2, ..reservation(&json!({"note": "new"})) };
+    let mut context = Context::of(ID, None, Some(&ours));
+    context.is_recent = true;
+    let (back, shortened) = (json!({"note": "old"}), json!({"note": "n"}));
+    let sent = mapped.change(&context, &back, &[(200, &list(&[row_with(1, &back)]))]).await;
+    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    let (found, changed) = (list(&[row_with(1, &shortened)]), row_with(1, &back).to_string());
+    let sent = mapped.change(&context, &back, &[(200, &found), (200, &changed)]).await;
+    assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+}
