@@ -310,10 +310,64 @@ fn a_guest_gets_the_link_and_the_codes_of_the_tickets() {
     });
 }
 
-/// The search in pretix's list of orders reads these digits as letters.
+/// pretix's search reads some digits as letters.
 #[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
 fn staff_can_search_for_every_order_code() {
-    let file = include_str!("../../../mappings/pretix.toml");
-    let alphabet = file.lines().find(|line| line.starts_with("alphabet")).unwrap();
-    assert!(!alphabet.contains(['2', '4', '5', '6', '8']), "{alphabet}");
+    run(Engine::Sqlite, "search", async |case| {
+        let pretix = Pretix::with_product("0.00", 10).await;
+        let service = pretix.service(case).start().await;
+        for _ in 0..10 {
+            let booked = service.settle(&case.key(), &request(1)).await.expect_reserved().json();
+            let search = format!("orders/?search={}", booked["booking_id"].as_str().unwrap());
+            assert_eq!(pretix.call("GET", &search, &Value::Null).await["count"], 1, "{search}");
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn a_missing_date_or_seat_is_no_final_refusal() {
+    run(Engine::Sqlite, "seats", async |case| {
+        let mut pretix = Pretix::with_product("0.00", 3).await;
+        let seats = json!({"name": "Hall", "layout": {
+            "name": "Hall",
+            "categories": [{"name": "Stalls"}],
+            "zones": [],
+            "size": {"width": 9, "height": 9}
+        }});
+        let plan = pretix.call_organizer("POST", "seatingplans/", &seats).await["id"].clone();
+        for slug in ["series", "seated"] {
+            let event = json!({
+                "name": {"en": slug},
+                "slug": slug,
+                "currency": "EUR",
+                "date_from": "2031-07-01T10:00:00Z",
+                "has_subevents": slug == "series",
+                "plugins": ["pretix.plugins.manualpayment"]
+            });
+            pretix.call_organizer("POST", "events/", &event).await;
+            let call = async |method, target: &str, body: Value| {
+                pretix.call_organizer(method, &format!("events/{slug}/{target}"), &body).await
+            };
+            let product = json!({"name": {"en": "Ticket"}, "default_price": "0.00"});
+            let product = call("POST", "items/", product).await["id"].as_u64().unwrap();
+            if slug == "seated" {
+                call("POST", "quotas/", json!({"name": "All", "items": [product]})).await;
+                let categories = json!({"Stalls": product});
+                call(
+                    "PATCH",
+                    "",
+                    json!({"seating_plan": plan, "seat_category_mapping": categories}),
+                )
+                .await;
+            }
+            pretix.product = product;
+            let edits = [("\"conf\"", &*format!("\"{slug}\""))];
+            let service = pretix.program(case, "api", &edits).start().await;
+            let reply = service.post(&case.key(), &request(1)).await;
+            reply.expect_problem(502, "booking-system-misconfigured");
+            service.kill_9();
+        }
+    });
 }

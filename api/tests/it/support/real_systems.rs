@@ -134,8 +134,7 @@ impl Pretix {
 
     /// Takes the event away from the team of the token, or gives it back. Its orders stay.
     pub async fn show_event(&self, is_shown: bool) {
-        let team = format!("{}/teams/1/", Self::ORGANIZER);
-        call(self.port, "PATCH", &team, &self.token, &json!({"all_events": is_shown})).await;
+        self.call_organizer("PATCH", "teams/1/", &json!({"all_events": is_shown})).await;
     }
 
     pub fn program(&self, case: &Case, program: &'static str, edits: Edits<'_>) -> Setup {
@@ -157,14 +156,11 @@ impl Pretix {
 
     /// `target` is below the event.
     pub async fn call(&self, method: &str, target: &str, body: &Value) -> Value {
-        call(
-            self.port,
-            method,
-            &format!("{}/events/conf/{target}", Self::ORGANIZER),
-            &self.token,
-            body,
-        )
-        .await
+        self.call_organizer(method, &format!("events/conf/{target}"), body).await
+    }
+
+    pub async fn call_organizer(&self, method: &str, target: &str, body: &Value) -> Value {
+        call(self.port, method, &format!("{}/{target}", Self::ORGANIZER), &self.token, body).await
     }
 
     /// The orders of the product that are not cancelled.
