@@ -20,6 +20,7 @@ tests!("needs json-server": both [
     a_mistake_in_the_settings_stops_the_start,
     no_process_speaks_another_language_than_its_database,
     a_moved_booking_that_no_search_shows_yet_is_not_cancelled,
+    what_only_staff_have_changed_delays_no_cancellation,
     a_request_that_waited_long_leaves_the_search_its_time,
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping,
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_another_system,
@@ -422,8 +423,22 @@ async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) 
     server.call("PATCH", "/bookings/1", &json!({"state": "cancelled"})).await;
     let refresh = service.request("POST", &format!("/reservations/{id}/refresh"));
     refresh.await.expect_problem(409, "reservation-busy");
+    let here_only = ["reservations", "cancel", &id, "--here-only", "--reason", "gone"];
+    let exit = server.program(case, "jobs", &edits).arguments(here_only).run().await;
+    assert!(exit.stderr.contains("not settled"), "{exit:?}");
     server.call("PATCH", "/bookings/1", &json!({"reference": "not indexed yet"})).await;
     assert!(matches!(service.delete(&id).await.status, 409 | 503));
+}
+
+async fn what_only_staff_have_changed_delays_no_cancellation(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let edits = [("absent_after = \"5s\"", "absent_after = \"1h\"")];
+    let service = server.program(case, "api", &edits).set("BOOKING_TIMEOUT", "10s").start().await;
+    let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+    let changed = service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await;
+    assert_eq!(changed.status, 200);
+    server.call("PATCH", "/bookings/1", &json!({"note": "comes late"})).await;
+    service.delete(&id).await.expect_no_content();
 }
 
 async fn check(case: &Case, server: &JsonServer, edits: Edits<'_>) -> Exit {

@@ -228,8 +228,8 @@ pub enum Fault {
     /// The booking system accepted a change, but shows other values than we sent.
     #[error("a change that the booking does not show")]
     NotShown,
-    /// The booking is so new that a search may not show it yet.
-    #[error("the search does not show the new booking yet")]
+    /// The booking or its last change is so new that a search may not show it yet.
+    #[error("the search does not show the new or changed booking yet")]
     NotListedYet,
     /// The booking may be on another page of the list.
     #[error("the list has more pages, and the first does not show the booking")]

@@ -2,6 +2,7 @@
 
 use entity::extras::Extras;
 use entity::tables::reservation::{Details, Reservation};
+use entity::tables::reservation_past::Past;
 
 use super::LeaseLasts;
 
@@ -27,6 +28,8 @@ pub struct Context<'a> {
     pub was_sent: bool,
     /// The reservation was changed at least once.
     pub(crate) was_changed: bool,
+    /// Tells which members those changes had. `None`: any.
+    pub(crate) past: Option<&'a Past>,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -45,6 +48,7 @@ impl<'a> Context<'a> {
             is_recent: false,
             was_sent: false,
             was_changed: false,
+            past: None,
             lease_lasts: &|| true,
         }
     }
@@ -68,6 +72,11 @@ impl<'a> Context<'a> {
             },
             None => Self { details: request, ..Self::new(reference) },
         }
+    }
+
+    /// Whether a search that lags may show another value of this member than the stored one.
+    pub(crate) fn may_lag_in(&self, member: &str) -> bool {
+        self.is_recent && self.was_changed && self.past.is_none_or(|past| past.has_changed(member))
     }
 
     /// Adds the extras of a request, unless the context has those of a reservation.

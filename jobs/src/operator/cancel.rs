@@ -7,6 +7,7 @@ use entity::database::StoreError;
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
 
+use super::refresh::Refresher;
 use super::story::id_of;
 use super::{Cause, Operator, OperatorError};
 use crate::booking::adapter::{self, BookingState, Fault};
@@ -77,9 +78,14 @@ impl Operator {
             return Err(NotDone::busy());
         }
         let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
-        if here_only && self.settings.capabilities.lookup && stands(booking, &seen).await {
-            let text = "the booking system still has this booking, so cancel it there too";
-            return Err(Cause::new("booking_stands", text).into());
+        if here_only && self.settings.capabilities.lookup {
+            if stands(Arc::clone(&booking), &seen).await {
+                let text = "the booking system still has this booking, so cancel it there too";
+                return Err(Cause::new("booking_stands", text).into());
+            }
+            if Refresher::new(self.keys.clone(), booking).may_lag(&seen).await? {
+                return Err(NotDone::busy());
+            }
         }
         Ok(seen)
     }

@@ -89,14 +89,8 @@ impl Refresher {
             asked_by.map(|name| OperatorAction { said: said.into(), reason, operator: name.into() })
         };
         let to_follow = there.as_ref().filter(|_| follows_changes);
-        if to_follow.is_some() || found == Refreshed::Cancelled {
-            // A search that lags shows the values before the caller's last change, or only the
-            // predecessor that it has cancelled.
-            let past = reservation_past::of(self.keys.db(), &seen.id).await?;
-            let age_ms = past.now_ms - past.stored_at_ms;
-            if past.noted_changes > 0 && age_ms < millis(self.booking.habits().lags_for) {
-                return Ok((Refreshed::Busy, None));
-            }
+        if (to_follow.is_some() || found == Refreshed::Cancelled) && self.may_lag(seen).await? {
+            return Ok((Refreshed::Busy, None));
         }
         let mut is_outdated = false;
         if let Some(there) = to_follow {
@@ -113,6 +107,14 @@ impl Refresher {
             is_outdated = !self.keys.follow_cancellation(seen, &action).await?;
         }
         Ok(if is_outdated { (Refreshed::Busy, None) } else { (found, there) })
+    }
+
+    /// Whether a search may still show the values before the caller's last change, or only the
+    /// predecessor that it has cancelled.
+    pub(super) async fn may_lag(&self, seen: &Reservation) -> Result<bool, StoreError> {
+        let past = reservation_past::of(self.keys.db(), &seen.id).await?;
+        let age_ms = past.now_ms - past.stored_at_ms;
+        Ok(past.noted_changes > 0 && age_ms < millis(self.booking.habits().lags_for))
     }
 
     async fn ask(&self, reservation: &Reservation) -> (Refreshed, Option<Reservation>) {

@@ -13,7 +13,6 @@ use super::rules::{Meaning, Response};
 use super::template::Scope;
 use super::{Purpose, RestBookingSystem, Unanswered};
 use crate::booking::adapter::{Adapter as _, Applied, Fault, Sent};
-use crate::booking::shown::Change;
 use crate::booking::{Context, Reason, Refusal};
 
 impl RestBookingSystem {
@@ -45,16 +44,18 @@ impl RestBookingSystem {
         let Some(row) = ours(&self.existing(context).await?, context)?.cloned() else {
             return Err(refused("The booking system no longer has this booking.".into()));
         };
-        let mut sent = row.booking.shown.kept(before, after);
+        let differences = row.booking.shown.differences(before);
         // A search that lags shows the values before our own last change, and they would undo it.
-        if context.is_recent && context.was_changed {
-            let mut others = row.booking.shown.differences(before);
-            others.retain(|member| *member != "note" && old[member] == new[member]);
-            if !others.is_empty() {
-                return Err(Unanswered::NoEffect(Fault::NotListedYet));
-            }
-            sent.note.clone_from(&after.note);
+        if differences.iter().any(|member| old[member] == new[member] && context.may_lag_in(member))
+        {
+            return Err(Unanswered::NoEffect(Fault::NotListedYet));
         }
+        // Sent, it might leave a predecessor that no value tells from the booking.
+        if before == after && differences.is_empty() {
+            let result = Applied::to(Some(row.booking.booking_id));
+            return Ok(Sent::Done { status: 200, result });
+        }
+        let sent = row.booking.shown.kept(before, after);
         let scope = self.scope(context, Some(&sent));
         let response = self.send_to(&row, Purpose::Change, call, &scope, context, key).await?;
         let (status, reference) = (response.status, self.form_of(context.reference));
@@ -155,11 +156,8 @@ fn ours<'a>(rows: &'a [Row], context: &Context<'_>) -> Result<Option<&'a Row>, U
 
 /// Whether the row is the booking as our last change has left it.
 fn shows_last_change(row: &Row, context: &Context<'_>) -> bool {
-    let (Some(stored), shown) = (context.details, &row.booking.shown) else { return true };
-    // Systems shorten notes, so another one holds a change back only if it would pass as its result.
-    let ignores_note =
-        context.changed_to.is_some_and(|after| shown.compare(stored, after) != Change::Applied);
+    let differences = context.details.map(|stored| row.booking.shown.differences(stored));
     row.stands()
         && row.has_id(context.booking_id)
-        && shown.differences(stored).iter().all(|member| ignores_note && *member == "note")
+        && !differences.into_iter().flatten().any(|member| context.may_lag_in(member))
 }

@@ -8,6 +8,7 @@ use entity::key::{KeyDigest, Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
 use entity::tables::attempt_journal::Entry;
 use entity::tables::reservation::Reservation;
+use entity::tables::reservation_past::Past;
 use tokio::time::{Instant, timeout};
 
 use super::heartbeat::LiveLease;
@@ -31,8 +32,8 @@ pub(super) struct Attempt<'a> {
     /// The reservation that this key changes or cancels, once its claim or this attempt has read
     /// it.
     pub(super) before: Option<Arc<Reservation>>,
-    /// When that reservation was last stored, if the lookups of this booking system may lag.
-    pub(super) before_stored_at_ms: i64,
+    /// The changes of that reservation. Read only if the lookups of this booking system may lag.
+    pub(super) past: Option<Past>,
     /// Those of the reservation that this key creates.
     pub(super) extras: Extras,
     pub(super) started: BootInstant,
@@ -80,7 +81,7 @@ impl<'a> Attempt<'a> {
             trigger,
             live_lease,
             before,
-            before_stored_at_ms: 0,
+            past: None,
             extras: Extras::NONE,
             started,
             answer_from: started,

@@ -39,16 +39,19 @@ impl Attempt<'_> {
         lease_lasts: LeaseLasts<'a>,
     ) -> Context<'a> {
         let age_ms = self.before.as_ref().map_or(0, |before| {
-            let stored_at_ms = before.updated_at_ms.max(self.before_stored_at_ms);
+            let stored_at_ms = before.updated_at_ms.max(self.past.unwrap_or_default().stored_at_ms);
             self.record.now_ms + self.started.elapsed_ms() - stored_at_ms
         });
         let is_recent = age_ms < self.timing().settles_after_ms();
+        let context = Context::of(self.booking_reference(), request, self.before.as_deref());
         Context {
             is_recent,
+            // An erasure raises the version too, but only here.
+            was_changed: self.past.map_or(context.was_changed, |past| past.noted_changes > 0),
+            past: self.past.as_ref(),
             was_sent: !self.situation().may_unclaim(),
             lease_lasts,
-            ..Context::of(self.booking_reference(), request, self.before.as_deref())
-                .or_extras(&self.extras)
+            ..context.or_extras(&self.extras)
         }
     }
 

@@ -61,7 +61,7 @@ impl Attempt<'_> {
         if !self.settler.booking().habits().lags_for.is_zero() {
             let (db, id) = (self.settler.keys().db(), &self.record.reservation_id);
             match self.repeat(|| reservation_past::of(db, id)).await {
-                Some(past) => self.before_stored_at_ms = past.stored_at_ms,
+                Some(past) => self.past = Some(past),
                 None => return self.stop().await,
             }
         }

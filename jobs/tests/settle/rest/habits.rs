@@ -115,11 +115,11 @@ async fn a_change_keeps_what_staff_have_changed() {
     // Right after a change of ours, the other time may be the one before it.
     ours.version = 2;
     let mut context = Context::of(ID, None, Some(&ours));
-    context.is_recent = true;
-    assert!(matches!(
-        mapped.change(&context, &after, &[(200, &found)]).await,
-        SendResult::NoEffect(_)
-    ));
+    for was_sent in [false, true] {
+        (context.is_recent, context.was_sent) = (true, was_sent);
+        let result = mapped.change(&context, &after, &[(200, &found)]).await;
+        assert!(matches!(result, SendResult::NoEffect(_)), "{result:?}");
+    }
 }
 
 #[tokio::test]
@@ -322,10 +322,16 @@ async fn a_change_back_waits_until_the_search_shows_the_last_change() {
     let ours = Reservation { version: 2, ..reservation(&json!({"note": "new"})) };
     let mut context = Context::of(ID, None, Some(&ours));
     context.is_recent = true;
-    let (back, shortened) = (json!({"note": "old"}), json!({"note": "n"}));
-    let sent = mapped.change(&context, &back, &[(200, &list(&[row_with(1, &back)]))]).await;
+    let old = json!({"note": "old"});
+    let sent = mapped.change(&context, &old, &[(200, &list(&[row_with(1, &old)]))]).await;
     assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
-    let (found, changed) = (list(&[row_with(1, &shortened)]), row_with(1, &back).to_string());
-    let sent = mapped.change(&context, &back, &[(200, &found), (200, &changed)]).await;
+}
+
+#[tokio::test]
+async fn a_change_of_nothing_is_not_sent() {
+    let (mut mapped, same) = (Mapped::with(&[]).await, json!({"note": "hi"}));
+    let (ours, found) = (reservation(&same), list(&[row_with(1, &same)]));
+    let sent = mapped.change(&Context::of(ID, None, Some(&ours)), &same, &[(200, &found)]).await;
     assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+    assert_eq!(mapped.targets(), ["GET /v1/search"]);
 }
