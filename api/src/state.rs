@@ -36,7 +36,7 @@ pub struct Service {
     pub authenticator: Authenticator,
     pub waiting: KeyWaiters,
     pub responses: ResponseCache,
-    /// Keys that are probably stored. A claim reads them before it tries to insert them.
+    /// Keys that are probably stored. A request reads them before it tries to insert them.
     /// The digests are plain bytes, as those of tokens are, because moka is compiled again for each
     /// type.
     pub known: Cache<[u8; 32], ()>,

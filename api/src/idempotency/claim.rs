@@ -36,7 +36,7 @@ pub(super) enum Claimed {
     /// The key was completed already.
     Replay(KeyedResponse),
     /// The key or its reservation is not as the request expected.
-    Nothing,
+    TryAgain,
 }
 
 /// The key is ours, and its work has begun.
@@ -66,8 +66,10 @@ pub(super) async fn claim(
     // The reservation may have changed while the request waited. Then the worker reads it again.
     let before = before.filter(|_| seat.is_none());
     let promise = Promise::default();
-    // This caller gets a 202 whatever happens, so the first failure must not undo the claim.
-    let _is_made = policy.accepts_at_once() && promise.make();
+    if policy.accepts_at_once() {
+        // This caller gets a 202 whatever happens, so the first failure must not undo the claim.
+        let _ = promise.make();
+    }
     let mut claim = Claim {
         service: Arc::clone(service),
         key: Arc::new(new_key(service, request, precondition)),
@@ -105,12 +107,12 @@ pub(super) async fn claim(
         }
         // Unless another change is under way, the next check of the precondition tells the reason.
         ClaimResult::PreconditionFailed => {
-            refuse_if_busy(service, request).await.map(|()| Claimed::Nothing)
+            refuse_if_busy(service, request).await.map(|()| Claimed::TryAgain)
         }
         _ => {
             // Further duplicates need not try a claim.
             service.known.insert(*request.digest.as_bytes(), ());
-            Ok(Claimed::Nothing)
+            Ok(Claimed::TryAgain)
         }
     }
 }

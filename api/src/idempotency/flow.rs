@@ -21,7 +21,7 @@ pub use crate::released::respond;
 use crate::state::Service;
 
 /// How often others may change the key or the reservation under a request before its caller gets
-/// `reservation-busy`.
+/// `reservation-busy`. A duplicate that may still wait tries more often.
 const TRIES: u32 = 16;
 
 /// Answers the request as its `Prefer` header asks.
@@ -93,20 +93,21 @@ async fn try_to_answer(
 ) -> Result<Option<KeyedResponse>, Problem> {
     // 1. A stored key may answer by itself: with a replay, a conflict or a mismatch.
     let stored =
-        if assumes_new { Stored::Nothing } else { stored::read(service, request, policy).await? };
+        if assumes_new { Stored::New } else { stored::read(service, request, policy).await? };
 
     // 2. Only a new key requires something of its reservation and its account.
     let (new, unfinished) = match stored {
         Stored::Answers(response) => return Ok(Some(response)),
         Stored::Unfinished(record) => (None, Some(record)),
-        Stored::Nothing => match precondition::of_new_key(service, request).await? {
+        Stored::New => match precondition::of_new_key(service, request).await? {
             Checked::Met(new) => (Some(new), None),
             Checked::Done(response) => return Ok(Some(response)),
             Checked::KeyExists => return Ok(None),
         },
     };
 
-    // 3. The request waits for its turn at the gate. Nothing is stored meanwhile.
+    // 3. The request waits for its turn at the gate. Nothing is stored meanwhile. Its ticket is its
+    // place in that queue, and its seat is the memory that it may take while it waits.
     let mut ticket = turn::line_up(service, request, new.as_ref());
     let (ticket, seat) = match ticket.has_turn() {
         true => (Some(ticket), None),
@@ -120,11 +121,12 @@ async fn try_to_answer(
 
     // 4. The claim is committed, and the work begins in a task of its own. Its statement makes all
     // checks that protect a booking, so step 1 may be skipped (`entity/src/lifecycle/claim.rs`).
+    // That task sends the booking, in `jobs/src/engine/settle/create.rs`.
     match claim(service, request, policy, new, ticket, seat).await? {
         // 5. The request only waits for the outcome.
         Claimed::Work(work) => outcome::wait(service, request, policy, work).await.map(Some),
         Claimed::Replay(response) => Ok(Some(response)),
-        Claimed::Nothing => Ok(None),
+        Claimed::TryAgain => Ok(None),
     }
 }
 

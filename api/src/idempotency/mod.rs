@@ -1,5 +1,5 @@
-//! Requests that carry an `Idempotency-Key`: read the key, claim it, wait for the outcome, replay
-//! the stored response.
+//! Requests that have a key: read it, claim it, wait for the outcome, replay the stored response.
+//! The key is the caller's `Idempotency-Key`, the order number of `ensure`, or the id of a `DELETE`.
 //!
 //! Begin with [`flow`], which answers one request from top to bottom.
 

@@ -1,5 +1,9 @@
-//! `POST /reservations/ensure` adds one rule to a creation: a reservation with the order's
-//! reference outranks its key (contract, section 3, "Orders").
+//! `POST /reservations/ensure` is a creation whose key is the order number (contract, section 3,
+//! "Orders"). A reservation of the order outranks its key, a refusal gives way to another body, and
+//! a closed order is refused.
+//!
+//! So `flow` and `claim` replay no order by themselves, `stored` asks this module, and `outcome`
+//! shows no response that another worker has stored.
 
 use entity::key::{Record, State, StoredResponse};
 use entity::lifecycle::{ClaimResult, ERASED_NAME, Meaning, OrderId, gives_way};

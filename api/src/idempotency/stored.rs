@@ -16,7 +16,7 @@ use crate::storage::{self, storage_problem, storage_unavailable};
 
 pub(super) enum Stored {
     /// The request counts as new.
-    Nothing,
+    New,
     /// The key is released, or its lease has lapsed. The request may go on with it.
     Unfinished(Box<Record>),
     Answers(KeyedResponse),
@@ -44,7 +44,7 @@ pub(super) async fn read(
             return Ok(Stored::Answers(response));
         }
         match meaning {
-            None | Some(Meaning::Expired(_) | Meaning::GivesWay(_)) => return Ok(Stored::Nothing),
+            None | Some(Meaning::Expired(_) | Meaning::GivesWay(_)) => return Ok(Stored::New),
             Some(Meaning::Released(record) | Meaning::Lapsed(record)) => {
                 return Ok(Stored::Unfinished(Box::new(record)));
             }

@@ -22,7 +22,7 @@ use crate::state::Service;
 use crate::storage::storage_unavailable;
 
 pub(super) enum Waited {
-    /// The ticket still waits if the caller is to get a 202. Without one, the worker takes its own.
+    /// The ticket still waits if the caller is to get a 202. `None`: the worker lines up itself.
     MayClaim(Option<Ticket>, Seat),
     /// There was no turn, but a duplicate has done the work meanwhile.
     Answered(KeyedResponse),
@@ -91,7 +91,7 @@ pub(super) async fn wait(
     match stored::read(service, request, policy).await? {
         Stored::Answers(response) => Ok(Waited::Answered(response)),
         Stored::Unfinished(_) => Err(no_turn(service, request, true)),
-        Stored::Nothing => Err(no_turn(service, request, has_duplicate)),
+        Stored::New => Err(no_turn(service, request, has_duplicate)),
     }
 }
 

@@ -33,6 +33,7 @@ pub(super) async fn ensure(
     order: Order,
 ) -> Result<KeyedResponse, Problem> {
     QueryParameters::read(request, &[])?;
+    // `idempotency/order.rs` has what differs from a creation.
     let order = KeyedRequest::order(caller.principal.account, order);
     flow::answer(&Service::of(request)?, &order, preference).await
 }

@@ -2,8 +2,8 @@
 //! go on.
 //!
 //! This is the only code path that books. The first attempt, a retry that takes over a lapsed
-//! lease, and the release job all use it. Start reading at `Settler::run`; `policy.rs` decides each
-//! step.
+//! lease, and the release job all use it. Start reading at `Settler::run_claim`; `policy.rs`
+//! decides each step.
 //!
 //! - The work runs in its own task, so a caller that hangs up changes nothing.
 //! - No transaction and no pooled connection stays open while the booking system works.
