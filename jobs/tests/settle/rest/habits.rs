@@ -145,10 +145,14 @@ async fn a_day_stands_for_all_its_times() {
     let day = ("= row.at", "= row.at | read_time('%F', 'Africa/Cairo')");
     let mut mapped = Mapped::with(&[&TIMED[..], &[day]].concat()).await;
     let ours = reservation(&json!({"starts_at": "2031-04-24T13:00:00Z"}));
-    let (context, after) =
-        (Context::of(ID, None, Some(&ours)), json!({"starts_at": "2031-04-25T12:00:00Z"}));
+    let context = Context::of(ID, None, Some(&ours));
     let found = list(&[row_with(1, &json!({"at": "2031-04-24"}))]);
-    for (shown, is_done) in [("2031-04-25", true), ("2031-04-24", false), ("2031-04-26", false)] {
+    // The clocks skip the midnight of the 25th.
+    for (wanted, shown, is_done) in
+        [(27, 27, true), (25, 25, true), (25, 24, false), (25, 26, false), (27, 25, false)]
+    {
+        let after = json!({"starts_at": format!("2031-04-{wanted}T12:00:00Z")});
+        let shown = format!("2031-04-{shown}");
         let changed = row_with(1, &json!({"at": shown})).to_string();
         let result = mapped.change(&context, &after, &[(200, &found), (200, &changed)]).await;
         assert_eq!(matches!(result, SendResult::Done { .. }), is_done, "{shown}: {result:?}");
