@@ -3,9 +3,6 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# Most tests wait for leases and timeouts rather than for the processor, so more run at once than there are cores.
-export RUST_TEST_THREADS ?= 10
-
 # The commit of the last version, 0.4.0.
 RELEASED := f0040e5
 
