@@ -28,7 +28,7 @@ pub struct Context<'a> {
     pub was_sent: bool,
     /// The reservation was changed at least once.
     pub(crate) was_changed: bool,
-    /// Tells which members those changes had. `None`: any.
+    /// It names the members that were changed. Without it, every member counts as changed.
     pub(crate) past: Option<&'a Past>,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,

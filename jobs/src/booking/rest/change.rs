@@ -50,7 +50,8 @@ impl RestBookingSystem {
         {
             return Err(Unanswered::NoEffect(Fault::NotListedYet));
         }
-        // Sent, it might leave a predecessor that no value tells from the booking.
+        // A system may replace the booking at each change. After a change of nothing, no value
+        // would tell the old booking from the new one.
         if before == after && differences.is_empty() {
             let result = Applied::to(Some(row.booking.booking_id));
             return Ok(Sent::Done { status: 200, result });
@@ -107,8 +108,8 @@ impl RestBookingSystem {
     /// As [`Self::find_all`]. Nothing with an effect has been sent if this fails.
     async fn existing(&self, context: &Context<'_>) -> Result<Vec<Row>, Unanswered> {
         match self.find_all(context).await {
-            // A search that lags shows the time before our last change. That change may have left a
-            // predecessor, and then the stored id may be the predecessor's too.
+            // A search that lags shows the booking before our last change. That change may have
+            // left a predecessor, and then the stored id may be the predecessor's too.
             Ok(rows)
                 if context.is_recent
                     && context.was_changed
