@@ -1,9 +1,9 @@
 //! Finds how many calls the booking system can serve at once. It uses no clock and no network.
 //!
 //! A system that has spare workers books as fast as ever. A full one queues our calls, so they take
-//! longer. The limit is judged once per *round*: a sample of the bookings that began while more
-//! than half of the turns were in use. `ARCHITECTURE.md` tells the rule. Its numbers come from
-//! `population.rs`, so judge a change there and not by one system.
+//! longer. Each *round* tries a higher limit once, and judges it by a sample of the bookings that
+//! began near it. `ARCHITECTURE.md` tells the rule. Its numbers come from `population.rs`, so judge
+//! a change there and not by one system.
 
 use std::time::Duration;
 
@@ -13,25 +13,28 @@ const FIRST: f64 = 8.0;
 const MOST: f64 = 10_000.0;
 /// The most by which one round multiplies or divides the limit.
 const STEP: f64 = 3.0;
+/// The step that is tried although a full system might then lose calls. Only such a risk can show
+/// that a slow system has more workers.
+const RISK: f64 = 1.7;
 /// The most bookings in a round, and about as many make the usual time.
 const SAMPLE: f64 = 32.0;
 
 #[derive(Debug)]
 pub(super) struct Limit {
-    value: f64,
+    /// So many calls at once have shown no queue.
+    proven: f64,
+    /// So many are tried in this round.
+    trial: f64,
+    /// The share of the possible step that the next trial takes. It falls where a queue shows or
+    /// calls are lost, and grows with each round without them, also beyond 1.
+    courage: f64,
     /// `BOOKING_TIMEOUT` in seconds.
     timeout: f64,
     /// How long bookings take without a queue of ours.
     usual: Times,
-    /// A little below the limit at which a queue showed or calls were lost. At `MOST`, that is
-    /// forgotten.
-    ceiling: f64,
-    /// The rounds without a queue since the last one with a queue. Chance may look like a queue, so
-    /// each lifts the ceiling further. `None` after lost calls, which are certain.
-    doubts: Option<i32>,
-    /// The limit and the mean time of the last round, if the limit fell because of it.
+    /// The trial and the mean time of the last round, if the limit fell because of it.
     stepped_back_from: Option<(f64, f64)>,
-    /// The first round after the last decrease. Earlier calls were the reason for it, and must not
+    /// The first round after the last step back. Earlier calls were the reason for it, and must not
     /// count again.
     shrunk_in: u64,
     round: Round,
@@ -40,6 +43,10 @@ pub(super) struct Limit {
 #[derive(Debug, Default)]
 struct Round {
     number: u64,
+    /// Whether the calls under way have reached the trial.
+    was_full: bool,
+    /// The calls that could have joined the sample.
+    near: f64,
     /// Calls of the sample that are under way. The round waits for them, or only the quick ones
     /// would count.
     open: u32,
@@ -47,6 +54,18 @@ struct Round {
     slowest: f64,
     /// Also calls outside the sample.
     lost: u32,
+}
+
+impl Round {
+    fn sampled(&self) -> f64 {
+        f64::from(self.open) + self.times.count
+    }
+
+    /// Whether the trial still needs calls. The first round is the second half of the first calls,
+    /// so it takes the time of one call.
+    fn is_trying(&self) -> bool {
+        !self.was_full || self.sampled() < if self.number == 0 { 4.0 } else { 6.0 }
+    }
 }
 
 /// What the limit learns from a call.
@@ -95,36 +114,40 @@ impl Times {
 impl Limit {
     pub(super) fn new(timeout: Duration) -> Self {
         Self {
-            value: FIRST,
+            proven: FIRST,
+            trial: FIRST,
+            courage: f64::INFINITY,
             timeout: timeout.as_secs_f64(),
             usual: Times::default(),
-            ceiling: MOST,
-            doubts: None,
             stepped_back_from: None,
             shrunk_in: 0,
             round: Round::default(),
         }
     }
 
-    pub(super) const fn value(&self) -> usize {
-        self.value.round() as usize
+    /// While a trial waits for its result, further calls keep to the proven limit. So a trial that
+    /// went too far leaves a queue that only gets shorter.
+    pub(super) fn value(&self) -> usize {
+        (if self.round.is_trying() { self.trial } else { self.proven }).round() as usize
     }
 
-    /// Whether rounds were judged, and no queue or loss is remembered.
+    /// Whether rounds were judged, and no queue or loss has shown for many of them.
     pub(super) fn sees_no_queue(&self) -> bool {
-        self.value > FIRST && self.ceiling >= MOST
+        self.trial > FIRST && self.courage > 100.0
     }
 
     /// Notes that a call begins, which makes `running` calls. [`Limit::ended`] must follow.
     pub(super) fn began(&mut self, running: usize, may_book: bool) -> Role {
-        let (running, limit, round) = (running as f64, self.value.round(), &mut self.round);
-        // The first round is the second half of the first calls, so it takes the time of one call.
-        let least = if round.number == 0 { 4.0 } else { (2.0 * self.value).clamp(4.0, 12.0) };
-        let has_room =
-            f64::from(round.open) + round.times.count < (self.value / 2.0).clamp(least, SAMPLE);
-        let is_sample = may_book && running * 2.0 > limit && has_room;
+        let (running, trial, round) = (running as f64, self.trial.round(), &mut self.round);
+        // The last third of a trial meets the longest queue. The sample spreads over all of it.
+        let is_near = may_book && running > (trial - 4.0).clamp(trial / 2.0, trial * 2.0 / 3.0);
+        round.near += f64::from(is_near);
+        let is_due = round.sampled() < (round.near * 3.0 * SAMPLE / trial).min(SAMPLE);
+        let is_sample = is_near && is_due && round.is_trying();
         round.open += u32::from(is_sample);
-        Role { round: round.number, is_usual: running * 2.0 <= limit.min(FIRST), is_sample }
+        round.was_full |= running >= trial;
+        let is_usual = running * 2.0 <= self.proven.round().min(FIRST);
+        Role { round: round.number, is_usual, is_sample }
     }
 
     pub(super) fn ended(&mut self, role: Role, ending: Ending) {
@@ -149,11 +172,11 @@ impl Limit {
             }
             _ => {}
         }
-        // One call may hang for a reason of its own, unless the system was full before.
-        let is_chance = self.round.lost < 2 && self.ceiling >= MOST;
-        if f64::from(self.round.lost) * 10.0 > self.value.round() && !is_chance {
-            (self.ceiling, self.doubts) = ((self.value * 0.6).max(1.0), None);
-            self.step_back(self.value / 2.0, f64::INFINITY);
+        // One call may hang for a reason of its own, unless the system was full a short while ago.
+        let is_chance = self.round.lost < 2 && self.courage >= 1.0;
+        if f64::from(self.round.lost) * 10.0 > self.proven.round() && !is_chance {
+            self.courage = 0.02;
+            self.step_back((self.trial / 2.0).min(self.proven), f64::INFINITY);
         } else if is_sample && self.round.open == 0 && self.round.times.count >= 4.0 {
             self.judge(self.round.times);
         }
@@ -162,57 +185,55 @@ impl Limit {
     fn judge(&mut self, times: Times) {
         // The usual time rises only where our queue cannot be the cause. A plain moving average
         // would follow the queue, and several processes would push each other into the timeout.
-        if let Some((limit, seconds)) = self.stepped_back_from.take() {
-            if self.value <= FIRST {
+        if let Some((trial, seconds)) = self.stepped_back_from.take() {
+            // Half as many calls would have shortened a queue. After a smaller step, chance could
+            // hide that, and if the time has grown, another process may be adding to the queue.
+            if self.proven <= trial * 0.55 && (0.9..1.1).contains(&(times.seconds() / seconds)) {
+                (self.usual, self.courage) = (times, f64::INFINITY);
+            } else if self.proven <= FIRST {
                 self.usual = times;
-            } else if self.value <= limit * 0.55 && times.seconds() >= seconds * 0.9 {
-                // Half as many calls would have shortened a queue. After a smaller step, chance
-                // could hide that.
-                (self.usual, self.ceiling) = (times, limit);
             }
         }
         if self.usual.count == 0.0 {
             self.usual = times;
         }
-        if times.seconds() > (STEP + 1.0) * self.usual.seconds() {
-            // No step of ours explains that. The system has changed, so what we know is void.
-            (self.usual, self.ceiling) = (Times::default(), MOST);
-            self.next_round(self.value.min(FIRST));
-        } else if times.slower_than(self.usual) > 1.1 {
-            // By Little's law, so many calls keep the workers as busy without a queue.
-            let factor = (self.usual.seconds() / times.seconds()).max(1.0 / STEP);
-            self.step_back((self.value * factor).max(self.value.min(FIRST)), times.seconds());
-            (self.ceiling, self.doubts) = (self.ceiling.min(self.value), Some(0));
+        let speed = self.usual.seconds() / times.seconds();
+        // By Little's law, so many calls keep the workers as busy without a queue.
+        let enough = self.trial * speed.clamp(1.0 / STEP, 1.0);
+        // Below 1, calls are near the timeout: a little more queue would lose them.
+        let margin = 0.4 * self.timeout / times.seconds();
+        let slower = times.slower_than(self.usual);
+        if speed < 1.0 / (STEP + 1.0) && self.round.number > 0 {
+            // No step of ours explains that, except the first calls on a single worker. The system
+            // has changed, so what we know is void.
+            (self.usual, self.courage) = (Times::default(), f64::INFINITY);
+            self.step_back(self.proven.min(FIRST), f64::INFINITY);
+        } else if slower > 1.1 {
+            let floor = if margin < 1.0 { FIRST / 2.0 } else { FIRST };
+            self.courage = self.courage.min(0.1);
+            self.step_back(enough.max(self.proven.min(floor)), times.seconds());
         } else {
-            // Only a risk can show that a slow system has more workers. A round that was slower
-            // than usual may have met a queue after all, so it risks less.
-            let risk = (1.6 * (self.usual.seconds() / times.seconds()).powi(4)).clamp(1.0, 1.6);
-            if times.mean < self.usual.mean || self.ceiling >= MOST {
+            if speed > 1.0 || (self.courage >= 1.0 && slower <= 1.0) {
                 self.usual.merge(times);
             }
-            // Close to the timeout, a wrong doubt would lose calls before it shows a queue.
-            let doubts = self.doubts.filter(|_| times.seconds() < 0.6 * self.timeout);
-            let least = 1.0 + 0.02 * 1.5_f64.powi(doubts.unwrap_or(0));
-            let rise = (self.timeout / 3.0 / times.seconds()).max(least).min(1.5);
-            self.ceiling = (self.ceiling * rise).min(MOST);
-            self.doubts = self.doubts.map(|doubts| doubts.saturating_add(1));
             // If the system is full already, calls take longer by the same factor, and should still
-            // end in time.
-            let factor = (0.7 * self.timeout / self.round.slowest).clamp(risk, STEP);
-            self.next_round((self.value * factor).min(self.ceiling));
+            // end in time. A round that was slower than usual may have met a queue after all.
+            let safe = 0.6 * self.timeout / self.round.slowest;
+            let step = safe.max(RISK * speed.min(1.0)).clamp(1.0, STEP);
+            self.next_round(enough.max(self.proven), 1.0 + (step - 1.0) * self.courage.min(1.0));
+            self.courage *= margin.clamp(1.05, 2.0);
         }
     }
 
     fn step_back(&mut self, to: f64, seconds: f64) {
-        self.stepped_back_from = Some((self.value, seconds));
-        self.next_round(to);
+        self.stepped_back_from = Some((self.trial, seconds));
+        self.next_round(to, 1.0);
+        self.shrunk_in = self.round.number;
     }
 
-    fn next_round(&mut self, value: f64) {
+    fn next_round(&mut self, proven: f64, step: f64) {
         self.round = Round { number: self.round.number + 1, ..Round::default() };
-        if value < self.value {
-            self.shrunk_in = self.round.number;
-        }
-        self.value = value.clamp(1.0, MOST);
+        self.proven = proven.max(1.0);
+        self.trial = (self.proven * step).min(MOST);
     }
 }

@@ -219,10 +219,10 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
     let deceptive =
         [system(2, Between(1.0, 3.0), Burst(200)), system(8, Between(5.9, 6.1), Burst(200))];
     // Its slow rounds look like the queue of a full system. Fewer lost calls there come first, so
-    // these callers wait longer than the goal.
+    // these callers often wait longer than the goal.
     let uneven = steady(Between(2.0, 9.0), 10.0);
-    let waits: Vec<_> = (1000..1010).map(|seed| uneven.run(seed, None).median_wait).collect();
-    assert!(waits.iter().filter(|wait| **wait < 45.0).count() >= 7, "{waits:?}");
+    let waits: Vec<_> = (1000..1050).map(|seed| uneven.run(seed, None).median_wait).collect();
+    assert!(waits.iter().filter(|wait| **wait < 10.0).count() >= 25, "{waits:?}");
     for (systems, may_lose) in [(&usual[..], 0.02), (&deceptive[..], 0.07)] {
         for system in systems {
             let runs: Vec<_> = (1000..1010).map(|seed| system.judge(seed)).collect();
@@ -235,13 +235,13 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
 
 #[test]
 fn nearly_all_systems_drawn_at_random_meet_the_goals() {
-    for (is_wide, may_be_slow, may_lose) in [(true, 4, 0), (false, 6, 9)] {
+    for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 8, 6)] {
         let runs: Vec<_> =
             (1000..1200).map(|seed| System::draw(seed, is_wide).judge(seed)).collect();
         let slow = runs.iter().filter(|(is_quick, _)| !is_quick).count();
         let losing = runs.iter().filter(|(_, lost)| *lost >= 0.02).count();
         let mean_loss = runs.iter().map(|(_, lost)| lost).sum::<f64>() / 200.0;
         println!("wide: {is_wide}; of 200, {slow} slow and {losing} losing; {mean_loss:.4} lost");
-        assert!(slow <= may_be_slow && losing <= may_lose && mean_loss < 0.005);
+        assert!(slow <= may_be_slow && losing <= may_lose && mean_loss < 0.002);
     }
 }

@@ -47,14 +47,14 @@ impl<W> Schedule<W> {
     }
 
     /// `None`: there is no limit.
-    pub(super) const fn limit(&self) -> Option<usize> {
+    pub(super) fn limit(&self) -> Option<usize> {
         match self.room() {
             Room::Unlimited => None,
             Room::Exactly(limit) | Room::About(limit) => Some(limit),
         }
     }
 
-    const fn room(&self) -> Room {
+    fn room(&self) -> Room {
         match self.concurrency {
             Concurrency::Auto => Room::About(self.limit.value()),
             Concurrency::Fixed(limit) => Room::Exactly(limit.get()),

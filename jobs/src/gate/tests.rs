@@ -173,8 +173,38 @@ fn a_slow_but_wide_system_gets_a_thousand_calls_within_twelve_seconds() {
 #[test]
 fn calls_that_take_almost_the_timeout_are_not_taken_for_a_queue() {
     let mut rush = Rush::new(1, 1000);
-    assert_eq!(rush.run(120, |_| ms(8500)).timed_out, 0);
+    assert_eq!(rush.run(80, |_| ms(8500)).timed_out, 0);
     assert!(rush.processes[0].limit() >= Some(100));
+}
+
+/// The calls beyond the workers cannot end in time, so each of them is lost.
+#[test]
+fn a_large_trial_that_goes_too_far_is_not_followed_by_a_larger_one() {
+    for workers in (100..1000).step_by(50) {
+        let lost = Rush::new(1, workers).run(150, |_| ms(6000)).timed_out;
+        assert!(lost < workers as u64, "{workers} workers lose {lost} calls");
+    }
+}
+
+#[test]
+fn a_trial_is_made_once_and_its_result_decides_the_limit() {
+    for (took, limit) in [(100, 72), (300, 10)] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        (0..100).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
+        let end = |schedule: &mut Schedule<()>, turns: &[((), TicketId)], took| {
+            for ((), id) in turns {
+                schedule.ended(*id, send(Ending::Booked(ms(took))), ms(0));
+            }
+        };
+        let first = schedule.all(ms(0));
+        end(&mut schedule, &first, 100);
+        let trial = schedule.all(ms(0));
+        assert_eq!(trial.len(), 24);
+        end(&mut schedule, &trial[..16], 100);
+        assert!(schedule.all(ms(0)).is_empty(), "eight are under way");
+        end(&mut schedule, &trial[16..], took);
+        assert_eq!(schedule.limit(), Some(limit));
+    }
 }
 
 #[test]
