@@ -21,7 +21,7 @@ const SAMPLE: f64 = 32.0;
 
 #[derive(Debug)]
 pub(super) struct Limit {
-    /// So many calls at once have shown no queue.
+    /// About so many calls at once have shown no queue.
     proven: f64,
     /// So many are tried in this round.
     trial: f64,
@@ -52,8 +52,9 @@ struct Round {
     open: u32,
     times: Times,
     slowest: f64,
-    /// Also calls outside the sample.
-    lost: u32,
+    /// These two count calls outside the sample too. `booked` stops when the trial is made.
+    lost: f64,
+    booked: f64,
 }
 
 impl Round {
@@ -160,6 +161,7 @@ impl Limit {
                 if role.is_usual {
                     self.usual.add(seconds);
                 }
+                self.round.booked += f64::from(self.round.is_trying());
                 if is_sample {
                     self.round.times.add(seconds);
                     self.round.slowest = self.round.slowest.max(seconds);
@@ -168,13 +170,20 @@ impl Limit {
             Ending::Lost | Ending::Busy(_) | Ending::Unavailable(_)
                 if role.round >= self.shrunk_in =>
             {
-                self.round.lost += 1;
+                self.round.lost += 1.0;
+            }
+            // Such a turn may end at once. If no booking took its place, the trial would prove
+            // calls that were never under way together.
+            Ending::Answered(_) | Ending::Silent
+                if role.round == self.round.number && self.round.times.count == 0.0 =>
+            {
+                self.round.was_full = false;
             }
             _ => {}
         }
-        // One call may hang for a reason of its own, unless the system was full a short while ago.
-        let is_chance = self.round.lost < 2 && self.courage >= 1.0;
-        if f64::from(self.round.lost) * 10.0 > self.proven.round() && !is_chance {
+        // Some calls fail for reasons of their own, and a round without a rush may last for hours.
+        let recent = self.round.booked.min(STEP * self.trial).max(self.proven.round());
+        if self.round.lost > (recent / 10.0).max(1.0) {
             self.courage = 0.02;
             self.step_back((self.trial / 2.0).min(self.proven), f64::INFINITY);
         } else if is_sample && self.round.open == 0 && self.round.times.count >= 4.0 {
@@ -188,7 +197,7 @@ impl Limit {
         if let Some((trial, seconds)) = self.stepped_back_from.take() {
             // Half as many calls would have shortened a queue. After a smaller step, chance could
             // hide that, and if the time has grown, another process may be adding to the queue.
-            if self.proven <= trial * 0.55 && (0.9..1.1).contains(&(times.seconds() / seconds)) {
+            if self.proven <= trial * 0.55 && (0.85..1.1).contains(&(times.seconds() / seconds)) {
                 (self.usual, self.courage) = (times, f64::INFINITY);
             } else if self.proven <= FIRST {
                 self.usual = times;
@@ -203,15 +212,15 @@ impl Limit {
         // Below 1, calls are near the timeout: a little more queue would lose them.
         let margin = 0.4 * self.timeout / times.seconds();
         let slower = times.slower_than(self.usual);
-        if speed < 1.0 / (STEP + 1.0) && self.round.number > 0 {
+        if speed < 1.0 / (STEP + 1.0) && (self.round.number > 0 || self.usual.count > 4.0) {
             // No step of ours explains that, except the first calls on a single worker. The system
             // has changed, so what we know is void.
             (self.usual, self.courage) = (Times::default(), f64::INFINITY);
             self.step_back(self.proven.min(FIRST), f64::INFINITY);
         } else if slower > 1.1 {
-            let floor = if margin < 1.0 { FIRST / 2.0 } else { FIRST };
+            let floor = self.proven.min(if margin < 1.0 { FIRST / 2.0 } else { FIRST });
             self.courage = self.courage.min(0.1);
-            self.step_back(enough.max(self.proven.min(floor)), times.seconds());
+            self.step_back(if enough < FIRST { floor } else { enough }, times.seconds());
         } else {
             if speed > 1.0 || (self.courage >= 1.0 && slower <= 1.0) {
                 self.usual.merge(times);

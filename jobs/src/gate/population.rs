@@ -14,7 +14,7 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use super::limit::Limit;
 use super::signal::Ending;
-use Load::{Burst, Steady, TwoSales};
+use Load::{AfterQuiet, Burst, Steady, TwoSales};
 use Takes::{About, Between, Refusal, Skewed};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -52,6 +52,8 @@ enum Load {
     TwoSales,
     /// Calls per second, and for how many seconds.
     Steady(f64, f64),
+    /// Single calls for 100 s, and then so many per second for three minutes.
+    AfterQuiet(usize),
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -62,12 +64,14 @@ struct System {
     later: Option<(u64, Takes)>,
     /// The share of calls that it refuses at once.
     refuses: f64,
+    /// The share of calls that get a 502, whatever the load.
+    fails: f64,
     load: Load,
     processes: usize,
 }
 
 const fn system(workers: usize, takes: Takes, load: Load) -> System {
-    System { workers, takes, later: None, refuses: 0.0, load, processes: 1 }
+    System { workers, takes, later: None, refuses: 0.0, fails: 0.0, load, processes: 1 }
 }
 
 #[derive(Debug)]
@@ -83,6 +87,10 @@ impl System {
             Burst(calls) => vec![0.0; calls],
             TwoSales => [vec![0.0; 1500], vec![30.0; 200]].concat(),
             Steady(rate, end) => (0..(rate * end) as usize).map(|n| n as f64 / rate).collect(),
+            AfterQuiet(rate) => (0..30)
+                .map(|n| f64::from(n) * 3.3)
+                .chain((0..rate * 180).map(|n| 100.0 + n as f64 / rate as f64))
+                .collect(),
         }
         .into_iter()
         .map(Duration::from_secs_f64)
@@ -129,6 +137,8 @@ impl System {
                     (took, _) => Ending::Booked(took),
                 };
                 lost += usize::from(ending == Ending::Lost);
+                let fails = self.fails > 0.0 && dice.random_bool(self.fails);
+                let ending = if fails { Ending::Lost } else { ending };
                 let call = (process, limit.began(*running, true), ending);
                 under_way.insert((end.min(now + TIMEOUT), waits.len()), call);
             }
@@ -147,7 +157,7 @@ impl System {
         let best = self.run(seed, Some(self.workers.div_ceil(self.processes)));
         let ratio = seen.seconds / best.seconds;
         let is_quick = match (self.workers, self.load) {
-            (WIDE, Steady(..)) => ratio <= 1.1 && seen.median_wait < 10.0,
+            (WIDE, Steady(..) | AfterQuiet(_)) => ratio <= 1.1 && seen.median_wait < 10.0,
             // The first burst must wait for the search, so the ratio counts its rounds.
             (WIDE, _) => ratio <= 8.0,
             _ => ratio <= 1.2,
@@ -194,6 +204,8 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
         later: Some((20, to)),
         ..system(WIDE, from, Steady(rate, 180.0))
     };
+    let slows_in_the_rush =
+        |from, to| System { later: Some((100, to)), ..system(WIDE, from, AfterQuiet(15)) };
     let usual = [
         system(4, quick, Burst(600)),
         System { processes: 3, ..system(4, quick, Burst(600)) },
@@ -202,6 +214,7 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
         system(16, Skewed(1.0), Burst(1500)),
         system(16, Between(1.0, 5.0), Burst(600)),
         System { refuses: 0.5, ..system(2, half, Burst(600)) },
+        System { refuses: 0.8, ..system(50, About(4.0), Burst(6000)) },
         System { later: Some((20, half)), ..system(2, Refusal, TwoSales) },
         System { later: Some((10, Between(0.9, 1.1))), ..system(4, quick, Burst(800)) },
         system(WIDE, Between(0.04, 0.06), Burst(6000)),
@@ -211,6 +224,9 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
         steady(Between(7.0, 9.0), 4.0),
         steady(Skewed(2.0), 20.0),
         System { refuses: 0.2, ..steady(Between(2.9, 3.1), 10.0) },
+        System { fails: 0.03, ..steady(Between(1.5, 2.5), 15.0) },
+        slows_in_the_rush(quick, Between(3.0, 7.0)),
+        slows_in_the_rush(About(3.0), About(5.0)),
         slows(quick, Between(6.9, 7.1), 10.0),
         slows(Between(1.5, 2.5), Between(4.0, 6.0), 20.0),
     ];
@@ -235,7 +251,7 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
 
 #[test]
 fn nearly_all_systems_drawn_at_random_meet_the_goals() {
-    for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 8, 6)] {
+    for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 10, 5)] {
         let runs: Vec<_> =
             (1000..1200).map(|seed| System::draw(seed, is_wide).judge(seed)).collect();
         let slow = runs.iter().filter(|(is_quick, _)| !is_quick).count();

@@ -260,6 +260,24 @@ fn lost_calls_halve_the_limit_once_and_only_a_used_limit_grows() {
 }
 
 #[test]
+fn the_limit_stays_between_one_and_ten_thousand() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    for ending in [Ending::Lost, Ending::Lost, BOOKED].repeat(10) {
+        assert!(schedule.book("seat", ending, ms(0)));
+    }
+    assert_eq!(schedule.limit(), Some(1));
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    (0..30_000).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
+    for _ in 0..8 {
+        schedule
+            .all(ms(0))
+            .into_iter()
+            .for_each(|((), id)| schedule.ended(id, send(BOOKED), ms(0)));
+    }
+    assert_eq!(schedule.limit(), Some(10_000));
+}
+
+#[test]
 fn only_bookings_raise_the_limit() {
     for (call, limit) in [(send(BOOKED), 24), (send(Ending::Answered(ms(1))), 8), (None, 8)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
@@ -461,10 +479,16 @@ fn one_request_that_hangs_again_and_again_holds_nobody_back() {
 
 #[test]
 fn a_gate_is_too_narrow_only_if_the_system_shows_no_queue() {
-    for (workers, is_too_narrow) in [(1000, true), (4, false)] {
+    for (workers, seconds, is_too_narrow) in [(1000, 13, true), (1000, 1, false), (4, 13, false)] {
         let mut rush = Rush::new(1, workers);
-        rush.run(13, |_| ms(4000));
+        rush.run(seconds, |_| ms(4000));
         assert_eq!(rush.processes[0].is_too_narrow(), is_too_narrow);
+    }
+    let mut rush = Rush::new(1, 20);
+    rush.run(5, varying(200));
+    for _ in 0..100 {
+        rush.run(1, varying(200));
+        assert!(!rush.processes[0].is_too_narrow(), "a trial says nothing yet");
     }
 }
 
