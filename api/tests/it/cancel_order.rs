@@ -16,6 +16,7 @@ tests!(both [
     a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key,
     the_release_job_cancels_while_bookings_of_a_paused_item_wait,
     an_order_belongs_to_its_account,
+    the_release_job_cancels_a_large_order_unless_a_whole_batch_is_refused,
 ]);
 
 fn order(case: &Case) -> Value {
@@ -152,6 +153,20 @@ async fn the_release_job_repeats_a_cancellation_until_it_is_refused(case: &Case)
     let events = case.database.texts("SELECT event_type AS name FROM webhook_event").await;
     assert_eq!(events, ["reservation.rejected"]);
     cancel(&service, &body).await.expect_problem(422, "booking-rejected");
+}
+
+async fn the_release_job_cancels_a_large_order_unless_a_whole_batch_is_refused(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    for (answer, left) in [(Answer, 0), (Status(409), 33)] {
+        let body = order(case);
+        for _ in 0..33 {
+            service.post(&case.key(), &body).await.expect_created();
+        }
+        upstream.on_change([vec![Status(401)], vec![answer]]);
+        cancel(&service, &body).await.expect_problem(502, "booking-system-misconfigured");
+        until_checked(case).await;
+        assert_eq!(standing(&upstream, &body), left);
+    }
 }
 
 async fn no_booking_follows_a_204_in_a_race(case: &Case) {
