@@ -21,7 +21,9 @@ tests!("needs json-server": both [
     a_mistake_in_the_settings_stops_the_start,
     no_process_speaks_another_language_than_its_database,
     a_moved_booking_that_no_search_shows_yet_is_not_cancelled,
+    a_search_that_outlasts_the_lag_is_not_believed,
     what_only_staff_have_changed_delays_no_cancellation,
+    a_search_that_still_shows_what_a_change_has_undone_is_not_believed,
     a_request_that_waited_long_leaves_the_search_its_time,
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping,
     the_bookings_of_the_sandbox_do_not_pass_as_those_of_another_system,
@@ -448,6 +450,23 @@ async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) 
     assert!(matches!(service.delete(&id).await.status, 409 | 503));
 }
 
+async fn a_search_that_outlasts_the_lag_is_not_believed(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let edits = [("absent_after = \"5s\"", "absent_after = \"1h\""), STATES];
+    let service = server.program(case, "api", &edits).set("BOOKING_TIMEOUT", "10s").start().await;
+    let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
+    assert_eq!(service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await.status, 200);
+    server.call("PATCH", "/bookings/1", &json!({"state": "cancelled"})).await;
+    let lag_ends = async {
+        case.age_reservations().await;
+        case.database.execute("UPDATE reservation SET changed_at_ms = 1").await;
+    };
+    let refresh = async || service.request("POST", &format!("/reservations/{id}/refresh")).await;
+    let ((), during) = tokio::join!(server.gateway.hold_next(lag_ends), refresh());
+    during.expect_problem(409, "reservation-busy");
+    assert_eq!(refresh().await.json()["result"], "cancelled");
+}
+
 async fn what_only_staff_have_changed_delays_no_cancellation(case: &Case) {
     let server = JsonServer::start(case).await;
     let edits = [("absent_after = \"5s\"", "absent_after = \"1h\"")];
@@ -457,6 +476,20 @@ async fn what_only_staff_have_changed_delays_no_cancellation(case: &Case) {
     assert_eq!(changed.status, 200);
     server.call("PATCH", "/bookings/1", &json!({"note": "comes late"})).await;
     service.delete(&id).await.expect_no_content();
+}
+
+async fn a_search_that_still_shows_what_a_change_has_undone_is_not_believed(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let edits = [("absent_after = \"5s\"", "absent_after = \"1h\"")];
+    let service = server.program(case, "api", &edits).set("BOOKING_TIMEOUT", "10s").start().await;
+    let mut body = request("taro");
+    body["quantity"] = json!(1);
+    let id = service.settle(&case.key(), &body).await.expect_reserved().id();
+    server.call("PATCH", "/bookings/1", &json!({"people": 3})).await;
+    assert_eq!(service.patch(&id, &case.key(), "*", &json!({"quantity": 1})).await.status, 200);
+    // This is what a search that lags shows.
+    server.call("PATCH", "/bookings/1", &json!({"people": 3})).await;
+    assert_eq!(service.patch(&id, &case.key(), "*", &json!({"note": "hi"})).await.status, 503);
 }
 
 async fn check(case: &Case, server: &JsonServer, edits: Edits<'_>) -> Exit {

@@ -7,13 +7,17 @@ use crate::tables::operator_action;
 /// The members that a `PATCH` can change. Each has the bit of its position in `changed_members`.
 pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 
+/// The bit of a change that left all members as they were. It undoes what staff have changed.
+const RESTORED: i64 = 16;
+
 /// Notes a change in the statement that stores it. The new values are `$2` to `$5`.
 pub(crate) const NOTE_CHANGE: &str = "changed_at_ms = {now}, \
      noted_changes = coalesce(noted_changes, 0) + 1, \
-     changed_members = coalesce(changed_members, 0) | CASE WHEN quantity IS DISTINCT FROM $2 \
-     THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 \
-     ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE \
-     WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END";
+     changed_members = coalesce(changed_members, 0) | coalesce(nullif( \
+     CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END \
+     | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END \
+     | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END \
+     | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16)";
 
 #[derive(Debug, Clone, Copy, Default)]
 pub struct Past {
@@ -34,6 +38,12 @@ impl Past {
     pub fn has_changed(&self, member: &str) -> bool {
         let position = CHANGEABLE.iter().position(|name| *name == member);
         position.is_some_and(|position| self.changed_members & (1 << position) != 0)
+    }
+
+    /// Whether a noted change may have given the member another value in the booking system.
+    #[must_use]
+    pub fn may_have_changed_there(&self, member: &str) -> bool {
+        self.has_changed(member) || self.changed_members & RESTORED != 0
     }
 }
 

@@ -76,7 +76,9 @@ impl<'a> Context<'a> {
 
     /// Whether a search that lags may show another value of this member than the stored one.
     pub(crate) fn may_lag_in(&self, member: &str) -> bool {
-        self.is_recent && self.was_changed && self.past.is_none_or(|past| past.has_changed(member))
+        self.is_recent
+            && self.was_changed
+            && self.past.is_none_or(|past| past.may_have_changed_there(member))
     }
 
     /// Adds the extras of a request, unless the context has those of a reservation.

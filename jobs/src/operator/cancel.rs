@@ -79,11 +79,13 @@ impl Operator {
         }
         let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
         if here_only && self.settings.capabilities.lookup {
-            if stands(Arc::clone(&booking), &seen).await {
+            let refresher = Refresher::new(self.keys.clone(), Arc::clone(&booking));
+            let may_lag = refresher.may_lag(&seen).await?;
+            if stands(booking, &seen).await {
                 let text = "the booking system still has this booking, so cancel it there too";
                 return Err(Cause::new("booking_stands", text).into());
             }
-            if Refresher::new(self.keys.clone(), booking).may_lag(&seen).await? {
+            if may_lag {
                 return Err(NotDone::busy());
             }
         }

@@ -78,6 +78,7 @@ impl Refresher {
         {
             return Ok((Refreshed::Busy, None));
         }
+        let may_lag = self.may_lag(seen).await?;
         let (mut found, there) = self.ask(seen).await;
         // A change or a cancellation of ours may have caused the difference.
         if matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
@@ -89,7 +90,7 @@ impl Refresher {
             asked_by.map(|name| OperatorAction { said: said.into(), reason, operator: name.into() })
         };
         let to_follow = there.as_ref().filter(|_| follows_changes);
-        if (to_follow.is_some() || found == Refreshed::Cancelled) && self.may_lag(seen).await? {
+        if (to_follow.is_some() || found == Refreshed::Cancelled) && may_lag {
             return Ok((Refreshed::Busy, None));
         }
         let mut is_outdated = false;
@@ -110,7 +111,7 @@ impl Refresher {
     }
 
     /// Whether a search may still show the values before the caller's last change, or only the
-    /// predecessor that it has cancelled.
+    /// predecessor that it has cancelled. Ask before the search, which may outlast the lag.
     pub(super) async fn may_lag(&self, seen: &Reservation) -> Result<bool, StoreError> {
         let past = reservation_past::of(self.keys.db(), &seen.id).await?;
         let age_ms = past.now_ms - past.stored_at_ms;

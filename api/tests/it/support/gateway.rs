@@ -6,6 +6,7 @@ use crate::common::wire::{Message, Unframed, Wire, response};
 use std::io::Result;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
+use tokio::sync::oneshot;
 
 /// The calls that can be broken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -52,6 +53,8 @@ pub struct Gateway {
     late: Duration,
     to: u16,
     faults: Arc<Mutex<Vec<(String, Call, Fault)>>>,
+    /// Gets what lets the next request go on.
+    holder: Arc<Mutex<Option<oneshot::Sender<oneshot::Sender<()>>>>>,
 }
 
 impl Gateway {
@@ -65,6 +68,7 @@ impl Gateway {
             late: booking_timeout + Duration::from_millis(300),
             to,
             faults: Arc::default(),
+            holder: Arc::default(),
         };
         // The service sees a broken connection if this fails.
         let port =
@@ -78,6 +82,14 @@ impl Gateway {
         self.faults.lock().unwrap().push((guest.to_owned(), call, fault));
     }
 
+    /// Runs `meanwhile` while the next request waits here.
+    pub async fn hold_next(&self, meanwhile: impl Future<Output = ()>) {
+        let (holder, held) = oneshot::channel();
+        *self.holder.lock().unwrap() = Some(holder);
+        let _goes_on_when_dropped = held.await.unwrap();
+        meanwhile.await;
+    }
+
     /// The number of faults that have not happened yet.
     pub fn pending(&self) -> usize {
         self.faults.lock().unwrap().len()
@@ -86,6 +98,12 @@ impl Gateway {
     /// One request per connection.
     async fn carry(&self, mut caller: Wire) -> Result<()> {
         let request = caller.read(Unframed::Empty).await?;
+        let holder = self.holder.lock().unwrap().take();
+        if let Some(holder) = holder {
+            let (go_on, may_go_on) = oneshot::channel();
+            let _ = holder.send(go_on);
+            let _ = may_go_on.await;
+        }
         match self.take_fault(&request) {
             None => caller.write(&encode(&self.forward(&request).await?, None)).await,
             Some(Fault::LostRequest) => Ok(()),

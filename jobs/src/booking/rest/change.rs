@@ -113,7 +113,6 @@ impl RestBookingSystem {
             Ok(rows)
                 if context.is_recent
                     && context.was_changed
-                    && !context.was_sent
                     && !rows.iter().any(|row| shows_last_change(row, context)) =>
             {
                 Err(Unanswered::NoEffect(Fault::NotListedYet))
@@ -155,10 +154,11 @@ fn ours<'a>(rows: &'a [Row], context: &Context<'_>) -> Result<Option<&'a Row>, U
     named.map(Some).ok_or(Unanswered::NoEffect(Fault::SEVERAL))
 }
 
-/// Whether the row is the booking as our last change has left it.
+/// Whether the row is the booking as our last change has left it. Our own earlier request may have
+/// cancelled it since.
 fn shows_last_change(row: &Row, context: &Context<'_>) -> bool {
     let differences = context.details.map(|stored| row.booking.shown.differences(stored));
-    row.stands()
+    (row.stands() || context.was_sent)
         && row.has_id(context.booking_id)
         && !differences.into_iter().flatten().any(|member| context.may_lag_in(member))
 }

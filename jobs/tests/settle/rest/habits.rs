@@ -317,6 +317,21 @@ async fn nothing_is_cancelled_until_the_search_shows_the_last_change() {
     let shown = list(&[row_with(1, &json!({"note": "new"}))]);
     let sent = mapped.cancel(&context, &[(200, &shown), (200, "{}")]).await;
     assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
+
+    // After a takeover, only a booking with the last change can be the one that we cancelled.
+    context.was_sent = true;
+    for (note, state, is_done) in
+        [("old", "booked", false), ("old", "cancelled", false), ("new", "cancelled", true)]
+    {
+        let shown = list(&[row_with(1, &json!({"note": note, "state": state}))]);
+        let sent = mapped.cancel(&context, &[(200, &shown)]).await;
+        let is_right = match sent {
+            SendResult::Done { .. } => is_done,
+            SendResult::NoEffect(_) => !is_done,
+            _ => false,
+        };
+        assert!(is_right, "{note}, {state}: {sent:?}");
+    }
 }
 
 /// After a refusal, the same outdated row would say that the change was made.
@@ -325,10 +340,12 @@ async fn a_change_back_waits_until_the_search_shows_the_last_change() {
     let mut mapped = Mapped::with(&[]).await;
     let ours = Reservation { version: 2, ..reservation(&json!({"note": "new"})) };
     let mut context = Context::of(ID, None, Some(&ours));
-    context.is_recent = true;
     let old = json!({"note": "old"});
-    let sent = mapped.change(&context, &old, &[(200, &list(&[row_with(1, &old)]))]).await;
-    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    for was_sent in [false, true] {
+        (context.is_recent, context.was_sent) = (true, was_sent);
+        let sent = mapped.change(&context, &old, &[(200, &list(&[row_with(1, &old)]))]).await;
+        assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    }
 }
 
 #[tokio::test]
