@@ -52,7 +52,7 @@ struct Round {
     open: u32,
     times: Times,
     slowest: f64,
-    /// These two count calls outside the sample too. `booked` stops when the trial is made.
+    /// These two count the recent calls, also outside the sample.
     lost: f64,
     booked: f64,
 }
@@ -66,6 +66,15 @@ impl Round {
     /// so it takes the time of one call.
     fn is_trying(&self) -> bool {
         !self.was_full || self.sampled() < if self.number == 0 { 4.0 } else { 6.0 }
+    }
+
+    /// A round without a rush may last for hours, so old losses fade.
+    fn note_booking(&mut self, trial: f64) {
+        if self.booked < STEP * trial {
+            self.booked += f64::from(self.is_trying());
+        } else {
+            self.lost *= 1.0 - 1.0 / self.booked.max(SAMPLE);
+        }
     }
 }
 
@@ -161,7 +170,7 @@ impl Limit {
                 if role.is_usual {
                     self.usual.add(seconds);
                 }
-                self.round.booked += f64::from(self.round.is_trying());
+                self.round.note_booking(self.trial);
                 if is_sample {
                     self.round.times.add(seconds);
                     self.round.slowest = self.round.slowest.max(seconds);
@@ -181,9 +190,9 @@ impl Limit {
             }
             _ => {}
         }
-        // Some calls fail for reasons of their own, and a round without a rush may last for hours.
-        let recent = self.round.booked.min(STEP * self.trial).max(self.proven.round());
-        if self.round.lost > (recent / 10.0).max(1.0) {
+        // One call may fail for a reason of its own, unless losses have left only a few turns.
+        let chance = f64::from(self.proven >= FIRST / 2.0);
+        if self.round.lost > (self.round.booked.max(self.proven.round()) / 10.0).max(chance) {
             self.courage = 0.02;
             self.step_back((self.trial / 2.0).min(self.proven), f64::INFINITY);
         } else if is_sample && self.round.open == 0 && self.round.times.count >= 4.0 {
@@ -212,15 +221,16 @@ impl Limit {
         // Below 1, calls are near the timeout: a little more queue would lose them.
         let margin = 0.4 * self.timeout / times.seconds();
         let slower = times.slower_than(self.usual);
-        if speed < 1.0 / (STEP + 1.0) && (self.round.number > 0 || self.usual.count > 4.0) {
-            // No step of ours explains that, except the first calls on a single worker. The system
-            // has changed, so what we know is void.
+        let our_step = if self.round.number == 0 { FIRST } else { STEP };
+        if speed < 1.0 / (our_step + 1.0) {
+            // No queue of ours explains that. The system has changed, so what we know is void.
             (self.usual, self.courage) = (Times::default(), f64::INFINITY);
             self.step_back(self.proven.min(FIRST), f64::INFINITY);
         } else if slower > 1.1 {
             let floor = self.proven.min(if margin < 1.0 { FIRST / 2.0 } else { FIRST });
             self.courage = self.courage.min(0.1);
-            self.step_back(if enough < FIRST { floor } else { enough }, times.seconds());
+            let to = if self.trial <= FIRST { floor } else { enough.max(floor) };
+            self.step_back(to, times.seconds());
         } else {
             if speed > 1.0 || (self.courage >= 1.0 && slower <= 1.0) {
                 self.usual.merge(times);

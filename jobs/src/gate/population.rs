@@ -213,6 +213,8 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
         system(1, half, Burst(200)),
         system(16, Skewed(1.0), Burst(1500)),
         system(16, Between(1.0, 5.0), Burst(600)),
+        system(8, About(4.0), Burst(400)),
+        system(1, About(1.0), AfterQuiet(2)),
         System { refuses: 0.5, ..system(2, half, Burst(600)) },
         System { refuses: 0.8, ..system(50, About(4.0), Burst(6000)) },
         System { later: Some((20, half)), ..system(2, Refusal, TwoSales) },

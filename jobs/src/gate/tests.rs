@@ -257,6 +257,21 @@ fn lost_calls_halve_the_limit_once_and_only_a_used_limit_grows() {
     assert_eq!(turns.len(), 8);
     turns.into_iter().for_each(|((), id)| schedule.ended(id, send(Ending::Lost), ms(0)));
     assert_eq!(schedule.limit(), Some(4));
+
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    for limit in [8, 4, 4, 2, 1] {
+        schedule.book("seat", Ending::Lost, ms(0));
+        assert_eq!(schedule.limit(), Some(limit));
+    }
+}
+
+#[test]
+fn stray_failures_of_a_quiet_day_leave_the_limit_alone() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    for call in 0..5000 {
+        schedule.book("seat", if call % 50 == 0 { Ending::Lost } else { BOOKED }, ms(0));
+    }
+    assert_eq!(schedule.limit(), Some(8));
 }
 
 #[test]
