@@ -472,8 +472,9 @@ async fn what_only_staff_have_changed_delays_no_cancellation(case: &Case) {
     let edits = [("absent_after = \"5s\"", "absent_after = \"1h\"")];
     let service = server.program(case, "api", &edits).set("BOOKING_TIMEOUT", "10s").start().await;
     let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
-    let changed = service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await;
-    assert_eq!(changed.status, 200);
+    for change in [json!({"note": null}), json!({"quantity": 2})] {
+        assert_eq!(service.patch(&id, &case.key(), "*", &change).until_final().await.status, 200);
+    }
     server.call("PATCH", "/bookings/1", &json!({"note": "comes late"})).await;
     service.delete(&id).await.expect_no_content();
 }

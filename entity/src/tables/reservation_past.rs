@@ -7,13 +7,14 @@ use crate::tables::operator_action;
 /// The members that a `PATCH` can change. Each has the bit of its position in `changed_members`.
 pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 
-/// The bit of a change that left all members as they were. It undoes what staff have changed.
+/// The bit that says that the last change left all members as they were. Such a change undoes what
+/// staff have changed.
 const RESTORED: i64 = 16;
 
 /// Notes a change in the statement that stores it. The new values are `$2` to `$5`.
 pub(crate) const NOTE_CHANGE: &str = "changed_at_ms = {now}, \
      noted_changes = coalesce(noted_changes, 0) + 1, \
-     changed_members = coalesce(changed_members, 0) | coalesce(nullif( \
+     changed_members = (coalesce(changed_members, 0) & 15) | coalesce(nullif( \
      CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END \
      | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END \
      | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END \

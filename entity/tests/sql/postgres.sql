@@ -165,7 +165,7 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::CHANGE
 UPDATE reservation
-  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = coalesce(changed_members, 0) | coalesce(nullif( CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16), busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = (coalesce(changed_members, 0) & 15) | coalesce(nullif( CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16), busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE id COLLATE "C" = $1
   AND version = $6 - 1
   AND status = 'confirmed';

@@ -155,10 +155,13 @@ fn ours<'a>(rows: &'a [Row], context: &Context<'_>) -> Result<Option<&'a Row>, U
 }
 
 /// Whether the row is the booking as our last change has left it. Our own earlier request may have
-/// cancelled it since.
+/// cancelled it since, or changed it again.
 fn shows_last_change(row: &Row, context: &Context<'_>) -> bool {
-    let differences = context.details.map(|stored| row.booking.shown.differences(stored));
+    let shows = |values| {
+        !row.booking.shown.differences(values).iter().any(|member| context.may_lag_in(member))
+    };
     (row.stands() || context.was_sent)
         && row.has_id(context.booking_id)
-        && !differences.into_iter().flatten().any(|member| context.may_lag_in(member))
+        && (context.details.is_none_or(shows)
+            || (context.was_sent && context.changed_to.is_some_and(shows)))
 }

@@ -340,11 +340,26 @@ async fn a_change_back_waits_until_the_search_shows_the_last_change() {
     let mut mapped = Mapped::with(&[]).await;
     let ours = Reservation { version: 2, ..reservation(&json!({"note": "new"})) };
     let mut context = Context::of(ID, None, Some(&ours));
+    context.is_recent = true;
     let old = json!({"note": "old"});
-    for was_sent in [false, true] {
-        (context.is_recent, context.was_sent) = (true, was_sent);
-        let sent = mapped.change(&context, &old, &[(200, &list(&[row_with(1, &old)]))]).await;
-        assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    let sent = mapped.change(&context, &old, &[(200, &list(&[row_with(1, &old)]))]).await;
+    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+}
+
+#[tokio::test]
+async fn a_repeated_change_waits_unless_the_search_shows_it_or_the_last_one() {
+    let mut mapped = Mapped::with(&[]).await;
+    let ours = Reservation { version: 2, ..reservation(&json!({"note": "second"})) };
+    let mut context = Context::of(ID, None, Some(&ours));
+    (context.is_recent, context.was_sent) = (true, true);
+    let (first, third) = (json!({"note": "first"}), json!({"note": "third"}));
+    let sent = mapped.change(&context, &third, &[(200, &list(&[row_with(1, &first)]))]).await;
+    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+    let changed = row_with(1, &third).to_string();
+    for shown in [&json!({"note": "second"}), &third] {
+        let found = list(&[row_with(1, shown)]);
+        let sent = mapped.change(&context, &third, &[(200, &found), (200, &changed)]).await;
+        assert!(matches!(sent, SendResult::Done { .. }), "{shown}: {sent:?}");
     }
 }
 
