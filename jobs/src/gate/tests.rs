@@ -308,6 +308,25 @@ fn only_bookings_raise_the_limit() {
     }
 }
 
+#[test]
+fn a_trial_replaces_refusals_and_does_not_wait_for_lookups() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    let begin = |schedule: &mut Schedule<()>, count, kind| {
+        (0..count).for_each(|_| schedule.push(Lane::new("shop", "seat", kind), Priority::New, ()));
+        schedule.all(ms(0))
+    };
+    let first = begin(&mut schedule, 4, Kind::Send);
+    let _hanging = begin(&mut schedule, 4, Kind::Lookup);
+    first.into_iter().for_each(|((), id)| schedule.ended(id, send(BOOKED), ms(0)));
+    for ((), id) in begin(&mut schedule, 4, Kind::Send) {
+        schedule.ended(id, send(BOOKED), ms(0));
+    }
+    let trial = begin(&mut schedule, 50, Kind::Send);
+    assert_eq!(trial.len(), 20);
+    schedule.ended(trial[0].1, send(Ending::Answered(ms(1))), ms(0));
+    assert_eq!(schedule.all(ms(0)).len(), 1);
+}
+
 /// The order in which these get their turns, one at a time.
 fn order(waiting: &[(&'static str, &'static str, Priority)]) -> String {
     let mut schedule = Schedule::new(&settings("1", "off"));
