@@ -25,14 +25,14 @@ pub(super) struct Limit {
     proven: f64,
     /// So many are tried in this round.
     trial: f64,
-    /// The share of the possible step that the next trial takes. It falls where a queue shows or
-    /// calls are lost, and grows with each round without them, also beyond 1.
+    /// Bounds the next step: at 1, it may be `RISK`. It falls where a queue shows or calls are
+    /// lost, and grows with each round without them.
     courage: f64,
     /// `BOOKING_TIMEOUT` in seconds.
     timeout: f64,
     /// How long bookings take without a queue of ours.
     usual: Times,
-    /// The trial and the mean time of the last round, if the limit fell because of it.
+    /// The proven limit and the mean time of the last round, if the limit fell because of it.
     stepped_back_from: Option<(f64, f64)>,
     /// The first round after the last step back. Earlier calls were the reason for it, and must not
     /// count again.
@@ -203,10 +203,10 @@ impl Limit {
     fn judge(&mut self, times: Times) {
         // The usual time rises only where our queue cannot be the cause. A plain moving average
         // would follow the queue, and several processes would push each other into the timeout.
-        if let Some((trial, seconds)) = self.stepped_back_from.take() {
+        if let Some((before, seconds)) = self.stepped_back_from.take() {
             // Half as many calls would have shortened a queue. After a smaller step, chance could
             // hide that, and if the time has grown, another process may be adding to the queue.
-            if self.proven <= trial * 0.55 && (0.85..1.1).contains(&(times.seconds() / seconds)) {
+            if self.proven <= before * 0.55 && (0.85..1.1).contains(&(times.seconds() / seconds)) {
                 (self.usual, self.courage) = (times, f64::INFINITY);
             } else if self.proven <= FIRST {
                 self.usual = times;
@@ -238,14 +238,15 @@ impl Limit {
             // If the system is full already, calls take longer by the same factor, and should still
             // end in time. A round that was slower than usual may have met a queue after all.
             let safe = 0.6 * self.timeout / self.round.slowest;
-            let step = safe.max(RISK * speed.min(1.0)).clamp(1.0, STEP);
-            self.next_round(enough.max(self.proven), 1.0 + (step - 1.0) * self.courage.min(1.0));
+            let most = STEP.min(1.0 + (RISK - 1.0) * self.courage);
+            let step = safe.max(RISK * speed.min(1.0)).clamp(1.0, most);
+            self.next_round(enough.max(self.proven), step);
             self.courage *= margin.clamp(1.05, 2.0);
         }
     }
 
     fn step_back(&mut self, to: f64, seconds: f64) {
-        self.stepped_back_from = Some((self.trial, seconds));
+        self.stepped_back_from = Some((self.proven, seconds));
         self.next_round(to, 1.0);
         self.shrunk_in = self.round.number;
     }

@@ -327,6 +327,31 @@ fn a_trial_replaces_refusals_and_does_not_wait_for_lookups() {
     assert_eq!(schedule.all(ms(0)).len(), 1);
 }
 
+/// Each call under way is unknown after a crash, and each call of a jump may get a 429.
+#[test]
+fn trials_stay_small_once_a_queue_has_shown() {
+    let mut rush = Rush::new(1, 4);
+    rush.run(5, |_| ms(200));
+    for _ in 0..60 {
+        let seen = rush.run(1, |_| ms(200));
+        assert!(seen.slowest <= ms(800), "{seen:?}");
+    }
+}
+
+/// A trial is over before its whole queue has formed, so its time may be that of half its calls.
+#[test]
+fn half_of_a_trial_that_takes_as_long_is_no_proof_of_a_slower_system() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    (0..500).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
+    let limits = [700, 700, 1800, 1800].map(|took| {
+        for ((), id) in schedule.all(ms(0)) {
+            schedule.ended(id, send(Ending::Booked(ms(took))), ms(0));
+        }
+        schedule.limit().unwrap()
+    });
+    assert!(limits[1] == 72 && limits[2] <= 36 && limits[3] < limits[2], "{limits:?}");
+}
+
 /// The order in which these get their turns, one at a time.
 fn order(waiting: &[(&'static str, &'static str, Priority)]) -> String {
     let mut schedule = Schedule::new(&settings("1", "off"));
