@@ -43,6 +43,8 @@ pub(super) struct Limit {
 #[derive(Debug, Default)]
 struct Round {
     number: u64,
+    /// If the round only checks the usual time: the bookings per second of the round before.
+    checks_for: Option<f64>,
     /// Whether the calls under way have reached the trial.
     was_full: bool,
     /// The calls that could have joined the sample.
@@ -196,8 +198,20 @@ impl Limit {
             self.courage = 0.02;
             self.step_back((self.trial / 2.0).min(self.proven), f64::INFINITY);
         } else if is_sample && self.round.open == 0 && self.round.times.count >= 4.0 {
-            self.judge(self.round.times);
+            match self.round.checks_for {
+                Some(rate) => self.check_usual(self.round.times, rate),
+                None => self.judge(self.round.times),
+            }
         }
+    }
+
+    /// The first calls of a rush may have waited for this process, which was busy with its callers.
+    /// Then the usual time would hide a queue for good.
+    fn check_usual(&mut self, times: Times, rate: f64) {
+        if self.usual.slower_than(times) > 1.1 {
+            self.usual = times;
+        }
+        self.next_round((rate * self.usual.seconds()).max(FIRST), 1.0);
     }
 
     fn judge(&mut self, times: Times) {
@@ -221,11 +235,17 @@ impl Limit {
         // Below 1, calls are near the timeout: a little more queue would lose them.
         let margin = 0.4 * self.timeout / times.seconds();
         let slower = times.slower_than(self.usual);
+        // On such a system, one round at the first limit costs little.
+        let is_quick = self.usual.seconds() < 0.2 * self.timeout;
         let our_step = if self.round.number == 0 { FIRST } else { STEP };
         if speed < 1.0 / (our_step + 1.0) {
             // No queue of ours explains that. The system has changed, so what we know is void.
             (self.usual, self.courage) = (Times::default(), f64::INFINITY);
             self.step_back(self.proven.min(FIRST), f64::INFINITY);
+        } else if slower > 1.1 && self.courage.is_infinite() && enough > FIRST && is_quick {
+            let checks_for = Some(self.trial / times.seconds());
+            self.next_round(FIRST, 1.0);
+            (self.round.checks_for, self.courage) = (checks_for, 0.1);
         } else if slower > 1.1 {
             let floor = self.proven.min(if margin < 1.0 { FIRST / 2.0 } else { FIRST });
             self.courage = self.courage.min(0.1);

@@ -253,7 +253,7 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
 
 #[test]
 fn nearly_all_systems_drawn_at_random_meet_the_goals() {
-    for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 10, 5)] {
+    for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 13, 4)] {
         let runs: Vec<_> =
             (1000..1200).map(|seed| System::draw(seed, is_wide).judge(seed)).collect();
         let slow = runs.iter().filter(|(is_quick, _)| !is_quick).count();

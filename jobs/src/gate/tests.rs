@@ -188,7 +188,7 @@ fn a_large_trial_that_goes_too_far_is_not_followed_by_a_larger_one() {
 
 #[test]
 fn a_trial_is_made_once_and_its_result_decides_the_limit() {
-    for (took, limit) in [(100, 72), (300, 10)] {
+    for (took, limit) in [(100, 72), (300, 8)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
         (0..100).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
         let end = |schedule: &mut Schedule<()>, turns: &[((), TicketId)], took| {
@@ -338,18 +338,29 @@ fn trials_stay_small_once_a_queue_has_shown() {
     }
 }
 
+#[test]
+fn slow_first_calls_do_not_hide_a_queue_for_good() {
+    for (workers, least, most) in [(4, 8, 16), (40, 36, 80)] {
+        let mut rush = Rush::new(1, workers);
+        rush.workers.fill(ms(800));
+        rush.run(10, |_| ms(200));
+        let limit = rush.processes[0].limit().unwrap();
+        assert!((least..=most).contains(&limit), "{limit} for {workers} workers");
+    }
+}
+
 /// A trial is over before its whole queue has formed, so its time may be that of half its calls.
 #[test]
 fn half_of_a_trial_that_takes_as_long_is_no_proof_of_a_slower_system() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
     (0..500).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
-    let limits = [700, 700, 1800, 1800].map(|took| {
+    let limits = [2000, 2000, 5000, 5000].map(|took| {
         for ((), id) in schedule.all(ms(0)) {
             schedule.ended(id, send(Ending::Booked(ms(took))), ms(0));
         }
         schedule.limit().unwrap()
     });
-    assert!(limits[1] == 72 && limits[2] <= 36 && limits[3] < limits[2], "{limits:?}");
+    assert!(limits[2] * 2 <= limits[1] && limits[3] < limits[2], "{limits:?}");
 }
 
 /// The order in which these get their turns, one at a time.
