@@ -342,7 +342,7 @@ fn trials_stay_small_once_a_queue_has_shown() {
 fn slow_first_calls_do_not_hide_a_queue_for_good() {
     for (workers, least, most) in [(4, 8, 16), (40, 36, 80)] {
         let mut rush = Rush::new(1, workers);
-        rush.workers.fill(ms(800));
+        rush.workers.fill(ms(1500));
         rush.run(10, |_| ms(200));
         let limit = rush.processes[0].limit().unwrap();
         assert!((least..=most).contains(&limit), "{limit} for {workers} workers");
