@@ -43,7 +43,7 @@ pub(super) struct Limit {
 #[derive(Debug, Default)]
 struct Round {
     number: u64,
-    /// If the round only checks the usual time: the bookings per second of the round before.
+    /// If the round only checks the usual time: the limit that follows if that time was right.
     checks_for: Option<f64>,
     /// Whether the calls under way have reached the trial.
     was_full: bool,
@@ -199,7 +199,7 @@ impl Limit {
             self.step_back((self.trial / 2.0).min(self.proven), f64::INFINITY);
         } else if is_sample && self.round.open == 0 && self.round.times.count >= 4.0 {
             match self.round.checks_for {
-                Some(rate) => self.check_usual(self.round.times, rate),
+                Some(enough) => self.check_usual(self.round.times, enough),
                 None => self.judge(self.round.times),
             }
         }
@@ -207,11 +207,12 @@ impl Limit {
 
     /// The first calls of a rush may have waited for this process, which was busy with its callers.
     /// Then the usual time would hide a queue for good.
-    fn check_usual(&mut self, times: Times, rate: f64) {
+    fn check_usual(&mut self, times: Times, mut enough: f64) {
         if self.usual.slower_than(times) > 1.1 {
+            enough *= times.seconds() / self.usual.seconds();
             self.usual = times;
         }
-        self.next_round((rate * self.usual.seconds()).max(FIRST), 1.0);
+        self.next_round(enough.max(FIRST), 1.0);
     }
 
     fn judge(&mut self, times: Times) {
@@ -243,9 +244,9 @@ impl Limit {
             (self.usual, self.courage) = (Times::default(), f64::INFINITY);
             self.step_back(self.proven.min(FIRST), f64::INFINITY);
         } else if slower > 1.1 && self.courage.is_infinite() && enough > FIRST && is_quick {
-            let checks_for = Some(self.trial / times.seconds());
             self.next_round(FIRST, 1.0);
-            (self.round.checks_for, self.courage) = (checks_for, 0.1);
+            self.shrunk_in = self.round.number;
+            (self.round.checks_for, self.courage) = (Some(enough), 0.1);
         } else if slower > 1.1 {
             let floor = self.proven.min(if margin < 1.0 { FIRST / 2.0 } else { FIRST });
             self.courage = self.courage.min(0.1);

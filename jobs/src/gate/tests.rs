@@ -349,6 +349,32 @@ fn slow_first_calls_do_not_hide_a_queue_for_good() {
     }
 }
 
+#[test]
+fn the_check_of_the_usual_time_ignores_earlier_losses_and_never_raises_the_limit() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    let begin = |schedule: &mut Schedule<()>, count| {
+        (0..count).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
+        schedule.all(ms(0))
+    };
+    let end = |schedule: &mut Schedule<()>, turns: &[((), TicketId)], ending| {
+        turns.iter().for_each(|((), id)| schedule.ended(*id, send(ending), ms(0)));
+    };
+    for count in [8, 24] {
+        let turns = begin(&mut schedule, count);
+        end(&mut schedule, &turns, Ending::Booked(ms(200)));
+    }
+    let trial = begin(&mut schedule, 72);
+    end(&mut schedule, &trial[3..], Ending::Booked(ms(450)));
+    end(&mut schedule, &trial[..3], Ending::Lost);
+    assert_eq!(schedule.limit(), Some(8));
+    // The next rush comes an hour later, and the system has become slower.
+    for count in [[1; 50].as_slice(), &[8]].concat() {
+        let turns = begin(&mut schedule, count);
+        end(&mut schedule, &turns, Ending::Booked(ms(2000)));
+    }
+    assert!((24..72).contains(&schedule.limit().unwrap()), "{:?}", schedule.limit());
+}
+
 /// A trial is over before its whole queue has formed, so its time may be that of half its calls.
 #[test]
 fn half_of_a_trial_that_takes_as_long_is_no_proof_of_a_slower_system() {
