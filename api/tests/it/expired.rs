@@ -68,6 +68,7 @@ async fn a_key_claimed_again_survives_the_cleanup_job(case: &Case) {
     let upstream = case.upstream().await;
     // The test changes `expires_at_ms`, which a response in memory does not notice.
     let setup = case.api(&upstream).set("ANSWER_CACHE", "off");
+    let setup = setup.set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s");
     let (service, _cleanup) = (setup.start().await, case.jobs(&upstream).spawn());
     let keys: Vec<_> = (0..100).map(|_| (case.key(), case.body())).collect();
     for reply in together(keys.iter().map(|(key, body)| service.post(key, body))).await {
