@@ -15,7 +15,7 @@ const MOST: f64 = 10_000.0;
 const STEP: f64 = 3.0;
 /// The step that is tried although a full system might then lose calls. Only such a risk can show
 /// that a slow system has more workers.
-const RISK: f64 = 1.7;
+const RISK: f64 = 1.65;
 /// The most bookings in a round, and about as many make the usual time.
 const SAMPLE: f64 = 32.0;
 
@@ -70,12 +70,13 @@ impl Round {
         !self.was_full || self.sampled() < if self.number == 0 { 4.0 } else { 6.0 }
     }
 
-    /// A round without a rush may last for hours, so old losses fade.
+    /// Ten bookings make up for one lost call, so stray failures do not add up. They count in
+    /// advance only during the trial: a full system loses its calls after all others have booked.
     fn note_booking(&mut self, trial: f64) {
-        if self.booked < STEP * trial {
-            self.booked += f64::from(self.is_trying());
+        if self.is_trying() && self.booked < STEP * trial {
+            self.booked += 1.0;
         } else {
-            self.lost *= 1.0 - 1.0 / self.booked.max(SAMPLE);
+            self.lost = (self.lost - 0.1).max(0.0);
         }
     }
 }
@@ -216,8 +217,25 @@ impl Limit {
     }
 
     fn judge(&mut self, times: Times) {
-        // The usual time rises only where our queue cannot be the cause. A plain moving average
-        // would follow the queue, and several processes would push each other into the timeout.
+        self.follow_slower_system(times);
+        let speed = self.usual.seconds() / times.seconds();
+        // By Little's law, so many calls keep the workers as busy without a queue.
+        let enough = self.trial * speed.min(1.0);
+        let our_step = if self.round.number == 0 { FIRST } else { STEP };
+        if speed < 1.0 / (our_step + 1.0) {
+            // No queue of ours explains that. The system has changed, so what we know is void.
+            (self.usual, self.courage) = (Times::default(), f64::INFINITY);
+            self.step_back(self.proven.min(FIRST), f64::INFINITY);
+        } else if times.slower_than(self.usual) > 1.1 {
+            self.shrink(times, enough);
+        } else {
+            self.grow(times, enough);
+        }
+    }
+
+    /// Lets the usual time rise only where our queue cannot be the cause. A plain moving average
+    /// would follow the queue, and several processes would push each other into the timeout.
+    fn follow_slower_system(&mut self, times: Times) {
         if let Some((before, seconds)) = self.stepped_back_from.take() {
             // Half as many calls would have shortened a queue. After a smaller step, chance could
             // hide that, and if the time has grown, another process may be adding to the queue.
@@ -230,40 +248,39 @@ impl Limit {
         if self.usual.count == 0.0 {
             self.usual = times;
         }
-        let speed = self.usual.seconds() / times.seconds();
-        // By Little's law, so many calls keep the workers as busy without a queue.
-        let enough = self.trial * speed.clamp(1.0 / STEP, 1.0);
-        // Below 1, calls are near the timeout: a little more queue would lose them.
-        let margin = 0.4 * self.timeout / times.seconds();
-        let slower = times.slower_than(self.usual);
+    }
+
+    fn shrink(&mut self, times: Times, enough: f64) {
         // On such a system, one round at the first limit costs little.
         let is_quick = self.usual.seconds() < 0.2 * self.timeout;
-        let our_step = if self.round.number == 0 { FIRST } else { STEP };
-        if speed < 1.0 / (our_step + 1.0) {
-            // No queue of ours explains that. The system has changed, so what we know is void.
-            (self.usual, self.courage) = (Times::default(), f64::INFINITY);
-            self.step_back(self.proven.min(FIRST), f64::INFINITY);
-        } else if slower > 1.1 && self.courage.is_infinite() && enough > FIRST && is_quick {
+        if self.courage.is_infinite() && enough > FIRST && is_quick {
             self.next_round(FIRST, 1.0);
             self.shrunk_in = self.round.number;
-            (self.round.checks_for, self.courage) = (Some(enough), 0.1);
-        } else if slower > 1.1 {
-            let floor = self.proven.min(if margin < 1.0 { FIRST / 2.0 } else { FIRST });
-            self.courage = self.courage.min(0.1);
+            self.round.checks_for = Some(enough);
+        } else {
+            let floor = self.proven.min(if self.margin(times) < 1.0 { FIRST / 2.0 } else { FIRST });
             let to = if self.trial <= FIRST { floor } else { enough.max(floor) };
             self.step_back(to, times.seconds());
-        } else {
-            if speed > 1.0 || (self.courage >= 1.0 && slower <= 1.0) {
-                self.usual.merge(times);
-            }
-            // If the system is full already, calls take longer by the same factor, and should still
-            // end in time. A round that was slower than usual may have met a queue after all.
-            let safe = 0.6 * self.timeout / self.round.slowest;
-            let most = STEP.min(1.0 + (RISK - 1.0) * self.courage);
-            let step = safe.max(RISK * speed.min(1.0)).clamp(1.0, most);
-            self.next_round(enough.max(self.proven), step);
-            self.courage *= margin.clamp(1.05, 2.0);
         }
+        self.courage = self.courage.min(0.1);
+    }
+
+    fn grow(&mut self, times: Times, enough: f64) {
+        let is_quicker = times.mean < self.usual.mean;
+        if is_quicker || (self.courage >= 1.0 && times.slower_than(self.usual) <= 1.0) {
+            self.usual.merge(times);
+        }
+        // If the system is full already, calls take longer by the same factor, and should still end
+        // in time.
+        let safe = 0.6 * self.timeout / self.round.slowest;
+        let most = STEP.min(1.0 + (RISK - 1.0) * self.courage);
+        self.next_round(enough.max(self.proven), safe.max(RISK).min(most));
+        self.courage *= self.margin(times).clamp(1.05, 2.0);
+    }
+
+    /// Below 1, calls are near the timeout: a little more queue would lose them.
+    fn margin(&self, times: Times) -> f64 {
+        0.4 * self.timeout / times.seconds()
     }
 
     fn step_back(&mut self, to: f64, seconds: f64) {

@@ -237,10 +237,15 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
     let deceptive =
         [system(2, Between(1.0, 3.0), Burst(200)), system(8, Between(5.9, 6.1), Burst(200))];
     // Its slow rounds look like the queue of a full system. Fewer lost calls there come first, so
-    // these callers often wait longer than the goal.
+    // these callers sometimes wait longer than the goal.
     let uneven = steady(Between(2.0, 9.0), 10.0);
     let waits: Vec<_> = (1000..1050).map(|seed| uneven.run(seed, None).median_wait).collect();
-    assert!(waits.iter().filter(|wait| **wait < 10.0).count() >= 25, "{waits:?}");
+    let quick_starts = waits.iter().filter(|wait| **wait < 10.0).count();
+    println!("calls of 2 to 9 s: {quick_starts} of 50 cold starts meet the wait");
+    assert!(quick_starts >= 35);
+    let flaky = System { fails: 0.03, ..system(WIDE, About(2.0), Burst(1000)) };
+    let seconds = (1000..1050).map(|seed| flaky.run(seed, None).seconds).sum::<f64>() / 50.0;
+    assert!(seconds < 25.0, "stray failures throttle a burst: {seconds}");
     for (systems, may_lose) in [(&usual[..], 0.02), (&deceptive[..], 0.07)] {
         for system in systems {
             let runs: Vec<_> = (1000..1010).map(|seed| system.judge(seed)).collect();

@@ -53,6 +53,23 @@ impl Schedule<()> {
     fn book(&mut self, item: &str, ending: Ending, now: Duration) -> bool {
         self.call(lane(item), Priority::New, ending, now)
     }
+
+    /// Lines up `count` more sends, and gives all turns that are possible.
+    fn begin(&mut self, count: usize) -> Vec<((), TicketId)> {
+        (0..count).for_each(|_| self.push(lane("seat"), Priority::New, ()));
+        self.all(ms(0))
+    }
+
+    fn end(&mut self, turns: &[((), TicketId)], ending: Ending) {
+        turns.iter().for_each(|((), id)| self.ended(*id, send(ending), ms(0)));
+    }
+
+    /// Books as many of the waiting sends and `count` more as get a turn. Returns the next limit.
+    fn batch(&mut self, count: usize, took_ms: u64) -> usize {
+        let turns = self.begin(count);
+        self.end(&turns, Ending::Booked(ms(took_ms)));
+        self.limit().unwrap()
+    }
 }
 
 /// Processes whose queues never empty, and a system that serves its queue even if the sender has
@@ -190,19 +207,12 @@ fn a_large_trial_that_goes_too_far_is_not_followed_by_a_larger_one() {
 fn a_trial_is_made_once_and_its_result_decides_the_limit() {
     for (took, limit) in [(100, 72), (300, 8)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        (0..100).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
-        let end = |schedule: &mut Schedule<()>, turns: &[((), TicketId)], took| {
-            for ((), id) in turns {
-                schedule.ended(*id, send(Ending::Booked(ms(took))), ms(0));
-            }
-        };
-        let first = schedule.all(ms(0));
-        end(&mut schedule, &first, 100);
+        schedule.batch(100, 100);
         let trial = schedule.all(ms(0));
         assert_eq!(trial.len(), 24);
-        end(&mut schedule, &trial[..16], 100);
+        schedule.end(&trial[..16], Ending::Booked(ms(100)));
         assert!(schedule.all(ms(0)).is_empty(), "eight are under way");
-        end(&mut schedule, &trial[16..], took);
+        schedule.end(&trial[16..], Ending::Booked(ms(took)));
         assert_eq!(schedule.limit(), Some(limit));
     }
 }
@@ -282,12 +292,8 @@ fn the_limit_stays_between_one_and_ten_thousand() {
     }
     assert_eq!(schedule.limit(), Some(1));
     let mut schedule = Schedule::new(&settings("auto", "off"));
-    (0..30_000).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
-    for _ in 0..8 {
-        schedule
-            .all(ms(0))
-            .into_iter()
-            .for_each(|((), id)| schedule.ended(id, send(BOOKED), ms(0)));
+    for count in [30_000, 0, 0, 0, 0, 0, 0, 0] {
+        schedule.batch(count, 1);
     }
     assert_eq!(schedule.limit(), Some(10_000));
 }
@@ -300,28 +306,19 @@ fn only_bookings_raise_the_limit() {
         schedule.all(ms(0)).into_iter().for_each(|((), id)| schedule.ended(id, call, ms(1)));
         assert_eq!(schedule.limit(), Some(limit));
         // The calls that taught nothing have left room in the round.
-        schedule
-            .all(ms(1))
-            .into_iter()
-            .for_each(|((), id)| schedule.ended(id, send(BOOKED), ms(2)));
-        assert_eq!(schedule.limit(), Some(24));
+        assert_eq!(schedule.batch(0, 1), 24);
     }
 }
 
 #[test]
 fn a_trial_replaces_refusals_and_does_not_wait_for_lookups() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
-    let begin = |schedule: &mut Schedule<()>, count, kind| {
-        (0..count).for_each(|_| schedule.push(Lane::new("shop", "seat", kind), Priority::New, ()));
-        schedule.all(ms(0))
-    };
-    let first = begin(&mut schedule, 4, Kind::Send);
-    let _hanging = begin(&mut schedule, 4, Kind::Lookup);
-    first.into_iter().for_each(|((), id)| schedule.ended(id, send(BOOKED), ms(0)));
-    for ((), id) in begin(&mut schedule, 4, Kind::Send) {
-        schedule.ended(id, send(BOOKED), ms(0));
-    }
-    let trial = begin(&mut schedule, 50, Kind::Send);
+    let first = schedule.begin(4);
+    (0..4).for_each(|_| schedule.push(Lane::new("shop", "seat", Kind::Lookup), Priority::New, ()));
+    let _hanging = schedule.all(ms(0));
+    schedule.end(&first, BOOKED);
+    schedule.batch(4, 1);
+    let trial = schedule.begin(50);
     assert_eq!(trial.len(), 20);
     schedule.ended(trial[0].1, send(Ending::Answered(ms(1))), ms(0));
     assert_eq!(schedule.all(ms(0)).len(), 1);
@@ -352,25 +349,15 @@ fn slow_first_calls_do_not_hide_a_queue_for_good() {
 #[test]
 fn the_check_of_the_usual_time_ignores_earlier_losses_and_never_raises_the_limit() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
-    let begin = |schedule: &mut Schedule<()>, count| {
-        (0..count).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
-        schedule.all(ms(0))
-    };
-    let end = |schedule: &mut Schedule<()>, turns: &[((), TicketId)], ending| {
-        turns.iter().for_each(|((), id)| schedule.ended(*id, send(ending), ms(0)));
-    };
-    for count in [8, 24] {
-        let turns = begin(&mut schedule, count);
-        end(&mut schedule, &turns, Ending::Booked(ms(200)));
-    }
-    let trial = begin(&mut schedule, 72);
-    end(&mut schedule, &trial[3..], Ending::Booked(ms(450)));
-    end(&mut schedule, &trial[..3], Ending::Lost);
+    schedule.batch(8, 200);
+    schedule.batch(24, 200);
+    let trial = schedule.begin(72);
+    schedule.end(&trial[3..], Ending::Booked(ms(450)));
+    schedule.end(&trial[..3], Ending::Lost);
     assert_eq!(schedule.limit(), Some(8));
     // The next rush comes an hour later, and the system has become slower.
     for count in [[1; 50].as_slice(), &[8]].concat() {
-        let turns = begin(&mut schedule, count);
-        end(&mut schedule, &turns, Ending::Booked(ms(2000)));
+        schedule.batch(count, 2000);
     }
     assert!((24..72).contains(&schedule.limit().unwrap()), "{:?}", schedule.limit());
 }
@@ -379,14 +366,48 @@ fn the_check_of_the_usual_time_ignores_earlier_losses_and_never_raises_the_limit
 #[test]
 fn half_of_a_trial_that_takes_as_long_is_no_proof_of_a_slower_system() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
-    (0..500).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
-    let limits = [2000, 2000, 5000, 5000].map(|took| {
-        for ((), id) in schedule.all(ms(0)) {
-            schedule.ended(id, send(Ending::Booked(ms(took))), ms(0));
-        }
-        schedule.limit().unwrap()
-    });
+    let limits = [2000, 2000, 5000, 5000].map(|took| schedule.batch(100, took));
     assert!(limits[2] * 2 <= limits[1] && limits[3] < limits[2], "{limits:?}");
+}
+
+/// Another process may have joined the rush, so the queue grew although this one stepped back.
+#[test]
+fn half_the_calls_prove_a_slower_system_only_if_they_take_no_longer() {
+    for (took, is_proof) in [(7500, true), (9000, false)] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        let limits = [2500, 2500, 2500, 7500, 7500, took].map(|took| schedule.batch(300, took));
+        assert_eq!(limits[5] > limits[4], is_proof, "{limits:?}");
+    }
+}
+
+#[test]
+fn the_search_begins_anew_only_if_no_queue_of_ours_explains_the_time() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    assert_eq!([200, 200, 2000, 2000].map(|took| schedule.batch(100, took)), [24, 72, 8, 23]);
+    // One worker needs eight times as long for the last of the first eight calls.
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    assert!((0..30).all(|_| schedule.batch(1, 1000) == 8));
+    for (turn, place) in schedule.begin(8).into_iter().zip(1..) {
+        schedule.end(&[turn], Ending::Booked(ms(place * 1000)));
+    }
+    assert_eq!(schedule.limit(), Some(4));
+}
+
+#[test]
+fn a_trial_that_is_refused_never_raises_the_limit() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    assert_eq!(schedule.batch(32, 100), 24);
+    let trial = schedule.begin(0);
+    schedule.end(&trial[9..], Ending::Unavailable(ms(1000)));
+    assert_eq!(schedule.limit(), Some(8));
+}
+
+#[test]
+fn the_limit_recovers_from_lost_calls_although_calls_are_near_the_timeout() {
+    let mut rush = Rush::new(1, 1000);
+    assert!(rush.run(15, |_| ms(11_000)).timed_out > 0);
+    rush.run(600, |_| ms(6000));
+    assert!(rush.processes[0].limit() >= Some(100), "{:?}", rush.processes[0].limit());
 }
 
 /// The order in which these get their turns, one at a time.
