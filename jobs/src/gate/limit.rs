@@ -18,6 +18,8 @@ const STEP: f64 = 3.0;
 const RISK: f64 = 1.65;
 /// The most bookings in a round, and about as many make the usual time.
 const SAMPLE: f64 = 32.0;
+/// So many answers make up for one lost call, so that stray failures do not add up.
+const LOSS: f64 = 10.0;
 
 #[derive(Debug)]
 pub(super) struct Limit {
@@ -54,9 +56,9 @@ struct Round {
     open: u32,
     times: Times,
     slowest: f64,
-    /// These two count the recent calls, also outside the sample.
-    lost: f64,
-    booked: f64,
+    /// The answers that must still make up for lost calls. These two also count outside the sample.
+    owed: f64,
+    answered: f64,
 }
 
 impl Round {
@@ -70,13 +72,13 @@ impl Round {
         !self.was_full || self.sampled() < if self.number == 0 { 4.0 } else { 6.0 }
     }
 
-    /// Ten bookings make up for one lost call, so stray failures do not add up. They count in
-    /// advance only during the trial: a full system loses its calls after all others have booked.
-    fn note_booking(&mut self, trial: f64) {
-        if self.is_trying() && self.booked < STEP * trial {
-            self.booked += 1.0;
+    /// Answers count in advance only during the trial: a full system loses its calls after all
+    /// others have booked.
+    fn note_answer(&mut self, trial: f64) {
+        if self.is_trying() && self.answered < STEP * trial {
+            self.answered += 1.0;
         } else {
-            self.lost = (self.lost - 0.1).max(0.0);
+            self.owed = (self.owed - 1.0).max(0.0);
         }
     }
 }
@@ -166,6 +168,10 @@ impl Limit {
     pub(super) fn ended(&mut self, role: Role, ending: Ending) {
         let is_sample = role.is_sample && role.round == self.round.number;
         self.round.open -= u32::from(is_sample);
+        // A full system may still answer refusals and lookups, so in a rush they excuse no loss.
+        if role.is_usual && matches!(ending, Ending::Answered(_)) {
+            self.round.note_answer(self.trial);
+        }
         match ending {
             Ending::Booked(took) => {
                 // Delays that are tiny beside the timeout are no queue worth avoiding.
@@ -173,7 +179,7 @@ impl Limit {
                 if role.is_usual {
                     self.usual.add(seconds);
                 }
-                self.round.note_booking(self.trial);
+                self.round.note_answer(self.trial);
                 if is_sample {
                     self.round.times.add(seconds);
                     self.round.slowest = self.round.slowest.max(seconds);
@@ -182,7 +188,7 @@ impl Limit {
             Ending::Lost | Ending::Busy(_) | Ending::Unavailable(_)
                 if role.round >= self.shrunk_in =>
             {
-                self.round.lost += 1.0;
+                self.round.owed += LOSS;
             }
             // Such a turn may end at once. If no booking took its place, the trial would prove
             // calls that were never under way together.
@@ -194,8 +200,8 @@ impl Limit {
             _ => {}
         }
         // One call may fail for a reason of its own, unless losses have left only a few turns.
-        let chance = f64::from(self.proven >= FIRST / 2.0);
-        if self.round.lost > (self.round.booked.max(self.proven.round()) / 10.0).max(chance) {
+        let chance = if self.proven >= FIRST / 2.0 { LOSS } else { 0.0 };
+        if self.round.owed > self.round.answered.max(self.proven.round()).max(chance) {
             self.courage = 0.02;
             self.step_back((self.trial / 2.0).min(self.proven), f64::INFINITY);
         } else if is_sample && self.round.open == 0 && self.round.times.count >= 4.0 {

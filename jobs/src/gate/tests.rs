@@ -277,11 +277,26 @@ fn lost_calls_halve_the_limit_once_and_only_a_used_limit_grows() {
 
 #[test]
 fn stray_failures_of_a_quiet_day_leave_the_limit_alone() {
-    let mut schedule = Schedule::new(&settings("auto", "off"));
-    for call in 0..5000 {
-        schedule.book("seat", if call % 50 == 0 { Ending::Lost } else { BOOKED }, ms(0));
+    for answer in [BOOKED, Ending::Answered(ms(1))] {
+        for (one_in, is_stray) in [(15, true), (7, false)] {
+            let mut schedule = Schedule::new(&settings("auto", "off"));
+            for call in 1..500 {
+                let is_lost = call > 50 && call % one_in == 0;
+                schedule.book("seat", if is_lost { Ending::Lost } else { answer }, ms(0));
+            }
+            assert_eq!(schedule.limit() == Some(8), is_stray, "{answer:?}, one in {one_in}");
+        }
     }
-    assert_eq!(schedule.limit(), Some(8));
+}
+
+#[test]
+fn refusals_in_a_rush_do_not_hide_lost_calls() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    let turns = schedule.begin(7);
+    schedule.end(&turns[..1], Ending::Lost);
+    assert!((0..50).all(|_| schedule.book("sold out", Ending::Answered(ms(1)), ms(0))));
+    schedule.end(&turns[1..2], Ending::Lost);
+    assert_eq!(schedule.limit(), Some(4));
 }
 
 #[test]
@@ -343,6 +358,15 @@ fn slow_first_calls_do_not_hide_a_queue_for_good() {
         rush.run(10, |_| ms(200));
         let limit = rush.processes[0].limit().unwrap();
         assert!((least..=most).contains(&limit), "{limit} for {workers} workers");
+    }
+}
+
+#[test]
+fn the_check_of_the_usual_time_corrects_the_limit_by_its_error() {
+    for (at_eight, limit) in [(600, 39), (200, 16)] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        let limits = [600, 600, 1300, at_eight].map(|took| schedule.batch(100, took));
+        assert_eq!(limits, [24, 72, 8, limit]);
     }
 }
 
