@@ -73,9 +73,10 @@ impl Round {
     }
 
     /// Answers count in advance only during the trial: a full system loses its calls after all
-    /// others have booked.
-    fn note_answer(&mut self, trial: f64) {
-        if self.is_trying() && self.answered < STEP * trial {
+    /// others have booked. A quiet time says nothing about a large trial, so it saves up little.
+    fn note_answer(&mut self, trial: f64, role: Role) {
+        let load = if role.is_usual { trial.min(FIRST) } else { trial };
+        if self.is_trying() && self.answered < STEP * load {
             self.answered += 1.0;
         } else {
             self.owed = (self.owed - 1.0).max(0.0);
@@ -170,7 +171,7 @@ impl Limit {
         self.round.open -= u32::from(is_sample);
         // A full system may still answer refusals and lookups, so in a rush they excuse no loss.
         if role.is_usual && matches!(ending, Ending::Answered(_)) {
-            self.round.note_answer(self.trial);
+            self.round.note_answer(self.trial, role);
         }
         match ending {
             Ending::Booked(took) => {
@@ -179,7 +180,7 @@ impl Limit {
                 if role.is_usual {
                     self.usual.add(seconds);
                 }
-                self.round.note_answer(self.trial);
+                self.round.note_answer(self.trial, role);
                 if is_sample {
                     self.round.times.add(seconds);
                     self.round.slowest = self.round.slowest.max(seconds);

@@ -281,11 +281,26 @@ fn stray_failures_of_a_quiet_day_leave_the_limit_alone() {
         for (one_in, is_stray) in [(15, true), (7, false)] {
             let mut schedule = Schedule::new(&settings("auto", "off"));
             for call in 1..500 {
-                let is_lost = call > 50 && call % one_in == 0;
+                // Chance may also bring two at once.
+                let is_lost = call > 50 && call % one_in == 0 || (30..32).contains(&call);
                 schedule.book("seat", if is_lost { Ending::Lost } else { answer }, ms(0));
             }
             assert_eq!(schedule.limit() == Some(8), is_stray, "{answer:?}, one in {one_in}");
         }
+    }
+}
+
+#[test]
+fn a_quiet_time_excuses_two_lost_calls_of_the_next_rush_and_no_more() {
+    for answer in [BOOKED, Ending::Answered(ms(1))] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        assert_eq!([8, 24].map(|count| schedule.batch(count, 1)), [24, 72]);
+        assert!((0..300).all(|_| schedule.book("seat", answer, ms(0))));
+        let trial = schedule.begin(40);
+        schedule.end(&trial[..2], Ending::Lost);
+        assert_eq!(schedule.limit(), Some(72));
+        schedule.end(&trial[2..3], Ending::Lost);
+        assert_eq!(schedule.limit(), Some(24), "{answer:?}");
     }
 }
 
