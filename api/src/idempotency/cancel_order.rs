@@ -6,8 +6,9 @@
 use std::sync::Arc;
 
 use entity::lifecycle::OrderId;
+use entity::tables::reservation::Reservation;
 use futures_util::future::join_all;
-use jobs::engine::cancel::LeftOfOrder;
+use jobs::engine::closed_order::Progress;
 use jobs::engine::representation;
 
 use super::flow;
@@ -33,28 +34,43 @@ pub(crate) async fn answer(
         let check = settler.keys().close_order(&order, HEAD_START_MS).await?;
         Ok((check, settler.left_of_order(&order).await?))
     });
-    let (check, LeftOfOrder { confirmed, has_more }) = closed.await?;
+    let (check, left) = closed.await?;
 
-    let ends = join_all(confirmed.into_iter().map(async |reservation| {
-        let request = KeyedRequest::cancel(reservation.account, reservation.id, Ok(None));
-        flow::answer(service, &request, Preference::default()).await
-    }));
-    let (refusals, others): (Vec<_>, Vec<_>) = (ends.await.into_iter())
-        .filter_map(Result::err)
-        .partition(|problem| problem.code() == Code::BookingRejected);
-    if let Some(problem) = others.into_iter().next() {
-        return Err(goes_on(problem));
+    let ends = join_all(left.confirmed.iter().map(|booked| cancel(service, booked))).await;
+    let bookings: Vec<_> = ends.iter().map(progress).collect();
+    let order = Progress::of_order(&bookings, left.may_book);
+    let settler = service.settler.clone();
+    // If this fails, the release job checks the order once more.
+    let stored = async move { settler.end_order_check(&check, &left, &bookings).await };
+    let _ = service.storage(stored).await;
+
+    let (refusals, others): (Vec<_>, Vec<_>) =
+        ends.into_iter().filter_map(Result::err).partition(is_refusal);
+    match others.into_iter().map(goes_on).chain(refusals).next() {
+        Some(problem) => Err(problem),
+        None if order == Progress::Cancelled => {
+            Ok(Content::new(&representation::cancelled(), &service.public_base).into())
+        }
+        None => Err(goes_on(outcome_pending_soon())),
     }
-    if !has_more {
-        // If this fails, the release job checks the order once more.
-        let keys = service.keys.clone();
-        let _ = service.storage(async move { keys.end_order_checks(&check).await }).await;
+}
+
+/// Cancels one booking as its `DELETE` would.
+async fn cancel(service: &Arc<Service>, booked: &Reservation) -> Result<(), Problem> {
+    let request = KeyedRequest::cancel(booked.account.clone(), booked.id.clone(), Ok(None));
+    flow::answer(service, &request, Preference::default()).await.map(drop)
+}
+
+fn progress(end: &Result<(), Problem>) -> Progress {
+    match end {
+        Ok(()) => Progress::Cancelled,
+        Err(problem) if is_refusal(problem) => Progress::Refused,
+        Err(_) => Progress::GoesOn,
     }
-    match refusals.into_iter().next() {
-        Some(refusal) => Err(refusal),
-        None if has_more => Err(goes_on(outcome_pending_soon())),
-        None => Ok(Content::new(&representation::cancelled(), &service.public_base).into()),
-    }
+}
+
+fn is_refusal(problem: &Problem) -> bool {
+    problem.code() == Code::BookingRejected
 }
 
 /// The problem of a `DELETE` says that nothing was done, which is not true of this request.

@@ -1,6 +1,7 @@
 //! A valid request, with the digest of its key and its fingerprints.
 
 use entity::key::{Fingerprint, KeyDigest, Operation};
+use jobs::engine::cancel::CancelKey;
 
 use super::fingerprint;
 use crate::entity_tag::IfMatch;
@@ -91,10 +92,9 @@ impl KeyedRequest {
         Self::new(account, Intent::Change { id, change, if_match }, digest, body)
     }
 
-    /// `DELETE` is idempotent by itself, so the reservation's id serves as its key.
     pub(crate) fn cancel(account: String, id: String, if_match: IfMatch) -> Self {
-        let digest = KeyDigest::of(&account, Operation::Cancel, &id);
-        Self::new(account, Intent::Cancel { id, if_match }, digest, fingerprint::canonical(&()))
+        let CancelKey { digest, body, fingerprints } = CancelKey::of(&account, &id);
+        Self { account, intent: Intent::Cancel { id, if_match }, digest, body, fingerprints }
     }
 
     fn new(account: String, intent: Intent, digest: KeyDigest, body: Vec<u8>) -> Self {

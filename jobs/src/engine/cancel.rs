@@ -1,29 +1,24 @@
-//! Cancellations that no `DELETE` carries: those of a request that was never booked, of an
-//! operator, and of a closed order.
+//! Cancellations that no `DELETE` carries: those of a request that was never booked, and of an
+//! operator or the release job.
 
 use std::sync::Arc;
 
 use entity::database::StoreError;
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
 use entity::lifecycle::{
-    ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, OrderCheck, OrderId, Precondition,
-    Transition,
+    ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, Precondition, Transition,
 };
-use entity::tables::reservation::{self, Reservation};
-use futures_util::future::join_all;
+use entity::tables::reservation::Reservation;
 use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::representation;
 use super::settle::policy::Trigger;
-use super::settle::{Outcome, Promise, SHORT_PAUSE, Settler};
+use super::settle::{Outcome, Promise, Settler};
 use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
 use crate::gate::{Kind, Lane, Priority};
 use crate::process::boot_clock::{BootInstant, millis};
-
-/// The cancellations of one order that are under way at once.
-const AT_ONCE: u64 = 32;
 
 /// How a cancellation ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,13 +33,23 @@ pub enum Cancelled {
     Pending,
 }
 
-/// What a closed order still has.
+/// The key under which a reservation is cancelled, whoever asks for it. `DELETE` is idempotent by
+/// itself, so the reservation's id serves as its key.
 #[derive(Debug)]
-pub struct LeftOfOrder {
-    /// Its confirmed reservations, or some of them.
-    pub confirmed: Vec<Reservation>,
-    /// Its key may still book, or it has more reservations.
-    pub has_more: bool,
+pub struct CancelKey {
+    pub digest: KeyDigest,
+    /// The absent body in the form of RFC 8785.
+    pub body: Vec<u8>,
+    pub fingerprints: Vec<Fingerprint>,
+}
+
+impl CancelKey {
+    #[must_use]
+    pub fn of(account: &str, id: &str) -> Self {
+        let body = b"null".to_vec();
+        let fingerprints = Fingerprint::all(Operation::Cancel, Some(id), &body);
+        Self { digest: KeyDigest::of(account, Operation::Cancel, id), body, fingerprints }
+    }
 }
 
 #[doc(hidden)]
@@ -90,13 +95,13 @@ impl Settler {
             let retry_after_s = self.gate().retry_after_s();
             return Ok(Cancelled::NotSent(Fault::NoTurn { retry_after_s }));
         }
-        let request = b"null".to_vec();
+        let CancelKey { digest, body, fingerprints } = CancelKey::of(account, id);
         let key = Arc::new(NewKey {
-            digest: KeyDigest::of(account, Operation::Cancel, id),
+            digest,
             account: account.clone(),
             operation: Operation::Cancel,
-            fingerprints: Fingerprint::all(Operation::Cancel, Some(id), &request),
-            request,
+            fingerprints,
+            request: body,
             reservation_id: id.clone(),
             reference: Uuid::now_v7().to_string(),
             lease_token: Uuid::new_v4().to_string(),
@@ -124,38 +129,5 @@ impl Settler {
             }
             Outcome::Released | Outcome::Pending | Outcome::LeaseLost => Cancelled::Pending,
         })
-    }
-
-    /// Withdraws the key of an order that is closed already, and finds what is left to cancel.
-    pub async fn left_of_order(&self, order: &OrderId) -> Result<LeftOfOrder, StoreError> {
-        // The key is read first. If it books between the two reads, it still counts as open.
-        let may_book = match self.keys().find(&order.digest()).await? {
-            Some(key) if !key.is_expired() => !self.withdraw(&key).await?,
-            Some(_) | None => false,
-        };
-        let (db, OrderId { account, number }) = (self.keys().db(), order);
-        let confirmed = reservation::confirmed_of_order(db, account, number, AT_ONCE).await?;
-        Ok(LeftOfOrder { has_more: may_book || confirmed.len() as u64 == AT_ONCE, confirmed })
-    }
-
-    /// The release job's part for a closed order. It comes again until each booking is cancelled,
-    /// or the booking system has refused that.
-    pub(crate) async fn cancel_order(&self, check: &OrderCheck) -> Result<(), StoreError> {
-        let LeftOfOrder { mut confirmed, has_more } = self.left_of_order(&check.order).await?;
-        let count = confirmed.len();
-        confirmed.retain(|Reservation { account, details, .. }| {
-            let lane = Lane::new(account, &details.item_code, Kind::Send);
-            self.gate().item_held_for(lane) <= SHORT_PAUSE
-        });
-        let has_more = has_more || confirmed.len() < count;
-        let ends = join_all(confirmed.iter().map(|reservation| self.cancel(reservation))).await;
-        let is_refused = |end: &_| matches!(end, Ok(Cancelled::Refused(_)));
-        let is_final = |end: &_| is_refused(end) || matches!(end, Ok(Cancelled::Done));
-        // A full batch of refusals would come up for ever.
-        let is_stuck = ends.len() as u64 == AT_ONCE && ends.iter().all(is_refused);
-        if (!has_more && ends.iter().all(is_final)) || is_stuck {
-            self.keys().end_order_checks(check).await?;
-        }
-        ends.into_iter().try_for_each(|end| end.map(drop))
     }
 }

@@ -3,6 +3,9 @@
 
 #[doc(hidden)]
 pub mod cancel;
+#[doc(hidden)]
+pub mod closed_order;
+mod final_check;
 pub mod representation;
 pub(crate) mod retry;
 pub mod settle;

@@ -8,19 +8,12 @@
 use std::time::Duration;
 
 use entity::database::StoreError;
-use entity::key::Record;
 use entity::lifecycle::{LeasedKey, Transition};
-use entity::tables::booking_reference;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-use crate::booking::Context;
-use crate::booking::adapter::{self, Fault, Lookup, Sent};
-use crate::engine::representation;
-use crate::engine::retry::add_jitter_ms;
-use crate::engine::settle::policy::{Trigger, backoff_ms};
-use crate::engine::settle::{Outcome, Settler, counts};
-use crate::gate::Priority;
+use crate::engine::settle::policy::Trigger;
+use crate::engine::settle::{Outcome, Settler};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
@@ -142,9 +135,10 @@ impl ReleaseStaleLeases {
         if let Some(left) = room(running) {
             for record in keys.take_final_checks(lease_ms, left).await? {
                 report.final_checks += 1;
-                let job = self.clone();
-                running
-                    .spawn(async move { Done::FinalChecked(job.run_final_check(&record).await) });
+                let settler = self.settler.clone();
+                running.spawn(
+                    async move { Done::FinalChecked(settler.run_final_check(&record).await) },
+                );
             }
         }
         if let Some(left) = room(running) {
@@ -183,97 +177,6 @@ impl ReleaseStaleLeases {
             }));
         }
         Ok(count)
-    }
-
-    /// Looks up the booking of a released key, and cancels a late hold: nobody will confirm it. A
-    /// retry may claim the key at this moment. So the key first gets a new reference, under which
-    /// any later worker books, and only if it is still released.
-    async fn look_up_released(&self, record: &Record) -> Lookup {
-        let reference =
-            match self.settler.latest_reference(record.operation, &record.reservation_id).await {
-                Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
-                Err(_) => return Lookup::Unknown(Fault::Undecided),
-            };
-        let booking = adapter::of(self.settler.gated_booking(Priority::Settling));
-        let (request, extras) = representation::stored_creation(record).ok().unzip();
-        let extras = extras.unwrap_or_default();
-        let context = Context::of(&reference, request.as_ref(), None).or_extras(&extras);
-        match booking.look_up(&context).await {
-            Lookup::Held => {
-                let next = uuid::Uuid::new_v4().to_string();
-                match booking_reference::note_released(self.settler.keys().db(), record, &next)
-                    .await
-                {
-                    Ok(true) => match booking.cancel(&context, &record.reference).await {
-                        Sent::Done { .. } => Lookup::HoldCancelled,
-                        // It expires by itself.
-                        _ => Lookup::Unknown(Fault::Undecided),
-                    },
-                    Ok(false) | Err(_) => Lookup::Held,
-                }
-            }
-            found => found,
-        }
-    }
-
-    /// The final check of a released key. A late booking becomes a confirmed reservation.
-    async fn run_final_check(&self, record: &Record) -> Option<Transition> {
-        let (settler, keys) = (&self.settler, self.settler.keys());
-        let retention_ms = millis(settler.settings().retention);
-        // Lookup may have been switched off since the release.
-        let looked = match settler.settings().capabilities.lookup {
-            true => self.look_up_released(record).await,
-            false => Lookup::NotFound,
-        };
-        settler.metrics().final_check_ended(match &looked {
-            Lookup::Found(_) => "booked",
-            Lookup::Held | Lookup::Unknown(_) => "inconclusive",
-            Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
-                "not booked"
-            }
-        });
-        let stored = match &looked {
-            Lookup::Found(booking) => match representation::stored_creation(record) {
-                Ok(creation) => {
-                    let (response, effect) = crate::engine::settle::booked(
-                        &settler.settings().public_base,
-                        record,
-                        creation,
-                        booking.clone(),
-                    );
-                    let found = keys.find_late(record, &response, &effect, retention_ms).await;
-                    if matches!(found, Ok(Transition::Applied)) {
-                        settler.counts().add(counts::BOOKINGS);
-                    }
-                    found.map(Some)
-                }
-                Err(error) => {
-                    tracing::error!(
-                        %error,
-                        reference = %record.reference,
-                        "cannot store a late booking; an operator has to"
-                    );
-                    Ok(None)
-                }
-            },
-            Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
-                keys.confirm_absence(record, retention_ms).await.map(|_| None)
-            }
-            Lookup::Held | Lookup::Unknown(_) => {
-                tracing::warn!(
-                    reference = %record.reference,
-                    result = ?looked,
-                    "inconclusive final check; trying again later"
-                );
-                keys.postpone_final_check(record, add_jitter_ms(backoff_ms(record.recheck_count)))
-                    .await
-                    .map(|()| None)
-            }
-        };
-        stored.unwrap_or_else(|error| {
-            tracing::warn!(%error, "cannot store the result of a final check; it comes up again");
-            None
-        })
     }
 }
 

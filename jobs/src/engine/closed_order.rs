@@ -1,0 +1,128 @@
+//! The check of a closed order: it withdraws what may still book, and cancels what is booked.
+//!
+//! The request that closes the order makes the first check, and the release job the later ones.
+//! [`Progress::of_order`] decides for both whether another check follows.
+
+use entity::database::StoreError;
+use entity::lifecycle::{OrderCheck, OrderId};
+use entity::tables::reservation::{self, Reservation};
+use futures_util::future::join_all;
+
+use super::cancel::Cancelled;
+use super::settle::{SHORT_PAUSE, Settler};
+use crate::gate::{Kind, Lane};
+
+/// The cancellations of one order that are under way at once.
+const AT_ONCE: usize = 32;
+
+/// What a closed order still has.
+#[derive(Debug)]
+pub struct LeftOfOrder {
+    /// Its confirmed reservations, or one batch of them.
+    pub confirmed: Vec<Reservation>,
+    /// A key of the order may still book.
+    pub may_book: bool,
+}
+
+/// How far the cancellation of a booking, or of a whole order, has come.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Progress {
+    Cancelled,
+    /// A booking stands, and asking again would not help.
+    Refused,
+    /// The release job checks again.
+    GoesOn,
+}
+
+impl Progress {
+    /// `bookings` has one result for each of [`LeftOfOrder::confirmed`].
+    #[must_use]
+    pub fn of_order(bookings: &[Self], may_book: bool) -> Self {
+        // A full batch may hide more bookings, but a full batch of refusals would come up forever.
+        let has_more = bookings.len() == AT_ONCE && bookings.contains(&Self::Cancelled);
+        if may_book || has_more || bookings.contains(&Self::GoesOn) {
+            Self::GoesOn
+        } else if bookings.contains(&Self::Refused) {
+            Self::Refused
+        } else {
+            Self::Cancelled
+        }
+    }
+}
+
+#[doc(hidden)]
+impl Settler {
+    /// Withdraws the key of an order that is closed already, and finds what is left to cancel.
+    pub async fn left_of_order(&self, order: &OrderId) -> Result<LeftOfOrder, StoreError> {
+        // The key is read first. If it books between the two reads, it still counts as open.
+        let may_book = match self.keys().find(&order.digest()).await? {
+            Some(key) if !key.is_expired() => !self.withdraw(&key).await?,
+            Some(_) | None => false,
+        };
+        let (db, OrderId { account, number }) = (self.keys().db(), order);
+        let confirmed =
+            reservation::confirmed_of_order(db, account, number, AT_ONCE as u64).await?;
+        Ok(LeftOfOrder { confirmed, may_book })
+    }
+
+    /// Stores the result of a check.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the release job checks the order once more.
+    pub async fn end_order_check(
+        &self,
+        check: &OrderCheck,
+        left: &LeftOfOrder,
+        bookings: &[Progress],
+    ) -> Result<(), StoreError> {
+        match Progress::of_order(bookings, left.may_book) {
+            Progress::Cancelled | Progress::Refused => self.keys().end_order_checks(check).await,
+            Progress::GoesOn => Ok(()),
+        }
+    }
+
+    /// The release job's check.
+    pub(crate) async fn cancel_order(&self, check: &OrderCheck) -> Result<(), StoreError> {
+        let left = self.left_of_order(&check.order).await?;
+        let ends = join_all(left.confirmed.iter().map(|one| self.cancel_unless_paused(one))).await;
+        let bookings = ends.into_iter().collect::<Result<Vec<_>, _>>()?;
+        self.end_order_check(check, &left, &bookings).await
+    }
+
+    async fn cancel_unless_paused(&self, booked: &Reservation) -> Result<Progress, StoreError> {
+        let lane = Lane::new(&booked.account, &booked.details.item_code, Kind::Send);
+        if self.gate().item_held_for(lane) > SHORT_PAUSE {
+            return Ok(Progress::GoesOn);
+        }
+        Ok(match self.cancel(booked).await? {
+            Cancelled::Done => Progress::Cancelled,
+            Cancelled::Refused(_) => Progress::Refused,
+            Cancelled::NotSent(_) | Cancelled::Busy | Cancelled::Pending => Progress::GoesOn,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::AT_ONCE;
+    use super::Progress::{self, Cancelled, GoesOn, Refused};
+
+    #[test]
+    fn the_checks_end_when_another_one_could_do_nothing() {
+        let full = |first, others| [vec![first], vec![others; AT_ONCE - 1]].concat();
+        for (bookings, expected) in [
+            (vec![], Cancelled),
+            (vec![Cancelled, Cancelled], Cancelled),
+            (vec![Cancelled, Refused], Refused),
+            (vec![Cancelled, GoesOn], GoesOn),
+            (vec![Refused, GoesOn], GoesOn),
+            (full(Cancelled, Cancelled), GoesOn),
+            (full(Cancelled, Refused), GoesOn),
+            (full(GoesOn, Refused), GoesOn),
+            (full(Refused, Refused), Refused),
+        ] {
+            assert_eq!(Progress::of_order(&bookings, false), expected, "{bookings:?}");
+            assert_eq!(Progress::of_order(&bookings, true), GoesOn, "{bookings:?}");
+        }
+    }
+}

@@ -1,0 +1,101 @@
+//! The final check of a released key: the release job looks once more for a booking that came late.
+
+use entity::key::Record;
+use entity::lifecycle::Transition;
+use entity::tables::booking_reference;
+
+use super::representation;
+use super::retry::add_jitter_ms;
+use super::settle::policy::backoff_ms;
+use super::settle::{Settler, booked, counts};
+use crate::booking::Context;
+use crate::booking::adapter::{self, Fault, Lookup, Sent};
+use crate::gate::Priority;
+use crate::process::boot_clock::millis;
+
+impl Settler {
+    /// Looks up the booking of a released key, and cancels a late hold: nobody will confirm it. A
+    /// retry may claim the key at this moment. So the key first gets a new reference, under which
+    /// any later worker books, and only if it is still released.
+    async fn look_up_released(&self, record: &Record) -> Lookup {
+        let reference = match self.latest_reference(record.operation, &record.reservation_id).await
+        {
+            Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
+            Err(_) => return Lookup::Unknown(Fault::Undecided),
+        };
+        let booking = adapter::of(self.gated_booking(Priority::Settling));
+        let (request, extras) = representation::stored_creation(record).ok().unzip();
+        let extras = extras.unwrap_or_default();
+        let context = Context::of(&reference, request.as_ref(), None).or_extras(&extras);
+        match booking.look_up(&context).await {
+            Lookup::Held => {
+                let next = uuid::Uuid::new_v4().to_string();
+                match booking_reference::note_released(self.keys().db(), record, &next).await {
+                    Ok(true) => match booking.cancel(&context, &record.reference).await {
+                        Sent::Done { .. } => Lookup::HoldCancelled,
+                        // It expires by itself.
+                        _ => Lookup::Unknown(Fault::Undecided),
+                    },
+                    Ok(false) | Err(_) => Lookup::Held,
+                }
+            }
+            found => found,
+        }
+    }
+
+    /// The final check of a released key. A late booking becomes a confirmed reservation.
+    pub(crate) async fn run_final_check(&self, record: &Record) -> Option<Transition> {
+        let keys = self.keys();
+        let retention_ms = millis(self.settings().retention);
+        // Lookup may have been switched off since the release.
+        let looked = match self.settings().capabilities.lookup {
+            true => self.look_up_released(record).await,
+            false => Lookup::NotFound,
+        };
+        self.metrics().final_check_ended(match &looked {
+            Lookup::Found(_) => "booked",
+            Lookup::Held | Lookup::Unknown(_) => "inconclusive",
+            Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
+                "not booked"
+            }
+        });
+        let stored = match &looked {
+            Lookup::Found(booking) => match representation::stored_creation(record) {
+                Ok(creation) => {
+                    let (response, effect) =
+                        booked(&self.settings().public_base, record, creation, booking.clone());
+                    let found = keys.find_late(record, &response, &effect, retention_ms).await;
+                    if matches!(found, Ok(Transition::Applied)) {
+                        self.counts().add(counts::BOOKINGS);
+                    }
+                    found.map(Some)
+                }
+                Err(error) => {
+                    tracing::error!(
+                        %error,
+                        reference = %record.reference,
+                        "cannot store a late booking; an operator has to"
+                    );
+                    Ok(None)
+                }
+            },
+            Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
+                keys.confirm_absence(record, retention_ms).await.map(|_| None)
+            }
+            Lookup::Held | Lookup::Unknown(_) => {
+                tracing::warn!(
+                    reference = %record.reference,
+                    result = ?looked,
+                    "inconclusive final check; trying again later"
+                );
+                keys.postpone_final_check(record, add_jitter_ms(backoff_ms(record.recheck_count)))
+                    .await
+                    .map(|()| None)
+            }
+        };
+        stored.unwrap_or_else(|error| {
+            tracing::warn!(%error, "cannot store the result of a final check; it comes up again");
+            None
+        })
+    }
+}
