@@ -55,6 +55,37 @@ async fn every_metric_is_explained_and_every_name_exists(case: &Case) {
         let unknown: Vec<_> = names(&read(file)).difference(&served).cloned().collect();
         assert!(unknown.is_empty(), "{file}: {unknown:?}");
     }
+    let dashboard: Value = serde_json::from_str(&read("monitoring/dashboard.json")).unwrap();
+    for panel in dashboard["panels"].as_array().unwrap() {
+        for target in panel["targets"].as_array().unwrap() {
+            let text = |name: &str| target[name].as_str().unwrap();
+            expect_labels(text("expr"), text("legendFormat"), &samples);
+        }
+    }
+}
+
+/// The labels in the lists that stand between `open` and `close`.
+fn labels<'a>(text: &'a str, open: &str, close: char) -> BTreeSet<&'a str> {
+    let lists = text.split(open).skip(1).map(|rest| rest.split(close).next().unwrap());
+    let pairs = lists.flat_map(|list| list.split(','));
+    pairs.map(|pair| pair.split(['=', '!']).next().unwrap().trim()).collect()
+}
+
+/// A query may use only the labels of its metrics, and its legend only those that the query keeps.
+fn expect_labels(query: &str, legend: &str, samples: &str) {
+    let metrics = names(query);
+    let lines = samples.lines().filter(|line| !names(line).is_disjoint(&metrics));
+    let mut served: BTreeSet<_> = lines.flat_map(|line| labels(line, "{", '}')).collect();
+    // Prometheus adds `instance`, and puts its own value into `job`.
+    served.insert("instance");
+    served.remove("job");
+    let (grouped, selected) = (labels(query, " by (", ')'), labels(query, "{", '}'));
+    assert!(grouped.is_subset(&served) && selected.is_subset(&served), "{query}: {served:?}");
+    let is_aggregated = ["sum", "min", "max", "avg", "count"]
+        .iter()
+        .any(|word| query.contains(&format!("{word}(")) || query.contains(&format!("{word} by")));
+    let kept = if is_aggregated { grouped } else { served };
+    assert!(labels(legend, "{{", '}').is_subset(&kept), "{query} has no label for {legend}");
 }
 
 async fn a_scrape_answers_while_the_database_is_away(case: &Case) {
