@@ -1,5 +1,5 @@
 """Plays the containers of docs/deployment. Run it through `.ci/manifests`."""
-import os, re, signal, subprocess, time
+import os, pathlib, re, signal, subprocess, time
 
 import yaml
 
@@ -7,6 +7,23 @@ import processes
 from processes import ADDRESS, ROOT, TARGET, exchange, running, start, wait
 
 TOKEN = "a-token-of-the-account-shop"
+PASSWORD = "a/b+c=@d"
+MAPPING = """
+format = 1
+deduplicates = false
+absent_after = "60s"
+headers.Authorization = "= 'Bearer ' ~ secret.BOOKING_TOKEN"
+items.ROOM-101 = {}
+booking = { reference = "= row.reference", id = "= row.booking_id", state = "booked" }
+find = { method = "GET", path = "/bookings/{reference}", rules = [{ status = 200, is = "found" }, { status = 404, is = "absent" }] }
+cancel = { method = "DELETE", path = "/bookings/{reference}", rules = [{ status = 204, is = "done" }] }
+[create]
+method = "POST"
+path = "/bookings"
+headers.Idempotency-Key = "= '\\"' ~ key ~ '\\"'"
+json = { reference = "= reference", item_code = "= item_code", quantity = 1, reserved_by = "= reserved_by" }
+rules = [{ status = 201, is = "booked" }]
+"""
 DEPLOYMENT = ROOT / "docs/deployment"
 DATABASE = os.environ["TEST_DATABASE_URL"].rsplit("/", 1)[0]
 IMAGE = dict(re.findall(r"^ENV (\w+)=(\S+)$", (DEPLOYMENT / "Dockerfile").read_text(), re.M))
@@ -61,6 +78,7 @@ def kubernetes():
         pod = document["spec"]["template"]["spec"]
         for container in pod["containers"]:
             name, ports = container["name"], {port["name"]: port["containerPort"] for port in container["ports"]}
+            assert re.search(r":\d[\w.-]*$", container["image"]), f"the image of {name} has no version"
             run(name, container.get("command", ["api"]), {**secret, **{one["name"]: one["value"] for one in container["env"]}})
             for kind in "startupProbe", "livenessProbe", "readinessProbe":
                 if kind in container:
@@ -74,14 +92,38 @@ def kubernetes():
     return len(probed)
 
 
-def compose():
-    given = {"POSTGRES_PASSWORD": "any", "TOKEN": TOKEN}
+def image():
+    oldest = re.search(r'^rust-version = "(.+)"', (ROOT / "Cargo.toml").read_text(), re.M)[1]
+    assert f"FROM rust:{oldest}-" in (DEPLOYMENT / "Dockerfile").read_text()
+    assert "!rust-toolchain" not in (DEPLOYMENT / "Dockerfile.dockerignore").read_text(), "it would override FROM"
+
+
+def psql(name, sql):
+    return subprocess.check_output(["psql", "-qAt", f"{DATABASE}/{name}", "-c", sql], text=True).strip()
+
+
+def create_role_with_password():
+    psql("postgres", f"CREATE ROLE reservation LOGIN PASSWORD '{PASSWORD}'")
+    rules = pathlib.Path(psql("postgres", "SHOW hba_file"))
+    rules.write_text(f"host all reservation all scram-sha-256\n{rules.read_text()}")
+    psql("postgres", "SELECT pg_reload_conf()")
+
+
+def compose(settings):
+    """`settings` are further variables of the shell."""
+    psql("postgres", "CREATE DATABASE reservation OWNER reservation")
+    given = {"POSTGRES_PASSWORD": PASSWORD, "TOKEN": TOKEN, **settings}
     text = re.sub(r"\$\{(\w+)(?::\?|:-([^}]*))\}", lambda found: given.get(found[1], found[2]), (DEPLOYMENT / "compose.yaml").read_text())
-    text = text.replace("postgres://reservation:any@database/reservation", database("compose")).replace("http://sandbox:", f"http://{ADDRESS}:")
+    text = text.replace("@database/", f"@{DATABASE.split('@')[1]}/").replace("http://sandbox:", f"http://{ADDRESS}:")
     services = {name: service for name, service in yaml.safe_load(text)["services"].items() if service["image"] == "reservation-api"}
     assert all(service["restart"] == "unless-stopped" for service in services.values())
     for name, service in services.items():
-        run(name, service.get("command", ["api"]), service["environment"])
+        # A variable without a value is that of the shell, if the shell has it.
+        environment = {key: given.get(key) if value is None else value for key, value in service["environment"].items()}
+        for volume in service.get("volumes", []):
+            outside, inside, _ = volume.split(":")
+            environment = {key: value and re.sub(f"^{inside}/", f"{outside}/", value) for key, value in environment.items()}
+        run(name, service.get("command", ["api"]), {key: value for key, value in environment.items() if value is not None})
     probe("api", 8000, "/health/ready")
     book()
     time.sleep(1)
@@ -90,8 +132,19 @@ def compose():
     return len(services)
 
 
+def compose_with_a_mapping():
+    """The mapping books in the sandbox, and does not start without its secret."""
+    (processes.folder / "own.toml").write_text(MAPPING)
+    compose({"MAPPINGS": str(processes.folder), "BOOKING_PROTOCOL": "rest", "BOOKING_MAPPING": "/mappings/own.toml", "BOOKING_TOKEN": "t"})
+    assert psql("reservation", "SELECT count(mapping) FROM booking_system") == "1", "the mapping is not used"
+    psql("postgres", "DROP DATABASE reservation WITH (FORCE)")
+
+
 def main():
-    print(f"{kubernetes()} containers of Kubernetes and {compose()} of Compose start, book and stop")
+    image()
+    create_role_with_password()
+    compose_with_a_mapping()
+    print(f"{kubernetes()} containers of Kubernetes and {compose({})} of Compose start, book and stop")
     return 0
 
 

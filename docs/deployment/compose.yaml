@@ -1,5 +1,8 @@
 # POSTGRES_PASSWORD=... TOKEN=... docker compose -f docs/deployment/compose.yaml up
-# It books in the sandbox. Set BOOKING_URL for a real booking system.
+# It books in the sandbox. For a real booking system, also set BOOKING_URL and the settings without a value below.
+# The containers see the folder MAPPINGS as /mappings:
+#   MAPPINGS=/srv/mappings BOOKING_PROTOCOL=rest BOOKING_MAPPING=/mappings/pretix.toml
+# No other variable reaches them. Add a line for each further setting, and for each secret of your mapping.
 x-always: &always
   # After a reboot, too.
   restart: unless-stopped
@@ -10,11 +13,19 @@ services:
     image: reservation-api
     build: { context: ../.., dockerfile: docs/deployment/Dockerfile }
     environment: &settings
-      DATABASE_URL: postgres://reservation:${POSTGRES_PASSWORD:?}@database/reservation
+      DATABASE_URL: postgres://reservation@database/reservation
+      # In the URL, a / or a # of the password would need escaping.
+      PGPASSWORD: ${POSTGRES_PASSWORD:?}
       BOOKING_URL: ${BOOKING_URL:-http://sandbox:8001}
+      BOOKING_TOKEN:
+      BOOKING_PROTOCOL:
+      BOOKING_MAPPING:
+      BOOKING_RATE:
+      OCTO_ITEMS:
       API_TOKENS: demo:${TOKEN:?}
       SCHEDULER: "off"
       DRAIN_DELAY: 5s
+    volumes: &mappings ["${MAPPINGS:-../../mappings}:/mappings:ro"]
     ports: ["127.0.0.1:8000:8000"]
     read_only: true
     tmpfs: [/data]
@@ -30,6 +41,7 @@ services:
     image: reservation-api
     command: [jobs]
     environment: *settings
+    volumes: *mappings
     read_only: true
     cap_drop: [ALL]
     stop_grace_period: 40s

@@ -4,6 +4,7 @@
 #     --from-literal=DATABASE_URL=... --from-literal=BOOKING_URL=... --from-literal=BOOKING_TOKEN=...
 #   kubectl apply -f reservation-api.yaml
 #
+# Put your registry before both images, and give each build a tag of its own: only a new tag replaces the pods.
 # The first new pod migrates the schema, and the others wait for it.
 apiVersion: apps/v1
 kind: Deployment
@@ -22,7 +23,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: api
-          image: reservation-api
+          image: reservation-api:0.6.0
           ports: [{ name: http, containerPort: 8000 }]
           env:
             - { name: SCHEDULER, value: "off" }
@@ -52,7 +53,7 @@ spec:
       securityContext: { runAsNonRoot: true, runAsUser: 10001, seccompProfile: { type: RuntimeDefault } }
       containers:
         - name: jobs
-          image: reservation-api
+          image: reservation-api:0.6.0
           command: [jobs, --listen, "0.0.0.0:9000"]
           ports: [{ name: health, containerPort: 9000 }]
           env: [{ name: LOG_FORMAT, value: json }]
