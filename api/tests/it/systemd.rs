@@ -58,7 +58,8 @@ async fn the_journal_learns_the_severity_of_each_line(case: &Case) {
     }
 }
 
-/// The service's user may not read the person's files, and the audit must name the person.
+/// The service's user may not read the person's files, and the audit must name the person. The
+/// journal must name no guest.
 async fn a_person_runs_commands_as_the_service(case: &Case) {
     let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
         .join("../docs/deployment/debian/reservation-ctl");
@@ -96,6 +97,7 @@ async fn a_person_runs_commands_as_the_service(case: &Case) {
             "their list",
         ),
         ("keys list", "keys list\n", ""),
+        ("keys settle --reason $50,${HOME}$$", "keys settle --reason $$50,$${HOME}$$$$\n", ""),
     ] {
         let text = run(arguments);
         let program = if arguments.starts_with("jobs") {
@@ -105,6 +107,7 @@ async fn a_person_runs_commands_as_the_service(case: &Case) {
         };
         assert!(
             text.contains("--setenv=SUDO_USER=kim ")
+                && text.contains(" --description=reservation-ctl ")
                 && text.ends_with(&format!("{program} {passed}{list}")),
             "{text}"
         );
