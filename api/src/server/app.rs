@@ -22,7 +22,8 @@ use crate::problem::{Code, Problem};
 use crate::server::health::{self, Stopping};
 use crate::server::memory::RequestMemory;
 use crate::server::middleware::{
-    add_cors_headers, add_security_headers, admit_operators, check_is_local, close_while_stopping,
+    add_cors_headers, add_security_headers, admit_operators, check_is_local, check_page,
+    close_while_stopping,
 };
 use crate::server::root::{KnownPath, Root};
 use crate::state::Service;
@@ -105,19 +106,21 @@ pub fn app(
         .public_base
         .split_once("://")
         .and_then(|(_, rest)| rest.find('/').map(|at| rest[at..].to_owned()));
+    let origins = Arc::new(settings.cors_origins);
+    let listed = Arc::clone(&origins);
     let inner = routes
         .data(Arc::clone(&service))
         .data(settings.body)
         .data(Stopping(settings.stopping.clone()))
-        .before(move |request| async move {
-            if settings.open {
-                check_is_local(&request)?;
-            }
-            Ok(request)
+        .before(move |request| {
+            let checked = match settings.open {
+                true => check_is_local(&request).and_then(|()| check_page(&request, &listed)),
+                false => Ok(()),
+            };
+            std::future::ready(checked.map(|()| request).map_err(poem::Error::from))
         });
     // Each layer around it copies its future, so that is put on the heap.
     let inner = inner.boxed();
-    let origins = Arc::new(settings.cors_origins);
     Root {
         inner,
         service,

@@ -17,6 +17,7 @@ tests!(both [
 ] sqlite [
     an_open_server_accepts_only_loopback_host_names,
     an_open_server_refuses_requests_from_a_proxy,
+    an_open_server_does_nothing_for_a_page_of_another_origin,
     a_public_server_needs_a_token
 ]);
 
@@ -370,4 +371,21 @@ async fn the_first_token_warns_about_local_only_if_it_has_data(case: &Case) {
     service.settle(&case.key(), &case.body()).await.expect_reserved();
     case.database.execute("DELETE FROM idempotency_key").await;
     assert!(warns("acme").await && !warns("local").await, "it has a reservation");
+}
+
+async fn an_open_server_does_nothing_for_a_page_of_another_origin(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("CORS_ORIGINS", "https://shop.example").start().await;
+    let id = service.post(&case.key(), &case.body()).await.id();
+    let refresh = format!("/reservations/{id}/refresh?follow=changes");
+    for (method, target, site, origin, status) in [
+        ("POST", &*refresh, "cross-site", "https://other.example", 403),
+        ("POST", &refresh, "same-site", "http://127.0.0.1:3000", 403),
+        ("POST", &refresh, "cross-site", "https://shop.example", 200),
+        ("POST", &refresh, "same-origin", "http://127.0.0.1", 200),
+        ("GET", "/reservations", "cross-site", "https://other.example", 200),
+    ] {
+        let request = service.request(method, target).header("Sec-Fetch-Site", site);
+        assert_eq!(request.header("Origin", origin).await.status, status, "{site} {origin}");
+    }
 }

@@ -51,6 +51,23 @@ pub fn check_is_local(request: &Request) -> Result<(), Problem> {
     }
 }
 
+/// Refuses what a web page of another origin asks an open server to do, unless that is one of the
+/// listed `origins`. A browser sends a `POST` without a body, such as a refresh, with no preflight.
+pub(super) fn check_page(request: &Request, origins: &[String]) -> Result<(), Problem> {
+    let sent = |name| request.headers().get(name).map(HeaderValue::as_bytes);
+    let is_foreign = sent("sec-fetch-site")
+        .is_some_and(|site| !matches!(site, b"same-origin" | b"none"))
+        && !origins.iter().any(|listed| sent("origin") == Some(listed.as_bytes()));
+    if is_foreign && !request.method().is_safe() {
+        return Err(Problem::new(
+            Code::Forbidden,
+            "A server without tokens accepts this request only from its own pages and from those \
+             in CORS_ORIGINS. Nothing was done.",
+        ));
+    }
+    Ok(())
+}
+
 fn proxy_header(headers: &HeaderMap) -> Option<&HeaderName> {
     const ADDED_BY_PROXIES: [&str; 5] =
         ["forwarded", "via", "x-real-ip", "cf-connecting-ip", "true-client-ip"];
