@@ -272,6 +272,21 @@ impl BookingArgs {
     pub fn protocol(&self) -> Protocol {
         self.booking_protocol.unwrap_or(Protocol::Http)
     }
+
+    fn adapter_kind(&self) -> AdapterKind<'_> {
+        match (self.rest.mapping(), self.protocol()) {
+            (Some(mapping), _) => AdapterKind::Rest(mapping),
+            (None, Protocol::Http) => AdapterKind::Http,
+            (None, Protocol::Octo) => AdapterKind::Octo,
+        }
+    }
+}
+
+/// The adapter that the settings choose. [`Protocol`] is public, so it can get no new variant.
+enum AdapterKind<'a> {
+    Http,
+    Octo,
+    Rest(&'a Arc<crate::booking::rest::Mapping>),
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -453,25 +468,19 @@ pub fn booking_system(
     url: Url,
     default_items: Option<&str>,
 ) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
-    if let Some(mapping) = booking.rest.mapping() {
-        // The token may also be a flag.
-        let secret = |name: &str| {
-            if name == "BOOKING_TOKEN" {
-                booking.booking_token.clone()
-            } else {
-                std::env::var(name).ok()
-            }
-        };
-        return Ok(Arc::new(RestBookingSystem::new(
-            &http_settings(booking, url),
-            Arc::clone(mapping),
-            secret,
-        )?));
-    }
-    match booking.protocol() {
-        Protocol::Http => Ok(Arc::new(HttpBookingSystem::new(&http_settings(booking, url))?)),
-        Protocol::Octo => Ok(Arc::new(octo(booking, url, default_items)?)),
-    }
+    // The token may also be a flag.
+    let secret = |name: &str| match name {
+        "BOOKING_TOKEN" => booking.booking_token.clone(),
+        _ => std::env::var(name).ok(),
+    };
+    Ok(match booking.adapter_kind() {
+        AdapterKind::Http => Arc::new(HttpBookingSystem::new(&http_settings(booking, url))?),
+        AdapterKind::Octo => Arc::new(octo(booking, url, default_items)?),
+        AdapterKind::Rest(mapping) => {
+            let settings = http_settings(booking, url);
+            Arc::new(RestBookingSystem::new(&settings, Arc::clone(mapping), secret)?)
+        }
+    })
 }
 
 /// Prepares the OCTO adapter.
@@ -538,15 +547,12 @@ fn http_settings(booking: &BookingArgs, url: Url) -> HttpSettings {
 }
 
 fn capabilities(booking: &BookingArgs) -> Capabilities {
-    if let Some(mapping) = booking.rest.mapping() {
-        return Capabilities { idempotent: mapping.deduplicates.is_some(), lookup: true };
-    }
-    match booking.protocol() {
-        Protocol::Http => {
-            Capabilities { idempotent: booking.booking_idempotent, lookup: booking.booking_lookup }
-        }
-        Protocol::Octo => Capabilities { idempotent: true, lookup: true },
-    }
+    let (idempotent, lookup) = match booking.adapter_kind() {
+        AdapterKind::Http => (booking.booking_idempotent, booking.booking_lookup),
+        AdapterKind::Octo => (true, true),
+        AdapterKind::Rest(mapping) => (mapping.deduplicates.is_some(), true),
+    };
+    Capabilities { idempotent, lookup }
 }
 
 /// A process makes one gate for all its calls.
@@ -569,14 +575,13 @@ pub fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings 
             absent_after_ms: millis(
                 mapping.map_or(booking.absent_after, |mapping| mapping.absent_after),
             ),
-            booking_key_retention_ms: match booking.protocol() {
-                Protocol::Http => millis(
-                    mapping
-                        .and_then(|mapping| mapping.deduplicates)
-                        .unwrap_or(booking.booking_key_retention),
-                ),
+            booking_key_retention_ms: match booking.adapter_kind() {
+                AdapterKind::Http => millis(booking.booking_key_retention),
+                AdapterKind::Rest(mapping) => {
+                    millis(mapping.deduplicates.unwrap_or(booking.booking_key_retention))
+                }
                 // A reference is never used twice.
-                Protocol::Octo => i64::MAX,
+                AdapterKind::Octo => i64::MAX,
             },
         },
         connect_timeout: booking.booking_connect_timeout,

@@ -12,8 +12,8 @@ use tokio_cron_scheduler::JobSchedulerError;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::booking::BookingSystem;
 use crate::booking::rest::check_continuity;
+use crate::booking::{BookingSystem, adapter};
 use crate::config::{self, AcceptedArgs, BookingArgs, KeyArgs, ScheduleArgs};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::Journal;
@@ -69,7 +69,7 @@ impl Work {
         Ok(Self {
             settler: Settler::of_parts(
                 keys,
-                system,
+                adapter::of(system),
                 gate,
                 settings,
                 accepted.retry_accepted_for,

@@ -24,7 +24,7 @@ pub(super) async fn respond(
         Some(id) => {
             match Found::find(service, &request.account, id)
                 .await
-                .map_err(|problem| after_claim(problem, record))?
+                .map_err(|problem| after_claim(problem, record, &request.intent))?
             {
                 Found::Permanent(reservation) => representation::represent(&reservation),
                 Found::KeyOnly(_) => return Err(problems::reservation_busy(None)),

@@ -146,6 +146,6 @@ fn count_conflict(service: &Service, problem: &Problem) {
 }
 
 fn in_the_words_of(intent: &Intent, problem: Problem) -> Problem {
-    let problem = problems::nothing_sent(problem, intent.operation());
+    let problem = problems::nothing_sent(problem, intent);
     if matches!(intent, Intent::Order { .. }) { order::without_key(problem) } else { problem }
 }

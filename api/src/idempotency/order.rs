@@ -167,7 +167,7 @@ pub(super) fn without_key(problem: Problem) -> Problem {
              could book twice."
                 .to_owned()
         }
-        _ => problem.detail().replace(" with the same key", ""),
+        _ => return problem,
     };
     problem.detail_is(detail)
 }

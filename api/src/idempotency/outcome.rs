@@ -24,7 +24,7 @@ pub(super) async fn wait(
     policy: &WaitPolicy,
     Work { record, outcome, promise }: Work,
 ) -> Result<KeyedResponse, Problem> {
-    let record = &*record;
+    let (record, intent) = (&*record, &request.intent);
     if policy.accepts_at_once() {
         return accepted::respond(service, request, policy, record, FIRST_RETRY_S).await;
     }
@@ -33,17 +33,17 @@ pub(super) async fn wait(
         Ok(Ok((Ended { outcome: Outcome::LeaseLost, .. }, _)))
             if matches!(request.intent, Intent::Order { .. }) =>
         {
-            Err(problems::outcome_pending(record))
+            Err(problems::outcome_pending(record, intent))
         }
         Ok(Ok((ended, has_duplicate))) => {
-            let response = first_response(service, record, ended).await;
+            let response = first_response(service, record, intent, ended).await;
             if has_duplicate { response.map_err(problems::duplicate_goes_on) } else { response }
         }
         Err(_elapsed) if policy.accepts_202() && promise.make() => {
             accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
         }
         // The work goes on, or it panicked and its lease lapses.
-        Err(_) | Ok(Err(_)) => Err(problems::outcome_pending(record)),
+        Err(_) | Ok(Err(_)) => Err(problems::outcome_pending(record, intent)),
     }
 }
 
@@ -51,6 +51,7 @@ pub(super) async fn wait(
 async fn first_response(
     service: &Service,
     record: &Record,
+    intent: &Intent,
     Ended { outcome, unclaimed_for }: Ended,
 ) -> Result<KeyedResponse, Problem> {
     match outcome {
@@ -58,9 +59,9 @@ async fn first_response(
         // This refusal is not stored, so it follows the caller's language like every problem.
         Outcome::CancellationRefused(refusal) => Err(problems::refused(service, record, refusal)),
         Outcome::Unclaimed(why) => {
-            Err(problems::unclaimed(&unclaimed_for.unwrap_or(why.into()), record.operation))
+            Err(problems::unclaimed(&unclaimed_for.unwrap_or(why.into()), intent))
         }
-        Outcome::Pending | Outcome::Released => Err(problems::outcome_pending(record)),
+        Outcome::Pending | Outcome::Released => Err(problems::outcome_pending(record, intent)),
         // Another worker has the key. Its record may already hold the response.
         Outcome::LeaseLost => match service.find(&record.digest).await {
             Ok(Some(Record {
@@ -70,8 +71,8 @@ async fn first_response(
             })) if expires_at_ms > now_ms => {
                 Ok(KeyedResponse::replay(Content::new(&response, &service.public_base)))
             }
-            Ok(Some(_) | None) => Err(problems::outcome_pending(record)),
-            Err(problem) => Err(after_claim(problem, record)),
+            Ok(Some(_) | None) => Err(problems::outcome_pending(record, intent)),
+            Err(problem) => Err(after_claim(problem, record, intent)),
         },
     }
 }

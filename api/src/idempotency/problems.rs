@@ -1,11 +1,12 @@
 //! The problems of requests with an idempotency key, each with its `Retry-After`.
 
-use entity::key::{Operation, Record, State};
-use jobs::booking::adapter::Fault;
-use jobs::booking::{NoEffect, Refusal};
+use entity::key::{Record, State};
+use jobs::booking::Refusal;
+use jobs::booking::adapter::{Fault, FaultClass};
 use jobs::engine::representation::location;
 use serde_json::Value;
 
+use super::keyed::Intent;
 use super::response::PREFERENCE_APPLIED;
 use super::wait_policy::WaitPolicy;
 use crate::body;
@@ -78,10 +79,10 @@ pub(super) fn refused(service: &Service, record: &Record, refusal: Refusal) -> P
 }
 
 /// Before the claim nothing was sent to the booking system, and the problem may say so.
-pub(super) fn nothing_sent(problem: Problem, operation: Operation) -> Problem {
+pub(super) fn nothing_sent(problem: Problem, intent: &Intent) -> Problem {
     match problem.code() {
         Code::StorageUnavailable => {
-            let under_its_key = under_its_key(operation);
+            let under_its_key = under_its_key(intent);
             problem.detail_is(format!(
                 "The service cannot reach its storage, so this request sent nothing to the booking \
                  system. Send it again{under_its_key}."
@@ -91,17 +92,17 @@ pub(super) fn nothing_sent(problem: Problem, operation: Operation) -> Problem {
     }
 }
 
-/// The caller of a cancellation sends no key.
-const fn under_its_key(operation: Operation) -> &'static str {
-    match operation {
-        Operation::Create | Operation::Change => " with the same key",
-        Operation::Cancel => "",
+/// The caller of an order or a cancellation sends no key.
+const fn under_its_key(intent: &Intent) -> &'static str {
+    match intent {
+        Intent::Create { .. } | Intent::Change { .. } => " with the same key",
+        Intent::Order { .. } | Intent::Cancel { .. } => "",
     }
 }
 
 /// The outcome was not known in time.
-pub(super) fn outcome_pending(record: &Record) -> Problem {
-    let under_its_key = under_its_key(record.operation);
+pub(super) fn outcome_pending(record: &Record, intent: &Intent) -> Problem {
+    let under_its_key = under_its_key(intent);
     Problem::new(
         Code::OutcomePending,
         format!("The outcome is not known yet. Send the same request again{under_its_key}."),
@@ -116,11 +117,12 @@ pub(super) fn outcome_pending_soon() -> Problem {
 }
 
 /// The booking system did nothing, and the key is unclaimed again.
-pub(super) fn unclaimed(why: &Fault, operation: Operation) -> Problem {
-    let nothing = match operation {
-        Operation::Create => "Nothing was booked. You can retry with the same key.",
-        Operation::Change => "Nothing was changed. You can retry with the same key.",
-        Operation::Cancel => "Nothing was cancelled.",
+pub(super) fn unclaimed(why: &Fault, intent: &Intent) -> Problem {
+    let nothing = match intent {
+        Intent::Create { .. } => "Nothing was booked. You can retry with the same key.",
+        Intent::Order { .. } => "Nothing was booked. You can retry.",
+        Intent::Change { .. } => "Nothing was changed. You can retry with the same key.",
+        Intent::Cancel { .. } => "Nothing was cancelled.",
     };
     unanswered(why, format!("{} {nothing}", why.for_caller()))
 }
@@ -135,12 +137,10 @@ pub(super) fn duplicate_goes_on(problem: Problem) -> Problem {
 
 /// A call to the booking system had no effect and no result.
 pub(crate) fn unanswered(why: &Fault, detail: String) -> Problem {
-    let (code, retry_after_s) = match NoEffect::from(why.clone()) {
-        NoEffect::NoConnection => (Code::BookingSystemUnavailable, rand::random_range(1..=3)),
-        NoEffect::Misconfigured { .. } => {
-            (Code::BookingSystemMisconfigured, rand::random_range(5..=15))
-        }
-        NoEffect::Busy { retry_after_s } => (Code::BookingSystemBusy, retry_after_s),
+    let (code, retry_after_s) = match why.class() {
+        FaultClass::Unavailable => (Code::BookingSystemUnavailable, rand::random_range(1..=3)),
+        FaultClass::Misconfigured => (Code::BookingSystemMisconfigured, rand::random_range(5..=15)),
+        FaultClass::Busy { retry_after_s } => (Code::BookingSystemBusy, retry_after_s),
     };
     Problem::new(code, detail).retry_after_s(retry_after_s)
 }
@@ -159,9 +159,9 @@ pub(crate) fn reservation_busy(for_ms: Option<i64>) -> Problem {
 
 /// After the claim something may have been sent, so a failure of the database must not say that
 /// nothing was done.
-pub(super) fn after_claim(problem: Problem, record: &Record) -> Problem {
+pub(super) fn after_claim(problem: Problem, record: &Record, intent: &Intent) -> Problem {
     match problem.code() {
-        Code::StorageUnavailable => outcome_pending(record),
+        Code::StorageUnavailable => outcome_pending(record, intent),
         _ => problem,
     }
 }

@@ -105,6 +105,6 @@ fn no_turn(service: &Service, request: &KeyedRequest, is_in_use: bool) -> Proble
     let retry_after_s = service.settler.gate().retry_after_s();
     match is_in_use {
         true => problems::outcome_pending_soon().retry_after_s(retry_after_s),
-        false => problems::unclaimed(&Fault::NoTurn { retry_after_s }, request.intent.operation()),
+        false => problems::unclaimed(&Fault::NoTurn { retry_after_s }, &request.intent),
     }
 }

@@ -182,10 +182,6 @@ impl Problem {
         self.0.code
     }
 
-    pub(crate) fn detail(&self) -> &str {
-        &self.0.document.detail
-    }
-
     /// Replaces the detail, for a caller that knows more.
     #[must_use]
     pub fn detail_is(mut self, detail: impl Into<String>) -> Self {

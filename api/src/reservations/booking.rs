@@ -7,7 +7,7 @@ use chrono::{DateTime, Utc};
 use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
 use jobs::booking::Context;
-use jobs::booking::adapter::{self, BookingState, Fault, Inspected};
+use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
 use poem::{IntoResponse, Request, Response};
@@ -131,7 +131,7 @@ pub(super) async fn get(
 
 async fn ask(service: &Service, reservation: &Reservation) -> Result<BookingBody, Fault> {
     // A guest waits for the ticket, so the call does not go last as a refresh does.
-    let system = adapter::of(service.settler.gated_booking(Priority::New));
+    let system = service.settler.gated(Priority::New);
     let context = Context::of(reservation.reference(), None, Some(reservation));
     let found = tokio::time::timeout(service.answer_within, system.inspect(&context)).await;
     match found.unwrap_or(Err(Fault::TimedOut))? {

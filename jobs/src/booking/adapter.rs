@@ -10,8 +10,8 @@ use entity::tables::reservation::Details;
 use serde_json::{Map, Value};
 
 use super::shown::Shown;
+pub use super::system::adapter_of as of;
 use super::{Booking, CheckError, Context, Created, NewBooking, Refusal, Standing};
-pub use crate::released::adapter_of as of;
 
 /// One kind of booking system. An adapter keeps no state about bookings: every process must reach
 /// the same conclusions.
@@ -251,11 +251,50 @@ pub enum Fault {
     NoTurn { retry_after_s: u64 },
 }
 
+/// What a [`Fault`] means for a call that had no effect.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum FaultClass {
+    /// The same call may succeed later.
+    Unavailable,
+    /// It may succeed after this time.
+    Busy { retry_after_s: u64 },
+    /// It fails until a person corrects something.
+    Misconfigured,
+}
+
 impl Fault {
     pub(crate) const SEVERAL: Self = Self::unreadable("several bookings have this reference");
 
     pub(super) const fn unreadable(cause: &'static str) -> Self {
         Self::Unreadable(Some(cause))
+    }
+
+    /// Decides the caller's problem, the label in the metrics, and whether a 202 is sent again.
+    #[must_use]
+    pub const fn class(&self) -> FaultClass {
+        match *self {
+            Self::Busy { retry_after_s } | Self::NoTurn { retry_after_s } => {
+                FaultClass::Busy { retry_after_s }
+            }
+            Self::EarlierChangeUndecided => FaultClass::Busy { retry_after_s: 1 },
+            Self::NotAccepted { .. } | Self::NotInCatalogue | Self::Missing | Self::Expression => {
+                FaultClass::Misconfigured
+            }
+            Self::NoConnection(_)
+            | Self::TimedOut
+            | Self::Disconnected
+            | Self::Status { .. }
+            | Self::Unreadable(_)
+            | Self::ContentCoding(_)
+            | Self::Undecided
+            | Self::Exists
+            | Self::OtherBooking
+            | Self::NotShown
+            | Self::NotListedYet
+            | Self::ListIncomplete
+            | Self::NotBuilt
+            | Self::LeaseTooShort => FaultClass::Unavailable,
+        }
     }
 
     /// Tells a caller why a call gave no result. Only the log has the address and the line of the

@@ -14,6 +14,7 @@ mod refusal;
 pub mod rest;
 mod secrets;
 pub mod shown;
+mod system;
 pub(crate) mod traffic;
 pub(crate) mod transcript;
 #[doc(hidden)]
@@ -21,11 +22,11 @@ pub mod zone;
 
 use entity::tables::reservation::Details;
 
-pub use crate::released::{BookingSystem, LookupResult, NoEffect, SendResult, Unknown};
 pub use client::{HttpSettings, SetUpError};
 pub use context::Context;
 pub(crate) use context::sample;
 pub use refusal::{Reason, Refusal};
+pub use system::{BookingSystem, LookupResult, NoEffect, SendResult, Unknown};
 
 /// Whether the lease lasts long enough for another request. An adapter that first asks for
 /// availability calls this again before it books.

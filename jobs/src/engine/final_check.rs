@@ -9,7 +9,7 @@ use super::retry::add_jitter_ms;
 use super::settle::policy::backoff_ms;
 use super::settle::{Settler, booked, counts};
 use crate::booking::Context;
-use crate::booking::adapter::{self, Fault, Lookup, Sent};
+use crate::booking::adapter::{Adapter as _, Fault, Lookup, Sent};
 use crate::gate::Priority;
 use crate::process::boot_clock::millis;
 
@@ -23,7 +23,7 @@ impl Settler {
             Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
             Err(_) => return Lookup::Unknown(Fault::Undecided),
         };
-        let booking = adapter::of(self.gated_booking(Priority::Settling));
+        let booking = self.gated(Priority::Settling);
         let (request, extras) = representation::stored_creation(record).ok().unzip();
         let extras = extras.unwrap_or_default();
         let context = Context::of(&reference, request.as_ref(), None).or_extras(&extras);

@@ -32,7 +32,16 @@ impl Gate {
         priority: Priority,
         within: Duration,
     ) -> Arc<dyn crate::booking::BookingSystem> {
-        Arc::new(Gated { booking: adapter::of(booking), gate: self.clone(), priority, within })
+        Arc::new(self.gated(adapter::of(booking), priority, within))
+    }
+
+    pub(crate) fn gated(
+        &self,
+        booking: Arc<dyn Adapter>,
+        priority: Priority,
+        within: Duration,
+    ) -> impl Adapter + use<> {
+        Gated { booking, gate: self.clone(), priority, within }
     }
 }
 

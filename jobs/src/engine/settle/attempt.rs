@@ -15,8 +15,7 @@ use super::heartbeat::LiveLease;
 use super::policy::{self, Leave, Situation, Timing, Trigger};
 use super::promise::{Promise, Unsent};
 use super::{Outcome, SettleSettings, Settler};
-use crate::booking::NoEffect;
-use crate::booking::adapter::Fault;
+use crate::booking::adapter::{Fault, FaultClass};
 use crate::engine::representation::{self, UnreadableRequest};
 use crate::gate::{Kind, Lane, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
@@ -179,14 +178,14 @@ impl<'a> Attempt<'a> {
     fn log_unclaimed(&self, why: &Fault) {
         let reference = &self.record.reference;
         let pass = |kind| self.settler.0.unclaimed_logs.pass(kind, BootInstant::now());
-        match NoEffect::from(why.clone()) {
+        match why.class() {
             // Neither the address nor the token is wrong.
-            NoEffect::Misconfigured { .. } if !matches!(why, Fault::NotAccepted { .. }) => {
+            FaultClass::Misconfigured if !matches!(why, Fault::NotAccepted { .. }) => {
                 if let Some(left_out) = pass("not sent") {
                     tracing::error!(%reference, %why, left_out, "a request was not sent");
                 }
             }
-            NoEffect::Misconfigured { .. } => {
+            FaultClass::Misconfigured => {
                 if let Some(left_out) = pass("misconfigured") {
                     tracing::error!(
                         %reference, %why, left_out,
@@ -195,14 +194,14 @@ impl<'a> Attempt<'a> {
                     );
                 }
             }
-            NoEffect::NoConnection => {
+            FaultClass::Unavailable => {
                 if let Some(left_out) = pass("no connection") {
                     tracing::warn!(
                         %reference, %why, left_out, "a request could not be sent to the booking system"
                     );
                 }
             }
-            NoEffect::Busy { retry_after_s } => {
+            FaultClass::Busy { retry_after_s } => {
                 if let Some(left_out) = pass("busy") {
                     tracing::warn!(
                         %reference, retry_after_s, left_out, "the booking system is too busy"

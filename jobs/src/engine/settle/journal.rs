@@ -13,8 +13,8 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
-use crate::booking::adapter::{Fault, Lookup, Sent};
-use crate::booking::{NoEffect, Unknown};
+use crate::booking::Unknown;
+use crate::booking::adapter::{Fault, FaultClass, Lookup, Sent};
 use crate::engine::settle::Outcome;
 use crate::engine::settle::counts::Counts;
 use crate::process::boot_clock::BootInstant;
@@ -150,14 +150,16 @@ impl CallEntry {
     }
 
     fn no_effect(why: &Fault) -> Self {
-        let entry = match NoEffect::from(why.clone()) {
-            NoEffect::NoConnection => Self::new("no connection", None),
-            NoEffect::Misconfigured { status } => Self::new("not accepted", Some(status)),
-            NoEffect::Busy { .. } => Self::new("busy", Some(429)),
+        let class = match why.class() {
+            FaultClass::Unavailable => "no connection",
+            FaultClass::Misconfigured => "not accepted",
+            FaultClass::Busy { .. } => "busy",
         };
         match why {
-            Fault::NoConnection(_) | Fault::NotAccepted { .. } | Fault::Busy { .. } => entry,
-            _ => Self { result: format!("not sent: {why}"), status: None, ..entry },
+            Fault::NoConnection(_) => Self::new(class, None),
+            Fault::NotAccepted { status } => Self::new(class, Some(*status)),
+            Fault::Busy { .. } => Self::new(class, Some(429)),
+            _ => Self { class, result: format!("not sent: {why}"), status: None },
         }
     }
 }

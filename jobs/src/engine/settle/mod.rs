@@ -33,8 +33,8 @@ use tokio_util::task::TaskTracker;
 use tracing::Instrument as _;
 use tracing::field::Empty;
 
-use crate::booking::adapter::{self, Adapter, Fault};
-use crate::booking::{BookingSystem, NoEffect, Reason, Refusal};
+use crate::booking::adapter::{Adapter, Fault};
+use crate::booking::{NoEffect, Reason, Refusal};
 use crate::engine::representation;
 use crate::gate::{Gate, Priority, Ticket};
 use crate::process::boot_clock::BootInstant;
@@ -108,8 +108,6 @@ pub struct Settler(Arc<Inner>);
 struct Inner {
     keys: Keys,
     booking: Arc<dyn Adapter>,
-    /// The same, for released signatures.
-    system: Arc<dyn BookingSystem>,
     gate: Gate,
     settings: SettleSettings,
     journal: Journal,
@@ -125,7 +123,7 @@ impl Settler {
     /// `tasks` counts the attempts, so that a graceful stop can wait for them.
     pub(crate) fn of_parts(
         keys: Keys,
-        booking: Arc<dyn BookingSystem>,
+        booking: Arc<dyn Adapter>,
         gate: Gate,
         settings: SettleSettings,
         retry_accepted_for: Duration,
@@ -135,8 +133,7 @@ impl Settler {
         Self(Arc::new(Inner {
             health: Health::new(keys.clone()),
             keys,
-            booking: adapter::of(Arc::clone(&booking)),
-            system: booking,
+            booking,
             settings,
             journal,
             metrics: Metrics::with_gate(gate.clone()),
@@ -259,9 +256,10 @@ impl Settler {
     }
 
     /// The adapter for calls without a lease. Each waits for its turn, for at most `ANSWER_WITHIN`.
+    #[doc(hidden)]
     #[must_use]
-    pub fn gated_booking(&self, priority: Priority) -> Arc<dyn BookingSystem> {
-        self.0.gate.before(Arc::clone(&self.0.system), priority, self.0.settings.answer_within)
+    pub fn gated(&self, priority: Priority) -> impl Adapter + use<> {
+        self.0.gate.gated(Arc::clone(&self.0.booking), priority, self.0.settings.answer_within)
     }
 
     /// Private, so that only a worker with a turn can call it.

@@ -18,8 +18,7 @@ use tokio_util::sync::CancellationToken;
 use super::attempt::Attempt;
 use super::policy::{self, Trigger};
 use super::{Outcome, store};
-use crate::booking::NoEffect;
-use crate::booking::adapter::Fault;
+use crate::booking::adapter::{Fault, FaultClass};
 use crate::gate::{Kind, Priority, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
@@ -218,7 +217,7 @@ impl Attempt<'_> {
             return Some(self.stop().await);
         }
         self.call_failed(&why);
-        let may_pass = !matches!(why.clone().into(), NoEffect::Misconfigured { .. });
+        let may_pass = why.class() != FaultClass::Misconfigured;
         if !self.unsent.promise.decide() || !may_pass || self.unsent.given_up_for.is_some() {
             return Some(self.unclaim(why).await);
         }

@@ -134,7 +134,7 @@ fn worker(
     let journal = Journal::start(keys.db().clone(), worker_id());
     let (gate, tasks) = (config::gate(booking), TaskTracker::new());
     // No caller has a 202 from this process.
-    let retry_accepted_for = Duration::ZERO;
+    let (system, retry_accepted_for) = (crate::booking::adapter::of(system), Duration::ZERO);
     let settler =
         Settler::of_parts(keys, system, gate, settings, retry_accepted_for, journal.clone(), tasks);
     Ok((settler, journal))
