@@ -14,6 +14,7 @@ use crate::openapi::parameters::QueryValue;
 use crate::problem::Problem;
 use crate::query::{QueryParameters, invalid};
 use crate::state::Service;
+use crate::storage::storage_problem;
 
 pub(super) async fn get(
     request: &Request,
@@ -57,9 +58,10 @@ pub(crate) async fn page(
     if selection.starts_from.zip(selection.starts_before).is_some_and(|(from, to)| to < from) {
         return Err(invalid("starts_before", "must not be before `starts_from`"));
     }
-    let db = service.db().clone();
-    let (page, next) =
-        service.storage(async move { reservation::select(&db, selection, limit).await }).await?;
+    // Not in a task of its own: a list that scans must end when its caller leaves. Each of its
+    // batches has a time limit.
+    let read = reservation::select(service.db(), selection, limit).await;
+    let (page, next) = read.map_err(|error| storage_problem(&error))?;
     Ok((page, next.as_ref().map(Cursor::to_string)))
 }
 

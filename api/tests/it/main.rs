@@ -68,6 +68,7 @@ mod refused_changes;
 mod released_databases;
 mod rush;
 mod sandbox;
+mod scans;
 mod scenarios;
 mod scope;
 mod shutdown;

@@ -19,6 +19,7 @@ mod idle;
 mod open;
 mod outdated;
 mod probe;
+pub(crate) mod scan;
 mod session;
 #[cfg(test)]
 pub(crate) mod snapshot;
@@ -75,6 +76,8 @@ struct Inner {
     statistics: Statistics,
     sessions: Sessions,
     acquire_timeout: Duration,
+    /// The turns of the reads that may pass over a whole table.
+    scans: Arc<tokio::sync::Semaphore>,
 }
 
 /// Sends the statements that the pool does not.
@@ -112,6 +115,7 @@ impl Database {
             statistics: Statistics::default(),
             sessions: Sessions::of(&settings.url),
             acquire_timeout: settings.acquire_timeout,
+            scans: Arc::new(scan::share_of(settings.pool)),
         })))
     }
 

@@ -11,6 +11,7 @@ use sea_orm::{
 use super::Keys;
 use crate::database::batch::{BatchSql, Kind};
 use crate::database::group_commit::Batched;
+use crate::database::scan::Scan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{COLUMNS, KeyDigest, KeyState, Operation, Record};
@@ -80,6 +81,13 @@ statement!(FIND_MANY as BatchSql<1>, {
     );
     BatchSql::new("find", [("wanted", Kind::Bytes)], &select, &select)
 });
+
+statement!(
+    OF_RESERVATION = "find keys",
+    "SELECT {} FROM idempotency_key WHERE reference{{by_bytes}} >= $1 \
+     AND reference{{by_bytes}} < $2 AND reservation_id = $3",
+    *COLUMNS
+);
 
 /// Reads that arrive together share a statement.
 pub(super) struct Find(KeyDigest);
@@ -172,10 +180,13 @@ impl Keys {
     /// Finds every key of this reservation, oldest first. It reads the whole table.
     #[doc(hidden)]
     pub async fn of_reservation(&self, reservation_id: &str) -> Result<Vec<Record>, StoreError> {
-        let query = Entity::find()
-            .filter(Column::ReservationId.eq(reservation_id))
-            .order_by_asc(Column::CreatedAtMs);
-        Ok(Record::read_all(&self.db.select("find keys", &self.with_clock(query)).await?))
+        let mut scan = Scan::keys(&self.db, &OF_RESERVATION, vec![reservation_id.into()]);
+        let mut keys = Vec::new();
+        while let Some(rows) = scan.next(Ok).await? {
+            keys.extend(Record::read_all(&rows));
+        }
+        keys.sort_by_key(|key| key.created_at_ms);
+        Ok(keys)
     }
 
     /// Lists keys, oldest first. An unreadable row is skipped and logged.
@@ -200,7 +211,12 @@ impl Keys {
             .filter(conditions)
             .order_by_asc(self.db.bytewise(Column::Reference))
             .limit(filter.limit);
-        Ok(Record::read_all(&self.db.select("list keys", &self.with_clock(query)).await?))
+        let (db, query) = (self.db.clone(), self.with_clock(query));
+        let read = async move { Ok(Record::read_all(&db.select("list keys", &query).await?)) };
+        // Only keys that are not settled have an index of their own.
+        let may_scan = matches!(filter.state, None | Some(KeyState::Completed))
+            && (filter.account.is_some() || filter.older_than_ms.is_some());
+        if may_scan { self.db.in_turn(read).await } else { read.await }
     }
 
     /// Counts the keys that are not settled, and measures how long the oldest ones wait. The

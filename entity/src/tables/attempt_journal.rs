@@ -142,7 +142,10 @@ pub async fn find(
         .add(Column::Unclaimed.is_in(digests))
         .add_option(request_id.map(|id| Column::RequestId.eq(id)));
     let query = Entity::find().filter(known).order_by_desc(Column::Id).limit(1).into_query();
-    Ok(db.all::<Model>("find in journal", &query).await?.pop().map(|entry| entry.reference))
+    let own = db.clone();
+    let mut found =
+        db.in_turn(async move { own.all::<Model>("find in journal", &query).await }).await?;
+    Ok(found.pop().map(|entry| entry.reference))
 }
 
 statement!(DELETE as Sql, {

@@ -3,12 +3,15 @@
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{ExprTrait as _, SelectStatement};
-use sea_orm::{Condition, FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _};
+use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
-use uuid::Uuid;
 
+#[doc(hidden)]
+pub use super::reservation_list::{Cursor, Selection, select};
 use crate::database::batch::Kind;
+use crate::database::scan::Scan;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
 use crate::timestamp::Timestamp;
@@ -127,7 +130,7 @@ struct Row {
     now_ms: i64,
 }
 
-const LATEST_REFERENCE: &str = "(SELECT booking_reference.reference \
+pub(super) const LATEST_REFERENCE: &str = "(SELECT booking_reference.reference \
      FROM booking_reference WHERE booking_reference.reservation_id = reservation.id \
      ORDER BY booking_reference.id DESC LIMIT 1)";
 
@@ -211,7 +214,7 @@ impl Reservation {
         self.booked_as.as_deref().unwrap_or(&self.id)
     }
 
-    fn read(row: &QueryResult) -> Result<Self, StoreError> {
+    pub(super) fn read(row: &QueryResult) -> Result<Self, StoreError> {
         let Row { reservation: model, booked_as, now_ms } = Row::from_query_result(row, "")?;
         let unreadable = |column: &str| StoreError::Unreadable(format!("reservation.{column}"));
         let time = |column: &str, micros: Option<i64>| {
@@ -345,6 +348,12 @@ pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservati
     db.select("read reservations", &whole(db, found)).await?.iter().map(Reservation::read).collect()
 }
 
+statement!(
+    WITH_BOOKING = "find booking",
+    "SELECT id FROM reservation WHERE id{{by_bytes}} >= $1 AND id{{by_bytes}} < $2 \
+     AND booking_id = $3"
+);
+
 /// Finds the reservation of any account that has this booking. It reads the whole table.
 ///
 /// # Errors
@@ -353,8 +362,13 @@ pub async fn find_by_booking(
     db: &Database,
     booking_id: &str,
 ) -> Result<Option<Reservation>, StoreError> {
-    let query = whole(db, Entity::find().filter(Column::BookingId.eq(booking_id)).limit(1));
-    db.select("find booking", &query).await?.first().map(Reservation::read).transpose()
+    let mut scan = Scan::reservations(db, &WITH_BOOKING, vec![booking_id.into()]);
+    while let Some(mut rows) = scan.next(Ok).await? {
+        if let Some(id) = rows.pop().map(|row| row.try_get_by_index::<String>(0)).transpose()? {
+            return find_any(db, &id).await;
+        }
+    }
+    Ok(None)
 }
 
 /// Returns at most `limit` reservations of all accounts in the order of their ids, which are
@@ -416,142 +430,4 @@ pub async fn list(
     let (account, after) = (Some(account.into()), before.map(|id| Cursor { start: None, id }));
     let selection = Selection { account, status, client_reference, after, ..Selection::default() };
     Ok(select(db, selection, limit).await?.0)
-}
-
-/// What to list: newest first, or in the order of their starts if a time is given. An absent filter
-/// matches every reservation.
-#[doc(hidden)]
-#[derive(Debug, Clone, Default)]
-pub struct Selection {
-    pub account: Option<String>,
-    pub status: Option<Status>,
-    pub client_reference: Option<String>,
-    pub item_code: Option<String>,
-    pub starts_from: Option<Timestamp>,
-    pub starts_before: Option<Timestamp>,
-    pub after: Option<Cursor>,
-}
-
-impl Selection {
-    const fn is_by_start(&self) -> bool {
-        self.starts_from.is_some() || self.starts_before.is_some()
-    }
-
-    /// Whether the cursor comes from a list in the same order. Another one would skip reservations.
-    #[must_use]
-    pub fn fits_its_cursor(&self) -> bool {
-        self.after.as_ref().is_none_or(|after| after.start.is_some() == self.is_by_start())
-    }
-}
-
-/// The place of the last reservation of a page. It holds its values, so it stays valid whatever
-/// becomes of that reservation.
-#[doc(hidden)]
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Cursor {
-    start: Option<Timestamp>,
-    id: String,
-}
-
-impl std::fmt::Display for Cursor {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str(&self.id)?;
-        self.start.map_or(Ok(()), |start| write!(f, "_{}", start.micros()))
-    }
-}
-
-impl std::str::FromStr for Cursor {
-    type Err = &'static str;
-
-    fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let (id, start) = text.split_once('_').unwrap_or((text, ""));
-        let start = start.parse().ok().and_then(|micros| Timestamp::from_micros(micros).ok());
-        let cursor = Uuid::parse_str(id).ok().map(|id| Self { start, id: id.to_string() });
-        cursor
-            .filter(|cursor| cursor.to_string() == text)
-            .ok_or("must be the `next_cursor` of a page")
-    }
-}
-
-/// The indexes begin with the account. This takes each account from there in one step.
-const ACCOUNTS: &str = "WITH RECURSIVE known (name) AS (SELECT min(account{c}) FROM reservation \
-     UNION ALL SELECT (SELECT min(account{c}) FROM reservation WHERE account{c} > name) FROM known \
-     WHERE name IS NOT NULL) SELECT name FROM known";
-
-/// Returns at most `limit` reservations, and the cursor for the next ones if there are more.
-#[doc(hidden)]
-pub async fn select(
-    db: &Database,
-    selection: Selection,
-    limit: u64,
-) -> Result<(Vec<Reservation>, Option<Cursor>), StoreError> {
-    let is_by_start = selection.is_by_start();
-    let Selection {
-        account,
-        status,
-        client_reference,
-        item_code,
-        starts_from,
-        starts_before,
-        after,
-    } = selection;
-    let (id, account_column) = (|| db.bytewise(Column::Id), || db.bytewise(Column::Account));
-    // The index has only rows with a reference, and is used only if the statement says so as well.
-    let has_reference = client_reference.is_some().then(|| Expr::cust("client_reference <> ''"));
-    // The same holds for the index of cancelled ones.
-    let has_status =
-        |status: Status| Column::Status.into_expr().eq(Expr::Constant(status.to_value().into()));
-    let of_account = match account.as_deref() {
-        // For a single account, PostgreSQL may read all ids downwards instead, past the
-        // reservations of all others. From two accounts, even if they are the same, only the index
-        // of the account gives the rows in this order.
-        Some(account) if db.is_postgres() && !is_by_start => {
-            Some(account_column().is_in([account, account]))
-        }
-        Some(account) => Some(account_column().eq(account)),
-        None => is_by_start.then(|| {
-            let by_bytes = if db.is_postgres() { " COLLATE \"C\"" } else { "" };
-            Expr::cust(format!("account{{c}} IN ({ACCOUNTS})").replace("{c}", by_bytes))
-        }),
-    };
-    let filter = Condition::all()
-        .add_option(of_account)
-        .add_option(status.map(has_status))
-        .add_option(has_reference)
-        .add_option(
-            client_reference.as_ref().map(|order| db.bytewise(Column::ClientReference).eq(order)),
-        )
-        .add_option(item_code.as_ref().map(|code| Column::ItemCode.eq(code)));
-    let found = Entity::find().filter(filter);
-    let found = if is_by_start {
-        // With two lower bounds, the database may begin to read at the earlier one.
-        let from = match after {
-            Some(Cursor { start: Some(start), id: last }) if Some(start) >= starts_from => {
-                let place = Expr::tuple([Expr::col(Column::StartsAtUs), id()]);
-                Some(place.gt(Expr::tuple([Expr::val(start.micros()), Expr::val(last)])))
-            }
-            _ => starts_from.map(|from| Column::StartsAtUs.gte(from.micros())),
-        };
-        let before = starts_before.map(|before| Column::StartsAtUs.lt(before.micros()));
-        let starts = Condition::all().add(Column::StartsAtUs.is_not_null());
-        found
-            .filter(starts.add_option(from).add_option(before))
-            .order_by_asc(Column::StartsAtUs)
-            .order_by_asc(id())
-    } else {
-        found
-            .apply_if(after, |found, after| found.filter(id().lt(after.id)))
-            .apply_if(account.as_ref(), |found, _| found.order_by_desc(account_column()))
-            .order_by_desc(id())
-    };
-    // One more reservation shows whether there is a next page.
-    let query = whole(db, found.limit(limit.saturating_add(1)));
-    let rows = db.select("list reservations", &query).await?;
-    let page = rows.iter().zip(0..limit).map(|(row, _)| Reservation::read(row));
-    let page = page.collect::<Result<Vec<_>, _>>()?;
-    let next = page.last().filter(|_| rows.len() > page.len()).map(|last| Cursor {
-        start: last.details.starts_at.filter(|_| is_by_start),
-        id: last.id.clone(),
-    });
-    Ok((page, next))
 }

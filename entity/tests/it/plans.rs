@@ -120,10 +120,41 @@ async fn a_list_by_start_reads_only_its_page_or_its_period() {
     assert_eq!(numbers(Selection { after, ..from }).await, ["9003", "9005"]);
     assert_eq!(numbers(Selection { starts_before: at(15000), ..shop }).await, ["1", "3"]);
     let all = Selection { starts_from: at(15000), starts_before: at(15010), ..Default::default() };
-    assert_eq!(numbers(all).await, ["15000", "15001"]);
+    assert_eq!(numbers(all.clone()).await, ["15000", "15001"]);
+    let open = Selection { starts_before: None, status: Some(Status::Confirmed), ..all };
+    assert_eq!(numbers(open).await, ["15000", "15001"]);
+    let order = Some("order".into());
+    let order = Selection { client_reference: order, starts_from: at(1), ..Default::default() };
+    assert_eq!(numbers(order).await, [""; 0]);
     drop(fresh);
     let read = counted(&url, READ).await - before;
-    assert!(read < 50, "{read} entries of indexes");
+    assert!(read < 200, "{read} entries of indexes");
+}
+
+/// Otherwise each batch would be a scan of its own.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_batches_of_a_list_read_each_row_once() {
+    const READ: &str =
+        "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
+    let url = Fresh::postgres_database().await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    crate::search::fill(&fresh, 21_000).await;
+    fresh.raw.execute_unprepared("ANALYZE reservation").await.unwrap();
+    drop(fresh);
+    for (account, rows) in [(Some("shop-1"), 6000), (None, 21_000)] {
+        for starts_from in [None, Timestamp::from_micros(0).ok()] {
+            let before = counted(&url, READ).await;
+            let fresh = Fresh::connect(url.clone(), None).await;
+            let (account, item_code) = (account.map(Into::into), Some("NONE".into()));
+            let selection = Selection { account, item_code, starts_from, ..Selection::default() };
+            assert_eq!(reservation::select(&fresh.db, selection.clone(), 2).await.unwrap().0, []);
+            drop(fresh);
+            // Once for the end of its batch, and once for the filter.
+            let read = counted(&url, READ).await - before;
+            assert!(read < 3 * rows, "{read} entries of indexes for {selection:?}");
+        }
+    }
 }
 
 /// A session keeps the plans that it made while the table was empty.

@@ -1,14 +1,88 @@
 //! A reservation is found by what its guest knows.
 
 use entity::search::search;
-use entity::tables::reservation::{Details, Reservation};
+use entity::tables::reservation::{self, Details, Reservation, Selection, Status};
+use entity::timestamp::Timestamp;
 use sea_orm::ConnectionTrait as _;
 use serde_json::json;
 
 use crate::support::{Fresh, LONG_MS, details, lease, new_key, response};
 use entity::lifecycle::{Effect, NewKey};
 
-crate::on_both_databases![a_guest_is_found_however_the_desk_spells_it];
+crate::on_both_databases![
+    a_guest_is_found_however_the_desk_spells_it,
+    closer_matches_come_first_from_any_batch,
+    a_list_has_full_pages_however_rare_its_filter,
+];
+
+/// Several batches of reservations. The number of each is its booking id, and the end of its id.
+pub async fn fill(fresh: &Fresh, count: u32) {
+    let insert = format!(
+        "WITH RECURSIVE numbers (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM numbers \
+         WHERE n < {count}) INSERT INTO reservation (id, account, status, item_code, quantity, \
+         reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference, starts_at_us) \
+         SELECT '00000000-0000-0000-0000-' || (100000000000 + n), 'shop-' || (n % 7 / 5), \
+         CASE WHEN n % 450 = 0 THEN 'cancelled' ELSE 'confirmed' END, \
+         CASE WHEN n % 1000 < 2 THEN 'RARE' ELSE 'ROOM' END, 1, '小林 ' || n, CAST(n AS text), 1, 1, \
+         CASE WHEN n % 900 = 0 THEN 'order' END, n % 50 FROM numbers"
+    );
+    fresh.raw.execute_unprepared(&insert).await.unwrap();
+}
+
+async fn closer_matches_come_first_from_any_batch(fresh: Fresh) {
+    fill(&fresh, 4001).await;
+    // The first and the last rows of batches. One name has the separator of a batch in it.
+    for (number, name) in [(1, "林"), (2, "林\u{1f}実"), (2001, "林田"), (2002, "林 花子")]
+    {
+        let rename =
+            format!("UPDATE reservation SET reserved_by = '{name}' WHERE booking_id = '{number}'");
+        fresh.raw.execute_unprepared(&rename).await.unwrap();
+    }
+    let found = search(&fresh.db, "林", 6).await.unwrap();
+    let numbers: Vec<_> = found.iter().map(|id| &id[32..]).collect();
+    assert_eq!(numbers, ["0001", "2002", "0002", "2001", "4001", "4000"]);
+    assert_eq!(reservation::find_by_booking(&fresh.db, "1").await.unwrap().unwrap().id, found[0]);
+}
+
+/// Compares the pages of every combination of filters with a filtered list of everything.
+async fn a_list_has_full_pages_however_rare_its_filter(fresh: Fresh) {
+    fill(&fresh, 4500).await;
+    let (all, _) = reservation::select(&fresh.db, Selection::default(), 5000).await.unwrap();
+    let at = |micros| Timestamp::from_micros(micros).ok();
+    for choice in 0..64 {
+        let has = |bit: u32| choice >> bit & 1 == 1;
+        let status = has(1).then_some(if has(2) { Status::Confirmed } else { Status::Cancelled });
+        let mut selection = Selection {
+            account: has(0).then(|| "shop-0".into()),
+            status,
+            item_code: has(2).then(|| "RARE".into()),
+            client_reference: has(3).then(|| "order".into()),
+            starts_from: at(1).filter(|_| has(4)),
+            starts_before: at(49).filter(|_| has(5)),
+            after: None,
+        };
+        let mut expected: Vec<_> = all.iter().collect();
+        expected.retain(|Reservation { account, status: own, details, .. }| {
+            (!has(0) || account == "shop-0")
+                && status.is_none_or(|status| status == *own)
+                && (!has(2) || details.item_code == "RARE")
+                && (!has(3) || details.client_reference.is_some())
+                && (!has(4) || details.starts_at >= at(1))
+                && (!has(5) || details.starts_at < at(49))
+        });
+        if has(4) || has(5) {
+            expected.sort_by_key(|one| (one.details.starts_at, one.id.clone()));
+        }
+        let pages: Vec<_> = expected.chunks(3).collect();
+        for number in 0..pages.len().clamp(1, 4) {
+            let (page, next) = reservation::select(&fresh.db, selection.clone(), 3).await.unwrap();
+            let page: Vec<_> = page.iter().collect();
+            assert_eq!(page, pages.get(number).copied().unwrap_or_default(), "{selection:?}");
+            assert_eq!(next.is_some(), number + 1 < pages.len(), "{selection:?}");
+            selection.after = next;
+        }
+    }
+}
 
 async fn a_guest_is_found_however_the_desk_spells_it(fresh: Fresh) {
     let guests = [

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 
 use entity::extras::Extras;
 use entity::lifecycle::{Erased, KeyFilter, Person};
+use entity::search::Wanted;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details};
-use unicode_normalization::UnicodeNormalization as _;
 
 use super::{Operator, OperatorError};
 use crate::engine::representation;
@@ -51,7 +51,7 @@ impl Operator {
     /// [`OperatorError`]
     pub async fn similar(&self, name: &str) -> Result<Vec<Similar>, OperatorError> {
         const PAGE: u64 = 1000;
-        let name_words = words(name);
+        let wanted = Wanted::new(name);
         let mut found = BTreeSet::new();
         let mut look_at = |id: &str, details: &Details, extras: &Extras| {
             // A reservation of exactly this name is erased with its note.
@@ -60,7 +60,7 @@ impl Operator {
             }
             let texts = [&details.reserved_by].into_iter().chain(&details.note);
             for text in texts.map(String::as_str).chain(extras.texts()) {
-                if mentions(&words(text), &name_words) || has_number(text, name) {
+                if wanted.is_in(text) {
                     found.insert((id.to_owned(), text.to_owned()));
                 }
             }
@@ -112,68 +112,5 @@ impl Operator {
         } else {
             format!("; similar: {}{more}", shown.join(", "))
         })
-    }
-}
-
-/// The words of a text in lower case, without the differences between forms of Unicode that look
-/// the same.
-fn words(text: &str) -> Vec<String> {
-    let plain: String = text.nfkc().flat_map(char::to_lowercase).nfkc().collect();
-    let is_gap = |c: char| c.is_whitespace() || matches!(c, ',' | '-' | '・' | '、');
-    plain.split(is_gap).filter(|word| !word.is_empty()).map(Into::into).collect()
-}
-
-/// Whether a text has all words of a name. Japanese names are written with and without a space, so
-/// gaps do not count.
-fn mentions(text: &[String], name: &[String]) -> bool {
-    let joined = text.concat();
-    let backwards: String = text.iter().rev().map(String::as_str).collect();
-    !name.is_empty()
-        && (name.iter().all(|word| joined.contains(word)) || backwards == name.concat())
-}
-
-/// Whether `wanted` is a telephone number that the text has, however either is punctuated. One of
-/// them may have a country code in the place of the other's leading zero.
-fn has_number(text: &str, wanted: &str) -> bool {
-    const SHORTEST: usize = 6;
-    let digits = |text: &str| -> String {
-        text.nfkc().filter(char::is_ascii_digit).skip_while(|digit| *digit == '0').collect()
-    };
-    if wanted.chars().any(char::is_alphabetic) {
-        return false;
-    }
-    // "+49 (0)30" and "+49 30" are the same.
-    let [text, wanted] = [text, wanted].map(|text| digits(&text.replace("(0)", "")));
-    text.len().min(wanted.len()) >= SHORTEST && (text.contains(&wanted) || wanted.ends_with(&text))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_telephone_number_is_found_in_any_spelling() {
-        let spellings =
-            ["+81 90-1234-5678", "090 (1234) 5678", "+81 (0)90 12345678", "０９０１２３４５６７８"];
-        for (text, wanted) in spellings.iter().flat_map(|text| spellings.map(|it| (text, it))) {
-            assert!(has_number(text, wanted), "{text} {wanted}");
-        }
-        for (text, wanted) in
-            [("090 1234 5679", "090 1234 5678"), ("78", "090 1234 5678"), ("123456", "room 123456")]
-        {
-            assert!(!has_number(text, wanted), "{text} {wanted}");
-        }
-    }
-
-    #[test]
-    fn a_name_is_similar_with_and_without_its_gaps() {
-        let spellings = ["佐藤花子", "佐藤 花子", "佐藤\u{3000}花子", "佐藤・花子", "花子 佐藤"];
-        for (text, name) in spellings.iter().flat_map(|text| spellings.map(|name| (text, name))) {
-            assert!(mentions(&words(text), &words(name)), "{text} {name}");
-        }
-        assert!(
-            !mentions(&words("佐藤 太郎"), &words("佐藤花子"))
-                && !mentions(&words("x"), &words(" "))
-        );
     }
 }

@@ -34,7 +34,7 @@ pub struct Listed {
 }
 
 /// The reservations that a search has found: first those with this order number or id, then the
-/// newest.
+/// closest, and of equally close ones the newest.
 #[derive(Debug, Object)]
 #[oai(rename = "Matches")]
 pub struct Matches {
@@ -95,7 +95,8 @@ impl Listed {
 
 /// Checks the text of a search, and returns what it must be as the end of a sentence.
 pub fn search_text(text: &str) -> Result<String, String> {
-    reservation::client_reference(text.trim())
+    // A name from a spreadsheet may come with a tab or a line break.
+    reservation::client_reference(text.replace(|c: char| c.is_control() && c != '\0', " ").trim())
 }
 
 /// People copy an id in upper case, or with spaces around it.

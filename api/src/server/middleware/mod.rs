@@ -129,6 +129,10 @@ pub async fn admit_operators<E: Endpoint<Output: 'static> + 'static>(
             _ => receive_strictly(&mut request).await?,
         }
     }
+    // A read may pass over a whole table, so it ends when its caller leaves.
+    if request.method() == poem::http::Method::GET || request.uri().path() == "/search" {
+        return next.call(request).await;
+    }
     // A page that is closed, or a proxy that loses its patience, must not leave half of the keys as
     // they are.
     let memory = share();

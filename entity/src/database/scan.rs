@@ -1,0 +1,112 @@
+//! Reads that may pass over a whole table. They take turns at a small share of the pool, so that
+//! bookings always find a connection and a processor.
+//!
+//! A turn is one batch. A caller who leaves drops its future: its batch ends, and no other begins.
+
+use sea_orm::{DbErr, QueryResult, Value};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::timeout;
+
+use super::sql::{Sql, statement};
+use super::{Database, StoreError};
+
+/// The rows that one turn passes over. They take a few milliseconds.
+pub(crate) const BATCH: u64 = 2000;
+
+/// One connection in sixteen, and at least one.
+pub(super) fn share_of(pool: u32) -> Semaphore {
+    Semaphore::new((pool as usize / 16).max(1))
+}
+
+impl Database {
+    /// Runs a read when its turn has come.
+    pub(crate) async fn in_turn<T: Send + 'static>(
+        &self,
+        read: impl Future<Output = Result<T, StoreError>> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        to_its_end(Some(self.turn().await?), read).await
+    }
+
+    /// Runs a read that should be short, and waits for it no longer than for a connection.
+    pub(crate) async fn briefly<T: Send + 'static>(
+        &self,
+        takes_turn: bool,
+        read: impl Future<Output = Result<T, StoreError>> + Send + 'static,
+    ) -> Result<T, StoreError> {
+        let turn = if takes_turn { Some(self.turn().await?) } else { None };
+        let done = timeout(self.acquire_timeout(), to_its_end(turn, read)).await;
+        done.map_err(|_elapsed| StoreError::timed_out())?
+    }
+
+    async fn turn(&self) -> Result<OwnedSemaphorePermit, StoreError> {
+        let turn = timeout(self.acquire_timeout(), self.0.scans.clone().acquire_owned()).await;
+        turn.ok().and_then(Result::ok).ok_or_else(StoreError::timed_out)
+    }
+}
+
+/// The database goes on with a statement whose caller has left. So a task keeps the turn until the
+/// statement has ended.
+async fn to_its_end<T: Send + 'static>(
+    turn: Option<OwnedSemaphorePermit>,
+    read: impl Future<Output = Result<T, StoreError>> + Send + 'static,
+) -> Result<T, StoreError> {
+    let task = tokio::spawn(async move {
+        let done = read.await;
+        drop(turn);
+        done
+    });
+    task.await.map_err(|_panicked| StoreError::no_result())?
+}
+
+fn end_of_batch(table: &str, column: &str) -> String {
+    format!(
+        "SELECT {column} FROM {table} WHERE {column}{{by_bytes}} < $1 \
+         ORDER BY {column}{{by_bytes}} DESC LIMIT 1 OFFSET {}",
+        BATCH - 1
+    )
+}
+
+statement!(END_OF_KEYS = "find batch", "{}", end_of_batch("idempotency_key", "reference"));
+statement!(END_OF_RESERVATIONS = "find batch", "{}", end_of_batch("reservation", "id"));
+
+/// Runs a statement for each batch of a table, newest first. A batch has the ids or references from
+/// `$1` to just below `$2`, and the statement's own values follow.
+pub(crate) struct Scan {
+    db: Database,
+    end: &'static Sql,
+    select: &'static Sql,
+    values: Vec<Value>,
+    /// `None` after the last batch.
+    below: Option<String>,
+}
+
+impl Scan {
+    pub(crate) fn keys(db: &Database, select: &'static Sql, values: Vec<Value>) -> Self {
+        Self { db: db.clone(), end: &END_OF_KEYS, select, values, below: Some(char::MAX.into()) }
+    }
+
+    pub(crate) fn reservations(db: &Database, select: &'static Sql, values: Vec<Value>) -> Self {
+        Self { end: &END_OF_RESERVATIONS, ..Self::keys(db, select, values) }
+    }
+
+    /// Returns what `read` makes of the next batch. It runs within the turn, on a thread that
+    /// serves no requests.
+    pub(crate) async fn next<T: Send + 'static>(
+        &mut self,
+        read: impl FnOnce(Vec<QueryResult>) -> Result<T, DbErr> + Send + 'static,
+    ) -> Result<Option<T>, StoreError> {
+        let Some(below) = self.below.clone() else { return Ok(None) };
+        let (db, end, select, own) = (self.db.clone(), self.end, self.select, self.values.clone());
+        let batch = async move {
+            let last = db.read(end, vec![below.clone().into()]).await?.pop();
+            let last = last.map(|row| row.try_get_by_index::<String>(0)).transpose()?;
+            let range = vec![last.clone().unwrap_or_default().into(), below.into()];
+            let rows = db.read(select, [range, own].concat()).await?;
+            let made = tokio::task::spawn_blocking(move || read(rows)).await;
+            Ok((made.map_err(|_panicked| StoreError::no_result())??, last))
+        };
+        let (made, last) = self.db.in_turn(batch).await?;
+        self.below = last;
+        Ok(Some(made))
+    }
+}

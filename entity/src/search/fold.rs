@@ -1,0 +1,131 @@
+//! Removes the differences between texts that a person at a desk does not hear: case, accents,
+//! width, the kind of kana, and the old forms of kanji.
+
+use unicode_normalization::char::{
+    canonical_combining_class, compose, decompose_compatible, is_combining_mark,
+};
+
+/// What becomes of the characters that are neither letters nor digits.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Marks {
+    /// They separate words, as one space.
+    AsGaps,
+    /// Those of ASCII stay, because they tell addresses apart.
+    Kept,
+}
+
+/// A folded text. `Müller` is `muller`, and is spelt out as `mueller`.
+pub(super) struct Folded {
+    pub(super) plain: String,
+    /// Only if it differs. It has as many words as `plain`.
+    spelt_out: Option<String>,
+}
+
+impl Folded {
+    pub(super) fn spellings(&self) -> impl Iterator<Item = &str> {
+        [self.plain.as_str()].into_iter().chain(self.spelt_out.as_deref())
+    }
+}
+
+/// Stored and typed texts both pass here.
+pub(super) fn fold(text: &str, marks: Marks) -> Folded {
+    let write = |spells_out| {
+        let text_so_far = String::with_capacity(text.len());
+        let mut writer =
+            Writer { text: text_so_far, marks, spells_out, has_umlaut: false, is_in_gap: false };
+        for c in text.chars() {
+            if c.is_ascii() {
+                writer.ascii(c);
+            } else {
+                decompose_compatible(c, |part| writer.decomposed(part));
+            }
+        }
+        writer
+    };
+    let plain = write(false);
+    Folded { spelt_out: plain.has_umlaut.then(|| write(true).text), plain: plain.text }
+}
+
+struct Writer {
+    text: String,
+    marks: Marks,
+    spells_out: bool,
+    has_umlaut: bool,
+    /// The space is written with the next letter, so that none stands at the end.
+    is_in_gap: bool,
+}
+
+impl Writer {
+    fn ascii(&mut self, c: char) {
+        if c.is_ascii_alphanumeric() || self.marks == Marks::Kept {
+            self.push(c.to_ascii_lowercase());
+        } else {
+            self.is_in_gap = true;
+        }
+    }
+
+    fn decomposed(&mut self, c: char) {
+        const DIAERESIS: char = '\u{308}';
+        const RING: char = '\u{30a}';
+        match c {
+            '\0'..='\x7f' => self.ascii(c),
+            DIAERESIS if self.text.ends_with(['a', 'o', 'u']) => self.spell_out('e'),
+            RING if self.text.ends_with('a') => self.spell_out('a'),
+            'ø' | 'Ø' => {
+                self.push('o');
+                self.spell_out('e');
+            }
+            // The voicing marks of kana, and the later parts of a Korean syllable.
+            '\u{3099}' | '\u{309a}' | '\u{1161}'..='\u{11c2}' if self.join(c) => {}
+            _ if canonical_combining_class(c) != 0 => {}
+            // Such as a variation selector. The vowel signs of Indian scripts count as letters.
+            _ if is_combining_mark(c) && !c.is_alphabetic() => {}
+            // Unicode counts these apostrophes as letters.
+            'ʹ'..='ʿ' => self.is_in_gap = true,
+            _ if !c.is_alphanumeric() => self.is_in_gap = self.marks == Marks::AsGaps,
+            'ァ'..='ヶ' | 'ヽ' => self.push(char::from_u32(u32::from(c) - 0x60).unwrap_or(c)),
+            '\u{3000}'.. if !c.is_lowercase() && !c.is_uppercase() => {
+                self.push(*kaiji::variants::variant_map().get(&c).unwrap_or(&c));
+            }
+            'ς' => self.push('σ'),
+            _ => c.to_lowercase().for_each(|small| self.letter(small)),
+        }
+    }
+
+    /// Latin letters and all digits become ASCII. Other scripts stay: their transcriptions differ
+    /// from country to country.
+    fn letter(&mut self, c: char) {
+        let is_latin = matches!(c, '\0'..='\u{2af}' | '\u{1e00}'..='\u{1eff}');
+        let ascii = (is_latin || c.is_numeric()).then(|| deunicode::deunicode_char(c)).flatten();
+        match ascii.filter(|ascii| ascii.bytes().all(|byte| byte.is_ascii_alphanumeric())) {
+            Some(ascii) if !ascii.is_empty() => ascii.chars().for_each(|c| self.ascii(c)),
+            _ => self.push(c),
+        }
+    }
+
+    fn spell_out(&mut self, c: char) {
+        self.has_umlaut = true;
+        if self.spells_out {
+            self.text.push(c);
+        }
+    }
+
+    /// Makes one character of the last one and `c`, if there is such a one.
+    fn join(&mut self, c: char) -> bool {
+        let Some(whole) = self.text.chars().next_back().and_then(|last| compose(last, c)) else {
+            return false;
+        };
+        self.text.pop();
+        self.text.push(whole);
+        // A voicing mark that is typed alone decomposes into a space and the mark.
+        self.is_in_gap = false;
+        true
+    }
+
+    fn push(&mut self, c: char) {
+        if std::mem::take(&mut self.is_in_gap) && !self.text.is_empty() {
+            self.text.push(' ');
+        }
+        self.text.push(c);
+    }
+}

@@ -1,0 +1,292 @@
+//! Compares what an operator typed with a stored name, address or telephone number.
+
+use super::fold::{Folded, Marks, fold};
+
+/// A text with fewer digits is no telephone number.
+const FEWEST_DIGITS: usize = 6;
+/// What stands before the last digits depends on the country from which one calls.
+const COMPARED_DIGITS: usize = 9;
+
+/// How well a text matches. The closest is the least.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Closeness {
+    /// An id or an order number.
+    Exact,
+    /// The whole name, address or number.
+    Whole,
+    Words,
+    Beginnings,
+    Parts,
+}
+
+/// What an operator typed.
+pub struct Wanted {
+    typed: String,
+    name: Folded,
+    /// If it has an `@`.
+    address: Option<Folded>,
+    /// Empty unless it is a telephone number.
+    numbers: Vec<String>,
+}
+
+impl Wanted {
+    #[must_use]
+    pub fn new(typed: &str) -> Self {
+        let (typed, name) = (typed.trim().to_owned(), fold(typed, Marks::AsGaps));
+        let address = fold(&typed, Marks::Kept);
+        // A Japanese keyboard gives the mark of a long vowel for the hyphen.
+        let is_number = name.plain.chars().all(|c| matches!(c, '0'..='9' | ' ' | 'ー'));
+        let mut numbers = if is_number { digits(&address.plain) } else { Vec::new() };
+        numbers.retain(|number| number.len() >= FEWEST_DIGITS);
+        Self { typed, name, address: address.plain.contains('@').then_some(address), numbers }
+    }
+
+    /// Whether a text of any kind has this name, address or number in it.
+    #[must_use]
+    pub fn is_in(&self, text: &str) -> bool {
+        // In a free text, a name may begin anywhere and lack its gaps.
+        let has_words = |stored: &str| {
+            let (forwards, backwards): (String, String) =
+                (stored.split(' ').collect(), stored.rsplit(' ').collect());
+            self.name.spellings().filter(|typed| !typed.is_empty()).any(|typed| {
+                typed.split(' ').all(|word| forwards.contains(word))
+                    || backwards == typed.replace(' ', "")
+            })
+        };
+        fold(text, Marks::AsGaps).spellings().any(has_words)
+            || (self.name.plain.is_empty() && !self.typed.is_empty() && text.contains(&self.typed))
+            || self.in_name(text).or(self.in_address(text)).or(self.in_phone(text)).is_some()
+    }
+
+    pub(super) fn is_id(&self, stored: &str) -> bool {
+        !self.typed.is_empty() && stored.trim().eq_ignore_ascii_case(&self.typed)
+    }
+
+    /// Every typed word must stand in the name, in any order.
+    pub(super) fn in_name(&self, stored: &str) -> Option<Closeness> {
+        if self.name.plain.is_empty() {
+            return self.is_id(stored).then_some(Closeness::Whole);
+        }
+        let stored = fold(stored, Marks::AsGaps);
+        let in_spelling = |typed: &str| {
+            typed.split(' ').try_fold(Closeness::Words, |worst, word| {
+                let best = stored.spellings().filter_map(|name| place_of(word, name)).min();
+                Some(worst.max(best?))
+            })
+        };
+        let closeness = self.name.spellings().filter_map(in_spelling).min();
+        let letters = |text: &str| text.bytes().filter(|byte| *byte != b' ').count();
+        let is_whole = |typed: &str| match closeness {
+            Some(Closeness::Words) => stored.spellings().any(|it| letters(it) == letters(typed)),
+            // The typed name may have gaps that the stored one lacks, or the other order.
+            _ => stored.spellings().any(|name| is_same_but_for_gaps(typed, name)),
+        };
+        if self.name.spellings().any(is_whole) { Some(Closeness::Whole) } else { closeness }
+    }
+
+    pub(super) fn in_address(&self, stored: &str) -> Option<Closeness> {
+        let (typed, stored) = (self.address.as_ref()?, fold(stored, Marks::Kept));
+        let any = |fits: fn(&str, &str) -> bool| {
+            stored.spellings().any(|stored| typed.spellings().any(|typed| fits(stored, typed)))
+        };
+        let closeness =
+            if any(|stored, typed| stored == typed) { Closeness::Whole } else { Closeness::Parts };
+        any(|stored, typed| stored.contains(typed)).then_some(closeness)
+    }
+
+    /// Either number may have a country code in the place of the other's leading zero.
+    pub(super) fn in_phone(&self, stored: &str) -> Option<Closeness> {
+        // Such as a short number, or one with the words for an extension.
+        if self.is_id(stored) {
+            return Some(Closeness::Whole);
+        }
+        if self.numbers.is_empty() {
+            return None;
+        }
+        let stored = digits(&fold(stored, Marks::Kept).plain);
+        let compare = |typed: &str, stored: &str| {
+            let (wanted, own) = (national(typed), stored.trim_start_matches('0'));
+            let last = &wanted[wanted.len().saturating_sub(COMPARED_DIGITS)..];
+            if stored.ends_with(last) || (own.len() >= FEWEST_DIGITS && typed.ends_with(own)) {
+                Some(Closeness::Whole)
+            } else {
+                stored.contains(last).then_some(Closeness::Parts)
+            }
+        };
+        let pairs = self.numbers.iter().flat_map(|typed| stored.iter().map(move |it| (typed, it)));
+        pairs.filter_map(|(typed, stored)| compare(typed, stored)).min()
+    }
+}
+
+/// The digits of a folded number. `+49 (0)30` is dialled with and without its zero.
+fn digits(number: &str) -> Vec<String> {
+    let of = |text: &str| text.chars().filter(char::is_ascii_digit).collect();
+    let mut forms = vec![of(number)];
+    forms.extend(number.contains("(0)").then(|| of(&number.replace("(0)", ""))));
+    forms
+}
+
+fn national(digits: &str) -> &str {
+    let rest = digits.trim_start_matches('0');
+    if rest.len() >= FEWEST_DIGITS { rest } else { digits.strip_prefix('0').unwrap_or(digits) }
+}
+
+fn is_same_but_for_gaps(typed: &str, name: &str) -> bool {
+    let typed = || typed.bytes().filter(|byte| *byte != b' ');
+    typed().eq(name.bytes().filter(|byte| *byte != b' '))
+        || typed().eq(name.rsplit(' ').flat_map(str::bytes))
+}
+
+/// The best place of a word in a name. It may run across gaps, as `vanderberg` does. In Latin
+/// letters it must then begin with a word, or `anna` would find Jan Nagel.
+fn place_of(word: &str, name: &str) -> Option<Closeness> {
+    let (word, name, is_latin) = (word.as_bytes(), name.as_bytes(), word.is_ascii());
+    let at = |start: usize| {
+        let begins = start == 0 || name[start - 1] == b' ';
+        let mut rest = &name[start..];
+        for byte in word {
+            if begins || !is_latin {
+                rest = rest.strip_prefix(b" ").unwrap_or(rest);
+            }
+            rest = rest.strip_prefix(&[*byte])?;
+        }
+        Some(match (begins, rest.first()) {
+            (true, None | Some(b' ')) => Closeness::Words,
+            (true, _) => Closeness::Beginnings,
+            (false, _) => Closeness::Parts,
+        })
+    };
+    (0..name.len()).filter(|start| word.first() == name.get(*start)).filter_map(at).min()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use proptest::test_runner::RngSeed;
+    use unicode_normalization::UnicodeNormalization as _;
+
+    use super::*;
+
+    #[test]
+    fn a_name_is_found_as_people_type_it() {
+        for (stored, typed) in [
+            ("ｶﾄｳ ﾐｷ", &["カトウ", "かとうみき", "ミキ カトウ", "ミキカトウ"][..]),
+            ("ﾔﾏﾀﾞ ｼﾛｳ", &["ヤマダ シロウ", "やまだ", "やまた゛しろう"]),
+            ("Trần Văn Đức", &["tran duc"]),
+            ("Søren Weiß", &["soren weiss", "Soeren", "WEIẞ"]),
+            ("Łukasz Yılmaz", &["LUKASZ YILMAZ"]),
+            ("İbrahim Kjær", &["ibrahim kjaer"]),
+            ("Garci\u{301}a", &["garcia", "García"]),
+            ("Anna Müller", &["mueller", "muller", "Müller, Anna", "ＡＮＮＡ", "ller"]),
+            ("Jürgen Mueller", &["Jürgen Müller"]),
+            ("Samuel Größer", &["el", "Grosser", "Groesser"]),
+            ("O’Connor", &["oconnor", "o'connor", "Oʼ Connor"]),
+            ("van der Berg", &["vanderberg"]),
+            ("Annemarie", &["Anne-Marie"]),
+            ("Νίκος", &["ΝΙΚΟΣ", "νικος"]),
+            ("Пётр", &["ПЕТР"]),
+            ("髙橋", &["高橋"]),
+            ("渡邊 齋藤 山﨑", &["渡辺", "渡邉", "斎藤", "山崎"]),
+            ("葛\u{e0100}城 花子", &["葛城", "城花"]),
+            ("\u{1100}\u{1175}\u{11b7}민준", &["김", "김 민준"]),
+            ("مُحَمَّد", &["محمد"]),
+        ] {
+            for typed in typed {
+                let wanted = Wanted::new(typed);
+                assert!(wanted.in_name(stored).is_some(), "{typed} in {stored}");
+                assert!(wanted.is_in(stored), "{typed} in {stored}");
+            }
+        }
+        for (stored, typed) in [
+            ("Jan Nagel", "anna"),
+            ("サトウ", "サドウ"),
+            ("김민준", "기"),
+            ("佐藤 太郎", "佐藤花子"),
+            ("O'Brien", "'"),
+            ("😀", "🙂"),
+            ("x", " "),
+            (" ", ""),
+        ] {
+            assert_eq!(Wanted::new(typed).in_name(stored), None, "{typed} in {stored}");
+        }
+        assert!(!Wanted::new(" ").is_in("x y"));
+    }
+
+    #[test]
+    fn a_whole_word_is_closer_than_a_part() {
+        let found = ["林", "林 実", "林実", "小林 実"].map(|name| Wanted::new("林").in_name(name));
+        assert!(found[0].is_some() && found.is_sorted_by(|one, next| one < next), "{found:?}");
+    }
+
+    #[test]
+    fn an_address_keeps_its_punctuation() {
+        let find = |typed| Wanted::new(typed).in_address("Jörg.M@Example.com");
+        assert_eq!(find("\u{200b}ｊｏｅｒｇ．ｍ＠example.com"), Some(Closeness::Whole));
+        assert_eq!(find("m@example"), Some(Closeness::Parts));
+        assert_eq!([find("jorgm@example.com"), find("jorg-m@example.com")], [None, None]);
+    }
+
+    #[test]
+    fn a_telephone_number_is_found_in_any_spelling() {
+        for spellings in [
+            &[
+                "+81 70-1234-5678",
+                "070ー1234ー5678",
+                "+81 (0)70 12345678",
+                "０７０－１２３４－５６７８",
+            ][..],
+            &["41234567", "\u{202a}+47 412\u{a0}34\u{a0}567\u{202c}", "0047 41234567", "٤١٢٣٤٥٦٧"],
+            &["0 62 21 / 12 34", "+49 6221 1234", "+49 (0)6221 1234"],
+        ] {
+            for (stored, typed) in
+                spellings.iter().flat_map(|a| spellings.iter().map(move |b| (a, b)))
+            {
+                assert!(Wanted::new(typed).in_phone(stored).is_some(), "{typed} in {stored}");
+            }
+        }
+        for (stored, typed) in [
+            ("090 1234 5679", "090 1234 5678"),
+            ("78", "090 1234 5678"),
+            ("123456", "room 123456"),
+            ("123456", "000000"),
+        ] {
+            assert!(!Wanted::new(typed).is_in(stored), "{typed} in {stored}");
+        }
+    }
+
+    /// Any characters, and many of those that folding changes.
+    fn text() -> impl Strategy<Value = String> {
+        prop_oneof![
+            "\\PC{1,12}",
+            "[ -ɏ\u{300}-\u{345}Ά-ӿḀ-ỿ]{1,12}",
+            "[ 　ぁ-ヿ一-丿０-ｚｦ-ﾟᄀ-ᇂ가-갛髙﨑]{1,8}",
+        ]
+        .prop_filter("a search needs a text", |text| !text.trim().is_empty())
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig {
+            cases: 2000,
+            rng_seed: RngSeed::Fixed(1),
+            failure_persistence: None,
+            ..ProptestConfig::default()
+        })]
+
+        #[test]
+        fn every_name_address_and_number_finds_itself(text in text(), phone in "[0-9０-９ ()+ー-]{0,20}1") {
+            prop_assert_eq!(Wanted::new(&text).in_name(&text), Some(Closeness::Whole));
+            let address = format!("{}@example.com", text.trim());
+            prop_assert_eq!(Wanted::new(&address).in_address(&address), Some(Closeness::Whole));
+            for phone in [&phone, &text] {
+                prop_assert_eq!(Wanted::new(phone).in_phone(phone), Some(Closeness::Whole));
+            }
+        }
+
+        #[test]
+        fn the_form_of_unicode_does_not_matter(name in "[A-zÀ-ɏΆ-ӿḀ-ỿぁ-ゖァ-ヺ가-갛]{1,12}") {
+            let (name, decomposed) = (format!("x{name}"), format!("x{}", name.nfd()));
+            prop_assert_eq!(Wanted::new(&name).in_name(&decomposed), Some(Closeness::Whole));
+            prop_assert!(Wanted::new(&name.to_lowercase()).in_name(&name).is_some());
+        }
+    }
+}
