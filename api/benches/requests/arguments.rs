@@ -62,7 +62,8 @@ pub struct Arguments {
     /// Each of these keys also has a reservation with a `client_reference`
     #[arg(long)]
     pub reservations: bool,
-    /// Measure instead a day's list and a search among these reservations
+    /// Measure instead lists and searches among these reservations, and bookings beside them. With
+    /// several --server, the workloads are measured first
     #[arg(long, requires = "reservations")]
     pub desk: bool,
     /// Measure each server once more with traces, which are sent to a collector
@@ -170,7 +171,7 @@ impl Arguments {
             seconds,
             warm_up,
             keys: vec![2500],
-            reservations: arguments.server.is_empty(),
+            reservations: arguments.server.is_empty() || arguments.desk,
             ..arguments
         }
     }

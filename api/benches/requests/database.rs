@@ -82,13 +82,14 @@ impl Database {
     }
 
     /// Gives each copied key a reservation, with a reference that no new order has, a guest, and a
-    /// start in 2031.
+    /// start in 2031. A quarter of them belong to nine other accounts.
     pub async fn prepare_reservations(&self) -> Outcome<()> {
         let connection = connect(&self.url).await?;
         let insert = r#"INSERT INTO reservation (id, account, status, item_code, quantity,
                 reserved_by, booking_id, created_at_ms, updated_at_ms, client_reference,
                 starts_at_us, extras)
-            SELECT reference, account, 'confirmed', 'ROOM-101', 1,
+            SELECT reference, CASE WHEN n % 4 = 0 THEN 'shop-' || (n % 9) ELSE account END,
+                'confirmed', CASE WHEN n = 1 THEN 'RARE' ELSE 'ROOM-101' END, 1,
                 CASE n % 3 WHEN 0 THEN 'Taro Yamada-' WHEN 1 THEN '佐藤 花子 ' ELSE 'Anna Müller-'
                     END || n,
                 reference, created_at_ms, created_at_ms, substr(reference, 5),

@@ -93,7 +93,12 @@ fn run(arguments: &Arguments) -> Outcome<()> {
         } else if arguments.forgotten_connections {
             unless_stopped(forgotten::run(&servers)).await
         } else if arguments.desk {
-            unless_stopped(desk::run(&servers)).await
+            // The rates first: the scans of an earlier build may outlast its process.
+            let compares = arguments.server.len() > 1;
+            match if compares { rounds::run(arguments, &servers).await } else { Ok(()) } {
+                Ok(()) => unless_stopped(desk::run(&servers, arguments.seconds * 3)).await,
+                failed => failed,
+            }
         } else if arguments.instructions {
             unless_stopped(instructions::run(&servers, arguments.check)).await
         } else {
