@@ -14,7 +14,7 @@ use crate::start::Start;
 pub enum MigrationCommand {
     /// Apply all pending migrations; many processes may do this at once
     Up,
-    /// List all migrations, and whether each is applied
+    /// List all migrations, and whether each is applied; also each index that is not built yet
     Status,
 }
 
@@ -39,11 +39,17 @@ impl MigrationCommand {
             start.step("the build of an index", crate::late_indexes::build(&db, sessions)).await?;
         }
         let migrations = start.step("its schema", crate::status(&db, sessions)).await?;
-        Ok(migrations
+        let mut text: String = migrations
             .iter()
             .map(|(name, applied)| {
                 format!("{} {name}\n", if *applied { "applied" } else { "pending" })
             })
-            .collect())
+            .collect();
+        // A pending migration may still build its index by itself.
+        if migrations.iter().all(|(_, applied)| *applied) {
+            let missing = start.step("its indexes", crate::late_indexes::missing(&db)).await?;
+            text.extend(missing.iter().map(|name| format!("pending index {name}\n")));
+        }
+        Ok(text)
     }
 }

@@ -55,6 +55,19 @@ pub async fn build(db: &DatabaseConnection, sessions: Sessions) -> Result<(), No
     Ok(())
 }
 
+/// The names of the indexes that are missing or invalid.
+pub(crate) async fn missing(db: &DatabaseConnection) -> Result<Vec<&'static str>, sqlx::Error> {
+    let mut missing = Vec::new();
+    if db.get_database_backend() == DatabaseBackend::Postgres {
+        for index in LATE_INDEXES {
+            if !index.is_built(db.get_postgres_connection_pool()).await? {
+                missing.push(index.name);
+            }
+        }
+    }
+    Ok(missing)
+}
+
 impl LateIndex {
     /// The part of its migration: builds it at once in an empty table, and on SQLite, which has no
     /// other way.
@@ -71,9 +84,13 @@ impl LateIndex {
         crate::run(manager, &[briefly, &if_empty, "SET LOCAL lock_timeout TO DEFAULT"]).await
     }
 
-    async fn build(&self, pool: &PgPool, sessions: Sessions) -> Result<(), sqlx::Error> {
+    async fn is_built(&self, pool: &PgPool) -> Result<bool, sqlx::Error> {
         let state = sqlx::raw_sql(AssertSqlSafe(self.is_valid())).fetch_one(pool).await?;
-        if state.try_get::<Option<bool>, _>(0)? == Some(true) {
+        Ok(state.try_get::<Option<bool>, _>(0)? == Some(true))
+    }
+
+    async fn build(&self, pool: &PgPool, sessions: Sessions) -> Result<(), sqlx::Error> {
+        if self.is_built(pool).await? {
             return Ok(());
         }
         // Sessions of the pool wait only briefly for a lock, and requests need them.

@@ -14,6 +14,7 @@ tests!(both [
 ] postgres [
     a_start_that_waits_for_a_lock_names_its_holder_and_continues,
     a_waiting_start_can_be_stopped,
+    an_index_that_was_not_built_is_shown_and_tried_again,
 ]);
 
 const LOCK: &str = "LOCK TABLE seaql_migrations IN ACCESS EXCLUSIVE MODE";
@@ -242,4 +243,27 @@ async fn every_program_starts_on_the_schema_of_the_next_release(case: &Case) {
     let (key, body) = (case.key(), case.body());
     assert_eq!(older.settle(&key, &body).await.status, 201);
     assert_eq!(service.settle(&key, &body).await.status, 201);
+}
+
+async fn an_index_that_was_not_built_is_shown_and_tried_again(case: &Case) {
+    let migration = async |command| case.program("migration").arguments([command]).run().await;
+    assert!(!migration("up").await.expect_success().stdout.contains("pending"));
+    case.database.execute("DROP INDEX reservation_start_idx").await;
+    // The build waits for this writer, so the test can interrupt it.
+    let writer = case.database.hold_lock("LOCK TABLE reservation IN ROW EXCLUSIVE MODE").await;
+    let interrupt = "SELECT pg_cancel_backend(pid) FROM pg_stat_activity \
+         WHERE datname = current_database() AND query LIKE 'CREATE INDEX CONCURRENTLY%'";
+    let (_, service) = case.start_service().await;
+    eventually("the build fails", async || {
+        case.database.execute(interrupt).await;
+        service.log().contains("cannot build the index").then_some(())
+    })
+    .await;
+    let status = migration("status").await;
+    assert!(status.stdout.ends_with("pending index reservation_start_idx\n"), "{status:?}");
+    writer.release().await;
+    eventually("the index is built", async || {
+        (!migration("status").await.expect_success().stdout.contains("pending")).then_some(())
+    })
+    .await;
 }

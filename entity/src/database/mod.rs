@@ -128,11 +128,15 @@ impl Database {
     }
 
     /// Builds what [`Database::migrate`] leaves out because it would stop bookings. This may take
-    /// long, and nothing has to wait for it.
+    /// long, and nothing has to wait for it. It tries until it succeeds, with growing pauses,
+    /// because each try may read a whole table.
     #[doc(hidden)]
     pub async fn build_indexes(self) {
-        if let Err(error) = migration::late_indexes::build(&self.0.pool, self.0.sessions).await {
-            tracing::warn!("{error}");
+        let mut pause = Duration::from_secs(5);
+        while let Err(error) = migration::late_indexes::build(&self.0.pool, self.0.sessions).await {
+            tracing::warn!(next_try_in_s = pause.as_secs(), "{error}");
+            tokio::time::sleep(pause).await;
+            pause = (pause * 4).min(Duration::from_secs(3600));
         }
     }
 
