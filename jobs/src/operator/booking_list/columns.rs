@@ -274,7 +274,7 @@ impl Columns {
                 let cancelled = said.iter().find(|said| **said == Standing::Cancelled);
                 let standing =
                     cancelled.or_else(|| said.iter().find(|said| **said != Standing::Confirmed));
-                let quantity = self.quantity.and_then(|at| cell(at).parse().ok());
+                let quantity = self.quantity.and_then(|at| whole_number(cell(at)));
                 Ok(Row::Ours {
                     booking: Listed { reference, booking_id },
                     standing: *standing.unwrap_or(&Standing::Confirmed),
@@ -307,4 +307,10 @@ impl Columns {
             _ => Standing::Unclear(cell),
         }
     }
+}
+
+/// Spreadsheets also write 7 as `7.0` or `7,00`.
+fn whole_number(cell: &str) -> Option<i32> {
+    let (whole, fraction) = cell.split_once(['.', ',']).unwrap_or((cell, ""));
+    whole.parse().ok().filter(|_| fraction.bytes().all(|digit| digit == b'0'))
 }

@@ -355,6 +355,14 @@ fn only_a_booking_with_one_row_has_a_quantity() {
 }
 
 #[test]
+fn a_quantity_may_have_zeros_as_decimals() {
+    for (cell, quantity) in [("7.0", Some(7)), ("\"7,00\"", Some(7)), ("7.5", None)] {
+        let read = export(&format!("reference,id,quantity\n@,BK-1,{cell}")).quantities;
+        assert_eq!(read.get(ID).copied(), quantity, "{cell}");
+    }
+}
+
+#[test]
 fn a_status_counts_wherever_it_stands() {
     for text in [
         r#"{"confirmed":[{"reference":"%","id":"BK-1"}],"cancelled":[{"reference":"@","id":"BK-2"}]}"#,
