@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
 use entity::tables::reservation::{Reservation, Status};
+use entity::tables::reservation_past::{self, Past};
 use entity::timestamp::Timestamp;
 use jobs::booking::Context;
 use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
@@ -119,7 +120,8 @@ pub(super) async fn get(
     if !service.settler.settings().capabilities.lookup {
         return Err(misconfigured("The booking system answers no lookups, so it cannot be asked."));
     }
-    let body = ask(&service, &reservation).await.map_err(|why| {
+    let past = past_if_search_lags(&service, &reservation).await?;
+    let body = ask(&service, &reservation, past).await.map_err(|why| {
         tracing::warn!(reservation = id, %why, "cannot read the booking");
         unanswered(&why, why.for_caller())
     })?;
@@ -129,10 +131,29 @@ pub(super) async fn get(
     Ok(body)
 }
 
-async fn ask(service: &Service, reservation: &Reservation) -> Result<BookingBody, Fault> {
+/// The past tells the adapter whether its search may still show the booking before a change.
+async fn past_if_search_lags(
+    service: &Service,
+    reservation: &Reservation,
+) -> Result<Option<Past>, Problem> {
+    let lags_for = service.settler.gated(Priority::New).habits().lags_for;
+    if lags_for.is_zero() || reservation.status == Status::Cancelled {
+        return Ok(None);
+    }
+    let (db, id) = (service.db().clone(), reservation.id.clone());
+    service.storage(async move { reservation_past::of(&db, &id).await }).await.map(Some)
+}
+
+async fn ask(
+    service: &Service,
+    reservation: &Reservation,
+    past: Option<Past>,
+) -> Result<BookingBody, Fault> {
     // A guest waits for the ticket, so the call does not go last as a refresh does.
     let system = service.settler.gated(Priority::New);
     let context = Context::of(reservation.reference(), None, Some(reservation));
+    let lag_ms = service.settler.settings().timing.settles_after_ms();
+    let context = past.as_ref().map_or(context, |past| context.with_past(past, lag_ms));
     let found = tokio::time::timeout(service.answer_within, system.inspect(&context)).await;
     match found.unwrap_or(Err(Fault::TimedOut))? {
         Some(found) => Ok(found.into()),

@@ -18,6 +18,7 @@ mod support;
 mod accepted;
 mod adapters;
 mod adopt;
+mod after_staff;
 mod answers;
 mod backup;
 mod booking_responses;

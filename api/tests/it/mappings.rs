@@ -34,6 +34,7 @@ tests!("needs json-server": both [
     callers_get_the_details_of_a_mapping,
     the_check_takes_no_other_refusal_for_deduplication,
     the_check_names_a_wrong_address,
+    the_check_tries_a_name_in_ascii_after_a_refusal,
     the_check_passes_and_leaves_nothing,
     the_check_fails_if_the_file_claims_too_much,
     the_check_cancels_its_booking_after_a_signal,
@@ -564,7 +565,7 @@ async fn the_check_fails_if_the_file_claims_too_much(case: &Case) {
             "does not give our reference",
             false,
         ),
-        (("= row.people", "= row.peple"), "`booking.quantity` failed: undefined value", false),
+        (("= row.people", "= row.peple"), "`booking.quantity` failed: undefined value", true),
         (
             ("\"GET\"\npath = \"/bookings\"", "\"GET\"\npath = \"/archive\""),
             "does not find the booking",
@@ -801,4 +802,15 @@ async fn a_request_that_waited_long_leaves_the_search_its_time(case: &Case) {
         server.call("PATCH", row, &json!({"reference": "not indexed yet"})).await;
         assert!(matches!(service.delete(&id).await.status, 409 | 503), "{row}");
     }
+}
+
+async fn the_check_tries_a_name_in_ascii_after_a_refusal(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let edits = [
+        ("\"/bookings\"", "\"/{'nowhere' if 'ö' in reserved_by else 'bookings'}\""),
+        ("404, is = \"misconfigured\"", "404, is = \"refused\""),
+    ];
+    let exit = check(case, &server, &edits).await;
+    assert!(exit.expect_success().stdout.contains("booked only a name in ASCII"), "{exit:?}");
+    assert!(server.rows().await.is_empty());
 }

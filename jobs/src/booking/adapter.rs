@@ -229,7 +229,7 @@ pub enum Fault {
     #[error("a change that the booking does not show")]
     NotShown,
     /// The booking or its last change is so new that a search may not show it yet.
-    #[error("the search does not show the new or changed booking yet")]
+    #[error("the search does not show the new or changed booking yet, or staff have changed it")]
     NotListedYet,
     /// The booking may be on another page of the list.
     #[error("the list has more pages, and the first does not show the booking")]
@@ -312,6 +312,12 @@ impl Fault {
             Self::Expression => "This service's mapping cannot build the request.".into(),
             Self::Missing => {
                 "The booking system does not show this booking, not even as cancelled.".into()
+            }
+            Self::NotListedYet => {
+                "The booking system does not show the booking as it was just stored here. Either \
+                 its search lags, or staff have changed the booking since. The service waits until \
+                 the search cannot lag any more."
+                    .into()
             }
             other => format!("A question to the booking system got no clear answer: {other}."),
         }

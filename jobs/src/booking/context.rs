@@ -2,7 +2,7 @@
 
 use entity::extras::Extras;
 use entity::tables::reservation::{Details, Reservation};
-use entity::tables::reservation_past::Past;
+use entity::tables::reservation_past::{CHANGEABLE, Past};
 
 use super::LeaseLasts;
 
@@ -26,10 +26,14 @@ pub struct Context<'a> {
     pub is_recent: bool,
     /// An earlier request of this key may have had an effect.
     pub was_sent: bool,
+    /// A reservation exists. An operator who adopts a booking names a `booking_id` without one.
+    pub(crate) has_reservation: bool,
     /// The reservation was changed at least once.
     pub(crate) was_changed: bool,
     /// It names the members that were changed. Without it, every member counts as changed.
     pub(crate) past: Option<&'a Past>,
+    /// The members that the `PATCH` under way names. All of them if that is not known.
+    pub(crate) named: &'a [&'static str],
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -47,8 +51,10 @@ impl<'a> Context<'a> {
             booking_id: None,
             is_recent: false,
             was_sent: false,
+            has_reservation: false,
             was_changed: false,
             past: None,
+            named: &CHANGEABLE,
             lease_lasts: &|| true,
         }
     }
@@ -63,6 +69,7 @@ impl<'a> Context<'a> {
     ) -> Self {
         match reservation {
             Some(Reservation { details, extras, booking_id, version, .. }) => Self {
+                has_reservation: true,
                 was_changed: *version > 1,
                 details: Some(details),
                 changed_to: request,
@@ -72,6 +79,32 @@ impl<'a> Context<'a> {
             },
             None => Self { details: request, ..Self::new(reference) },
         }
+    }
+
+    /// Adds the `past` of the reservation. A search may lag for `lag_ms` after a booking or a change.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn with_past(self, past: &'a Past, lag_ms: i64) -> Self {
+        let is_recent = past.now_ms - past.stored_at_ms < lag_ms;
+        Self { is_recent, was_changed: past.noted_changes > 0, past: Some(past), ..self }
+    }
+
+    /// The members that a change to `after` sets in the booking system: those that it changes here.
+    /// If it changes none, the caller repeats our values to undo what staff have changed. Then it
+    /// sets those that it names, and start and end count as one.
+    pub(crate) fn members_to_set(&self, after: &Details) -> Vec<&'static str> {
+        let changes = self.details.map_or([true; 4], |before| {
+            [
+                before.quantity != after.quantity,
+                before.starts_at != after.starts_at,
+                before.ends_at != after.ends_at,
+                before.note != after.note,
+            ]
+        });
+        let [quantity, start, end, note] = CHANGEABLE.map(|member| self.named.contains(&member));
+        let named = [quantity, start || end, start || end, note];
+        let is_set = if changes.contains(&true) { changes } else { named };
+        CHANGEABLE.into_iter().zip(is_set).filter(|(_, is)| *is).map(|(member, _)| member).collect()
     }
 
     /// Whether a search that lags may show another value of this member than the stored one.

@@ -6,6 +6,8 @@ use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use serde_json::{Map, Value};
 
+use super::zone::Zone;
+
 /// The members that a change can change, as the booking system shows them. A missing or unreadable
 /// member says nothing.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -14,6 +16,14 @@ pub struct Shown {
     starts_at: Option<Option<ShownTime>>,
     ends_at: Option<Option<ShownTime>>,
     note: Option<Option<String>>,
+    /// The zone of a system that keeps only days.
+    days_in: Option<Zone>,
+}
+
+/// A day in a zone.
+pub(super) struct Day {
+    pub(super) us: Range<i64>,
+    pub(super) zone: Zone,
 }
 
 /// A time as the booking system shows it, cut or rounded. It stands for every time from `from_us`
@@ -41,7 +51,12 @@ impl Shown {
         starts_at: Option<Option<ShownTime>>,
         note: Option<Option<String>>,
     ) -> Self {
-        Self { quantity, starts_at, ends_at: None, note }
+        Self { quantity, starts_at, ends_at: None, note, days_in: None }
+    }
+
+    /// Says that its times are days in this zone.
+    pub(super) fn with_days_in(self, zone: Option<Zone>) -> Self {
+        Self { days_in: zone, ..self }
     }
 
     /// Reads the members from the JSON of a booking. Anything else has none.
@@ -64,16 +79,18 @@ impl Shown {
                 Some(Value::String(text)) => Some(Some(text.clone())),
                 _ => None,
             },
+            days_in: None,
         }
     }
 
     /// Lets a time that is shown as the beginning of this `day` stand for all of it.
-    pub(super) fn widen(&mut self, member: &str, day: &Range<i64>) {
+    pub(super) fn widen(&mut self, member: &str, day: Day) {
         let time = if member == "starts_at" { &mut self.starts_at } else { &mut self.ends_at };
         if let Some(Some(time)) = time
-            && time.at_us == day.start
+            && time.at_us == day.us.start
         {
-            (time.from_us, time.until_us) = (day.start, day.end);
+            (time.from_us, time.until_us) = (day.us.start, day.us.end);
+            self.days_in = Some(day.zone);
         }
     }
 
@@ -85,34 +102,49 @@ impl Shown {
         (self.quantity, at(self.starts_at), at(self.ends_at))
     }
 
-    /// The values to send for a change from `before` to `after`. A member that it leaves alone
-    /// keeps the shown value, because staff may have changed it.
-    pub(super) fn kept(&self, before: &Details, after: &Details) -> Details {
-        // The caller repeats our values, to put right what staff have changed.
-        if before == after {
-            return after.clone();
-        }
+    /// The values to send for a change that sets the members in `set` to those of `after`. Each
+    /// other member keeps the shown value, because staff may have changed it.
+    pub(super) fn kept(&self, after: &Details, set: &[&str]) -> Details {
+        let keeps = |member| !set.contains(&member);
         // The caller's start beside the shown end would be a period that nobody asked for.
-        let keeps_period = before.starts_at == after.starts_at
-            && (self.ends_at.is_none() || before.ends_at == after.ends_at);
-        let time = |shown: Option<Option<ShownTime>>, old: Option<Timestamp>, new| match shown {
-            Some(shown) if keeps_period && old == new && !ShownTime::is(shown, new) => {
+        let keeps_period = keeps("starts_at") && (self.ends_at.is_none() || keeps("ends_at"));
+        let time = |shown: Option<Option<ShownTime>>, ours| match shown {
+            Some(shown) if keeps_period && !ShownTime::is(shown, ours) => {
                 shown.and_then(ShownTime::at)
             }
-            _ => new,
+            _ => ours,
         };
         let quantity = self.quantity.and_then(|shown| i32::try_from(shown).ok());
-        let quantity = quantity.filter(|shown| *shown > 0 && before.quantity == after.quantity);
+        let quantity = quantity.filter(|shown| *shown > 0 && keeps("quantity"));
         let note = self.note.as_ref().filter(|shown| {
-            before.note == after.note && !is_same_text(shown.as_deref(), after.note.as_deref())
+            keeps("note") && !is_same_text(shown.as_deref(), after.note.as_deref())
         });
+        let moved_end = self.moved_end(after).filter(|_| keeps_period && keeps("ends_at"));
         Details {
             quantity: quantity.unwrap_or(after.quantity),
-            starts_at: time(self.starts_at, before.starts_at, after.starts_at),
-            ends_at: time(self.ends_at, before.ends_at, after.ends_at),
+            starts_at: time(self.starts_at, after.starts_at),
+            ends_at: moved_end.or_else(|| time(self.ends_at, after.ends_at)),
             note: note.unwrap_or(&after.note).clone(),
             ..after.clone()
         }
+    }
+
+    /// An end that is not shown moves with the start. `None`: the end of `ours` does not move.
+    fn moved_end(&self, ours: &Details) -> Option<Timestamp> {
+        let (shown, start, end) = (self.starts_at??, ours.starts_at?, ours.ends_at?);
+        if self.ends_at.is_some() || ShownTime::is(Some(shown), Some(start)) {
+            return None;
+        }
+        let moved = shown.instead_of(start, self.days_in.as_ref())?;
+        let end_us = match &self.days_in {
+            // The clocks may change during one of the two stays.
+            Some(zone) => {
+                let local = |time: Timestamp| zone.local(time.into()).naive_local();
+                zone.not_before(local(end) + (local(moved) - local(start)))?.timestamp_micros()
+            }
+            None => end.micros() + (moved.micros() - start.micros()),
+        };
+        Timestamp::from_micros(end_us).ok()
     }
 
     /// Whether the booking shows another value than the change asked for. Only the members that it
@@ -186,17 +218,12 @@ impl Shown {
         ] {
             if differences.contains(&name) {
                 *time = match shown? {
-                    Some(shown) => Some(shown.instead_of((*time)?)?),
+                    Some(shown) => Some(shown.instead_of((*time)?, self.days_in.as_ref())?),
                     None => None,
                 };
             }
         }
-        if let (None, Some(old), Some(new), Some(end)) =
-            (self.ends_at, details.starts_at, there.starts_at, details.ends_at)
-        {
-            let moved = end.micros() + (new.micros() - old.micros());
-            there.ends_at = Some(Timestamp::from_micros(moved).ok()?);
-        }
+        there.ends_at = self.moved_end(details).or(there.ends_at);
         there.starts_at.zip(there.ends_at).is_none_or(|(start, end)| start < end).then_some(there)
     }
 
@@ -277,12 +304,19 @@ impl ShownTime {
         Some(Self { at_us: at, from_us: at - step / 2, until_us: at + step })
     }
 
-    /// The time that it most likely stands for. If it is a whole day, `ours` keeps its time of day.
-    fn instead_of(self, ours: Timestamp) -> Option<Timestamp> {
+    /// The time that it most likely stands for. If it is a whole day, `ours` keeps its time of day:
+    /// that in the `zone`, or else in UTC.
+    fn instead_of(self, ours: Timestamp, zone: Option<&Zone>) -> Option<Timestamp> {
         const HOUR_US: i64 = 3_600_000_000;
         let Self { from_us, until_us, .. } = self;
         let next = |step: i64, like: i64| from_us + (like - from_us).rem_euclid(step);
-        let same_hour = next(24 * HOUR_US, ours.micros());
+        let in_zone = zone.and_then(|zone| {
+            let day = zone.local(self.at()?.into()).date_naive();
+            Some(zone.not_before(day.and_time(zone.local(ours.into()).time()))?.timestamp_micros())
+        });
+        let same_hour = in_zone
+            .filter(|time| (from_us..until_us).contains(time))
+            .unwrap_or_else(|| next(24 * HOUR_US, ours.micros()));
         let round = (0..=6).rev().map(|digits| next(10_i64.pow(digits), 0));
         let mut times =
             (until_us - from_us > 12 * HOUR_US).then_some(same_hour).into_iter().chain(round);

@@ -7,8 +7,10 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 
 use chrono::format::{DelayedFormat, StrftimeItems};
-use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime, Offset as _, Utc};
-use jiff::tz::{TimeZone, TimeZoneDatabase};
+use chrono::{
+    DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime, Offset as _, TimeDelta, Utc,
+};
+use jiff::tz::{AmbiguousOffset, TimeZone, TimeZoneDatabase};
 
 static RULES: LazyLock<Rules> = LazyLock::new(|| {
     Rules::newest(&std::env::var_os("TZDIR").map_or("/usr/share/zoneinfo".into(), PathBuf::from))
@@ -48,7 +50,7 @@ impl Rules {
     }
 }
 
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Zone(TimeZone);
 
 impl Zone {
@@ -58,9 +60,7 @@ impl Zone {
     }
 
     fn offset(&self, at: DateTime<Utc>) -> Named {
-        // jiff's last day ends a little before that of RFC 3339.
-        let at = jiff::Timestamp::from_second(at.timestamp()).unwrap_or(jiff::Timestamp::MAX);
-        let info = self.0.to_offset_info(at);
+        let info = self.0.to_offset_info(for_rules(at));
         let fixed = FixedOffset::east_opt(info.offset().seconds()).unwrap_or_else(|| Utc.fix());
         Named(fixed, info.abbreviation().to_owned())
     }
@@ -89,13 +89,20 @@ impl Zone {
         self.not_before(day.and_time(NaiveTime::MIN))
     }
 
-    fn not_before(&self, local: NaiveDateTime) -> Option<DateTime<Utc>> {
-        let as_utc = local.and_utc();
-        let civil =
-            TimeZone::UTC.to_datetime(jiff::Timestamp::from_second(as_utc.timestamp()).ok()?);
-        let at = self.0.to_ambiguous_timestamp(civil).compatible().ok()?;
-        DateTime::from_timestamp(at.as_second(), as_utc.timestamp_subsec_nanos())
+    /// As [`Zone::first`], but a time that the clocks skip moves on by the skipped time.
+    pub(super) fn not_before(&self, local: NaiveDateTime) -> Option<DateTime<Utc>> {
+        let civil = TimeZone::UTC.to_datetime(for_rules(local.and_utc()));
+        let (AmbiguousOffset::Unambiguous { offset }
+        | AmbiguousOffset::Gap { before: offset, .. }
+        | AmbiguousOffset::Fold { before: offset, .. }) =
+            self.0.to_ambiguous_timestamp(civil).offset();
+        local.and_utc().checked_sub_signed(TimeDelta::seconds(offset.seconds().into()))
     }
+}
+
+/// jiff's times end on 9999-12-30, a day before the usual "no end". Later ones get its last offset.
+fn for_rules(at: DateTime<Utc>) -> jiff::Timestamp {
+    jiff::Timestamp::from_second(at.timestamp()).unwrap_or(jiff::Timestamp::MAX)
 }
 
 /// An offset with its abbreviation, for `%Z`.

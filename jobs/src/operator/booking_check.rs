@@ -18,10 +18,15 @@ use crate::engine::settle::SettleSettings;
 use crate::process::boot_clock::BootInstant;
 
 const HOUR_US: i64 = 3_600_000_000;
+/// The guest of the bookings. The name is not ASCII, because some systems return it in another
+/// character set.
+pub(crate) const GUEST: &str = "Connection Check Jörg";
+const ASCII_GUEST: &str = "Connection Check";
 
 /// Reads only, unless there is a request to `book`. `items` are requests to look up; without any,
 /// it looks up a bare reference. Prints its steps.
 /// After a signal it still cancels its bookings; a second one ends that, too.
+/// Returns whether the system refused [`GUEST`], and booked a name in ASCII.
 ///
 /// # Errors
 /// One line for each thing that is wrong, and for each booking that is left.
@@ -32,15 +37,24 @@ pub(crate) async fn run(
     book: Option<&(Details, Extras)>,
     mapping: Option<&Mapping>,
     stop: &mut StopSignal,
-) -> Result<(), Vec<String>> {
+) -> Result<bool, Vec<String>> {
     let check = Check { system, settings, mapping };
-    let mut trials =
-        book.map(|(details, extras)| [Trial::new(details, extras), Trial::new(details, extras)]);
+    let mut trials = book.map(|(details, extras)| [(); 3].map(|()| Trial::new(details, extras)));
+    let mut needs_ascii = false;
     let (mut wrong, doubts) = transcript::record(async {
         let steps = async {
             check.read(items).await?;
-            let Some([first, second]) = &mut trials else { return Ok(()) };
-            check.book_once(first).await?;
+            let Some([first, in_ascii, second]) = &mut trials else { return Ok(()) };
+            match check.book_once(first).await {
+                Err(why) if first.was_refused && first.details.reserved_by == GUEST => {
+                    step(format_args!("For \"{GUEST}\", {why}. Trying a name in ASCII"));
+                    in_ascii.details.reserved_by = ASCII_GUEST.into();
+                    second.details.reserved_by = ASCII_GUEST.into();
+                    check.book_once(in_ascii).await?;
+                    needs_ascii = true;
+                }
+                result => result?,
+            }
             if settings.capabilities.idempotent {
                 check.book_two_copies(second).await
             } else {
@@ -70,7 +84,7 @@ pub(crate) async fn run(
     })
     .await;
     wrong.splice(0..0, doubts);
-    if wrong.is_empty() { Ok(()) } else { Err(wrong) }
+    if wrong.is_empty() { Ok(needs_ascii) } else { Err(wrong) }
 }
 
 struct Check<'a> {
@@ -91,6 +105,8 @@ struct Trial {
     may_exist: bool,
     /// The response says that nothing was booked.
     was_declined: bool,
+    /// The response is a final no.
+    was_refused: bool,
     /// A lookup has shown it, so "not found" means that it is gone.
     was_found: bool,
     /// A change was made, which may have given the booking a new id.
@@ -106,6 +122,7 @@ impl Trial {
             ids: BTreeSet::new(),
             may_exist: false,
             was_declined: false,
+            was_refused: false,
             was_found: false,
             was_changed: false,
         }
@@ -175,6 +192,7 @@ impl Check<'_> {
         trial.may_exist = !matches!(result, Sent::Refused(Refusal { status: None, .. }));
         // A wrong rule may call a booking refused, so the lookup of the cleanup has to agree.
         trial.was_declined = matches!(result, Sent::Refused(_) | Sent::NoEffect(_));
+        trial.was_refused = matches!(result, Sent::Refused(_));
         trial.note(&result);
         if !matches!(result, Sent::Done { .. } | Sent::Unknown(Fault::Undecided | Fault::Exists)) {
             return Err(format!("the booking gave {}", said(&result)));

@@ -4,10 +4,11 @@
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
+use jobs::booking::adapter::{self, Sent};
 use jobs::booking::octo::{Items, OctoBookingSystem};
 use jobs::booking::{
     BookingSystem as _, CheckError, Context, Created, LookupResult, NewBooking, NoEffect, Reason,
-    Refusal, SendResult, Unknown,
+    Refusal, SendResult, Standing, Unknown,
 };
 use jobs::config::{self, BookingArgs, KeyArgs};
 use reqwest::header::HeaderMap;
@@ -590,4 +591,50 @@ async fn a_change_of_the_note_keeps_the_units_that_staff_have_added() {
     );
     assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
     assert_eq!(supplier.last_body(), json!({"notes": "hi"}));
+}
+
+fn tour() -> Details {
+    Details { item_code: "TOUR".into(), starts_at: at("2031-07-01T09:00:00+01:00"), ..details(1) }
+}
+
+#[tokio::test]
+async fn a_time_without_an_offset_is_read_in_the_zone_of_the_product() {
+    let Supplier { system, mut server } = Supplier::new().await;
+    let (ours, moved) = (tour(), visit("tour", "2031-07-01T14:00:00", "2031-07-01T15:00:00"));
+    let (context, responses) = (Context::of(ID, Some(&ours), None), [(200, &*moved)]);
+    let (standing, ()) = tokio::join!(system.standing(&context), server.respond(&responses));
+    let Standing::Booked(booking) = standing else { panic!("{standing:?}") };
+    assert_eq!(booking.shown.quantity_and_period().1, at("2031-07-01T14:00:00+01:00"));
+}
+
+#[tokio::test]
+async fn a_change_of_the_note_moves_no_guest_back() {
+    let (before, after) = (tour(), Details { note: Some("hi".into()), ..tour() });
+    let opaque = booking("CONFIRMED", &json!({"productId": "tour", "availabilityId": "slot 7"}));
+    for moved in [visit("tour", "2031-07-01T14:00:00", "2031-07-01T15:00:00"), opaque] {
+        let mut supplier = Supplier::new().await;
+        let (context, responses) = (Context::of(ID, Some(&before), None), [(200, &*moved); 2]);
+        let (sent, ()) = tokio::join!(
+            supplier.system.change_with(&context, "key", &after),
+            supplier.server.respond(&responses)
+        );
+        assert!(matches!(sent, SendResult::Done { .. }), "{moved}: {sent:?}");
+        assert_eq!(supplier.last_body(), json!({"notes": "hi"}));
+    }
+}
+
+/// The second case is a repetition after a lost response.
+#[tokio::test]
+async fn a_change_tells_the_new_id_of_the_booking() {
+    let Supplier { system, mut server } = Supplier::new().await;
+    let system = adapter::of(std::sync::Arc::new(system));
+    let (before, after) = (details(1), Details { note: Some("hi".into()), ..details(1) });
+    let (old, new) = (confirmed(), booking("CONFIRMED", &json!({"id": "OC-2", "notes": "hi"})));
+    let context = Context::of(ID, Some(&before), None);
+    for responses in [&[(200, &*old), (200, &*new)][..], &[(200, &new)]] {
+        let (sent, ()) =
+            tokio::join!(system.change(&context, "key", &after), server.respond(responses));
+        let Sent::Done { result, .. } = sent else { panic!("{sent:?}") };
+        assert_eq!(result.booking_id.as_deref(), Some("OC-2"));
+    }
 }

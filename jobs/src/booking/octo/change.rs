@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use super::catalogue::Wanted;
 use super::errors::{class, is_gone};
 use super::messages::Booking;
-use super::{OctoBookingSystem, state};
+use super::{OctoBookingSystem, shown, state};
 use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
 use crate::booking::shown::is_same_text;
 use crate::booking::{Context, Reason, Refusal};
@@ -24,17 +24,14 @@ impl OctoBookingSystem {
             Ok(None) => return Sent::Refused(Refusal::with_status(404)),
             Err(why) => return Sent::NoEffect(why),
         };
-        let shown = match state(&before) {
-            Lookup::Found(booking) => booking.shown,
+        match state(&before) {
+            Lookup::Found(_) => {}
             // The supplier still decides about an earlier change.
             Lookup::Unknown(_) => {
                 return Sent::NoEffect(Fault::EarlierChangeUndecided);
             }
             _ => return Sent::Refused(Refusal::with_status(200)),
-        };
-        let kept = context.details.map_or_else(|| details.clone(), |old| shown.kept(old, details));
-        // An item without dates takes no time, whatever its booking shows.
-        let details = &Details { starts_at: details.starts_at.and(kept.starts_at), ..kept };
+        }
         let catalogue = match self.catalogue().await {
             Ok(catalogue) => catalogue,
             Err(why) => return Sent::NoEffect(why),
@@ -42,14 +39,20 @@ impl OctoBookingSystem {
         let Some(item) = catalogue.find(&details.item_code) else {
             return Sent::NoEffect(Fault::NotInCatalogue);
         };
+        let set = context.members_to_set(details);
+        let kept = shown(&before, item.time_zone.as_ref()).kept(details, &set);
+        // An item without dates takes no time, whatever its booking shows.
+        let details = &Details { starts_at: details.starts_at.and(kept.starts_at), ..kept };
 
         let (units, quantity) = (before.units(), i64::from(details.quantity));
         let more = quantity - count(&before);
-        let moves = !item.is_booked_for(&before.booked(), details.starts_at);
+        // The booking may show no time that we can read, and staff may have moved it.
+        let moves =
+            set.contains(&"starts_at") && !item.is_booked_for(&before.booked(), details.starts_at);
         let is_noted =
             before.notes.is_some() && is_same_text(note(&before), details.note.as_deref());
         if more == 0 && !moves && is_noted {
-            return Sent::Done { status: 200, result: Applied::default() };
+            return Sent::Done { status: 200, result: Applied::to(Some(before.id)) };
         }
         // Many suppliers ignore null.
         let mut body = json!({"notes": details.note.as_deref().unwrap_or_default()});
@@ -121,7 +124,7 @@ impl OctoBookingSystem {
                 %reference, "the supplier has changed the booking, but keeps its old note"
             );
         }
-        Sent::Done { status, result: Applied::default() }
+        Sent::Done { status, result: Applied::to(Some(after.id)) }
     }
 
     /// Returns the status of the response, and the booking after the change.

@@ -28,6 +28,7 @@ use crate::booking::adapter::{
 };
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
+use crate::booking::zone::Zone;
 use crate::booking::{
     Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
     is_same_id,
@@ -109,6 +110,28 @@ impl OctoBookingSystem {
             Some(booking) => booking.map(Some),
             None if is_gone(&reply) => Ok(None),
             None => Err(unanswered(&reply)),
+        }
+    }
+
+    /// As [`state`], but reads the times of a booking that stands in the zone of its product. It
+    /// asks for the products only if it needs that zone.
+    async fn state_in_zone(
+        &self,
+        booking: &messages::Booking,
+        context: &Context<'_>,
+    ) -> Result<Lookup, Fault> {
+        let booked = booking.booked();
+        let lacks_offset = |start: &str| time::read(start, None).is_none();
+        let needs_zone =
+            is_period(&booked) || booked.local_date_time_start.as_deref().is_some_and(lacks_offset);
+        match (state(booking), context.details) {
+            (Lookup::Found(found), Some(details)) if needs_zone && details.starts_at.is_some() => {
+                let catalogue = self.catalogue().await?;
+                let item = catalogue.find(&details.item_code);
+                let shown = shown(booking, item.and_then(|item| item.time_zone.as_ref()));
+                Ok(Lookup::Found(Booking { shown, ..found }))
+            }
+            (state, _) => Ok(state),
         }
     }
 }
@@ -268,6 +291,10 @@ impl Adapter for OctoBookingSystem {
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
         match self.find(context.reference).await {
+            // Only the check of a change compares times.
+            Ok(Some(booking)) if context.changed_to.is_some() => {
+                self.state_in_zone(&booking, context).await.unwrap_or_else(Lookup::Unknown)
+            }
             Ok(Some(booking)) => state(&booking),
             Ok(None) => Lookup::NotFound,
             Err(why) => Lookup::Unknown(why),
@@ -279,24 +306,28 @@ impl Adapter for OctoBookingSystem {
             Some(booking) if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED") => {
                 Ok(Standing::Ended { booking_id: booking.id })
             }
-            Some(booking) => state(&booking).standing(),
+            Some(booking) => self.state_in_zone(&booking, context).await?.standing(),
             None => Ok(Standing::NotFound),
         }
     }
 
     async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
         let Some(found) = self.find(context.reference).await? else { return Ok(None) };
-        let state = match (state(&found), found.status.as_str()) {
-            (Lookup::Found(_), _) => BookingState::Booked,
+        // A guest gets the tickets even if the products cannot be read.
+        let read = self.state_in_zone(&found, context).await.unwrap_or_else(|_| state(&found));
+        let state = match (read, found.status.as_str()) {
+            (Lookup::Found(booking), _) => {
+                let inspected = Inspected::new(booking, BookingState::Booked);
+                return Ok(Some(Inspected { details: tickets(&found), ..inspected }));
+            }
             (_, "CANCELLED") => BookingState::Cancelled,
             (_, "EXPIRED") => BookingState::Expired,
             (_, "REJECTED") => BookingState::Refused,
             (Lookup::Unknown(why @ Fault::Unreadable(_)), _) => return Err(why),
             _ => BookingState::Pending,
         };
-        let details = tickets(&found).filter(|_| state == BookingState::Booked);
-        let booking = Booking { shown: shown(&found), booking_id: found.id };
-        Ok(Some(Inspected { details, ..Inspected::new(booking, state) }))
+        let booking = Booking { shown: shown(&found, None), booking_id: found.id };
+        Ok(Some(Inspected::new(booking, state)))
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
@@ -317,7 +348,7 @@ fn state(booking: &messages::Booking) -> Lookup {
         "ON_HOLD" => Lookup::Held,
         // A booking that the supplier has upgraded or moved to another one still has its guest.
         "CONFIRMED" | "REDEEMED" | "NO_SHOW" | "UPGRADED" | "REBOOKED" => {
-            Lookup::Found(Booking { booking_id: booking.id.clone(), shown: shown(booking) })
+            Lookup::Found(Booking { booking_id: booking.id.clone(), shown: shown(booking, None) })
         }
         "PENDING" => Lookup::Unknown(Fault::Undecided),
         "EXPIRED" => Lookup::Spent,
@@ -350,13 +381,19 @@ fn tickets(booking: &messages::Booking) -> Option<Map<String, Value>> {
     (!details.is_empty()).then_some(details)
 }
 
-fn shown(booking: &messages::Booking) -> Shown {
+/// Whether one books a day or opening hours, and no certain time.
+fn is_period(booked: &messages::Availability) -> bool {
+    booked.all_day == Some(true) || !booked.opening_hours.is_empty()
+}
+
+/// Without the `zone`, a time that has no offset is not shown.
+fn shown(booking: &messages::Booking, zone: Option<&Zone>) -> Shown {
     let booked = booking.booked();
     let read = |text: Option<&str>| {
-        Timestamp::from_micros(time::read(text?, None)?.timestamp_micros()).ok()
+        Timestamp::from_micros(time::read(text?, zone)?.timestamp_micros()).ok()
     };
     let starts_at = read(booked.local_date_time_start.as_deref()).map(|start| {
-        let length_us = match booked.all_day == Some(true) || !booked.opening_hours.is_empty() {
+        let length_us = match is_period(&booked) {
             true => read(booked.local_date_time_end.as_deref())
                 .map_or(DAY_US, |end| (end.micros() - start.micros()).clamp(SECOND_US, DAY_US)),
             false => SECOND_US,
@@ -364,6 +401,7 @@ fn shown(booking: &messages::Booking) -> Shown {
         Some(ShownTime::within(start, length_us))
     });
     Shown::new(i64::try_from(booking.units().len()).ok(), starts_at, booking.notes.clone())
+        .with_days_in(zone.filter(|_| is_period(&booked)).cloned())
 }
 
 #[cfg(test)]

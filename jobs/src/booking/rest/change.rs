@@ -8,7 +8,7 @@ use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
 use super::mapping::Call;
-use super::rows::{Owner, Row};
+use super::rows::{Owner, Row, SHOWN};
 use super::rules::{Meaning, Response};
 use super::template::Scope;
 use super::{Purpose, RestBookingSystem, Unanswered};
@@ -22,8 +22,6 @@ impl RestBookingSystem {
         key: &str,
         after: &Details,
     ) -> Result<Sent, Unanswered> {
-        let refused =
-            |detail: String| Unanswered::Refused(Refusal::before_sending(Reason::Other, detail));
         let (call, members) = self
             .mapping
             .change
@@ -41,37 +39,78 @@ impl RestBookingSystem {
             return Err(refused(format!("The booking system cannot change `{fixed}`.")));
         }
         self.accepts(after, None)?;
-        let Some(row) = ours(&self.existing(context).await?, context)?.cloned() else {
+        let Some(row) = ours(&self.existing(context, &SHOWN).await?, context)?.cloned() else {
             return Err(refused("The booking system no longer has this booking.".into()));
         };
         let differences = row.booking.shown.differences(before);
         // A search that lags shows the values before our own last change, and they would undo it.
-        if differences.iter().any(|member| old[member] == new[member] && context.may_lag_in(member))
-        {
+        let lagging = self.lagging(context);
+        if differences.iter().any(|member| old[member] == new[member] && lagging.contains(member)) {
             return Err(Unanswered::NoEffect(Fault::NotListedYet));
         }
+        let set = context.members_to_set(after);
+        // After a change of nothing here, these members are all that is left to do.
+        let to_restore: Vec<_> = differences
+            .into_iter()
+            .filter(|member| before == after && set.contains(member))
+            .collect();
+        self.check_restorable(&to_restore)?;
         // A system may replace the booking at each change. After a change of nothing, no value
         // would tell the old booking from the new one.
-        if before == after && differences.is_empty() {
+        if before == after && to_restore.is_empty() {
             let result = Applied::to(Some(row.booking.booking_id));
             return Ok(Sent::Done { status: 200, result });
         }
-        let sent = row.booking.shown.kept(before, after);
+        let sent = row.booking.shown.kept(after, &set);
+        // Staff have moved the end, and nothing tells what they have done to the start.
+        if call.sends.has("starts_at")
+            && !self.mapping.booking.shows("starts_at")
+            && sent.starts_at.zip(sent.ends_at).is_some_and(|(start, end)| end <= start)
+        {
+            return Err(refused("The booking system shows an end before `starts_at`.".into()));
+        }
         let scope = self.scope(context, Some(&sent));
         let response = self.send_to(&row, Purpose::Change, call, &scope, context, key).await?;
         let (status, reference) = (response.status, self.form_of(context.reference));
         // Some systems accept a change and ignore it. A body that is no booking says nothing.
-        let changed =
-            match response.body.map(|body| self.mapping.booking.owner(body, &reference, &scope)) {
-                Some(Ok(Owner::We(row))) if row.booking.shown.contradicts(before, after) => {
-                    return Ok(Sent::Unknown(Fault::NotShown));
-                }
-                Some(Ok(Owner::We(row))) => Some(*row),
-                // The booking may have a new id. The change is made, whatever this lookup says.
-                _ => self.find(context).await.ok().flatten(),
-            };
+        // Systems shorten texts, so a note may differ for good.
+        let still_differs = |row: &Row| {
+            let differences = row.booking.shown.differences(after);
+            to_restore.iter().any(|member| *member != "note" && differences.contains(member))
+        };
+        let read = |body| self.mapping.booking.owner(body, &reference, &scope, &SHOWN);
+        let changed = match response.body.map(read) {
+            Some(Ok(Owner::We(row)))
+                if row.booking.shown.contradicts(before, after) || still_differs(&row) =>
+            {
+                return Ok(Sent::Unknown(Fault::NotShown));
+            }
+            Some(Ok(Owner::We(row))) => Some(*row),
+            // The booking may have a new id. The change is made, whatever this lookup says.
+            _ => self.find(context, &[]).await.ok().flatten(),
+        };
         let booking_id = changed.filter(Row::stands).unwrap_or(row).booking.booking_id;
         Ok(Sent::Done { status, result: Applied::to(Some(booking_id)) })
+    }
+
+    fn can_change(&self, member: &str) -> bool {
+        self.mapping.change.iter().flat_map(|(_, members)| members).any(|name| name == member)
+    }
+
+    /// Refuses if `[change]` cannot put one of these members back.
+    fn check_restorable(&self, members: &[&str]) -> Result<(), Unanswered> {
+        // A system that takes only the start moves the end by itself.
+        let follows_start = |member| member == "ends_at" && members.contains(&"starts_at");
+        match members
+            .iter()
+            .copied()
+            .find(|member| !self.can_change(member) && !follows_start(*member))
+        {
+            Some(fixed) => Err(refused(format!(
+                "The booking system shows another `{fixed}`, and cannot change it."
+            ))),
+            None => Ok(()),
+        }
     }
 
     pub(super) async fn send_cancellation(
@@ -79,7 +118,8 @@ impl RestBookingSystem {
         context: &Context<'_>,
         key: &str,
     ) -> Result<Sent, Unanswered> {
-        let rows = self.existing(context).await?;
+        // Whatever else staff have entered, it must not keep the booking from being cancelled.
+        let rows = self.existing(context, &self.lagging(context)).await?;
         let Some(row) = ours(&rows, context)? else {
             let result = Applied { was_absent: rows.is_empty(), ..Applied::default() };
             return Ok(Sent::Done { status: 200, result });
@@ -106,23 +146,37 @@ impl RestBookingSystem {
     }
 
     /// As [`Self::find_all`]. Nothing with an effect has been sent if this fails.
-    async fn existing(&self, context: &Context<'_>) -> Result<Vec<Row>, Unanswered> {
-        match self.find_all(context).await {
-            // A search that lags shows the booking before our last change. That change may have
-            // left a predecessor, and then the stored id may be the predecessor's too.
-            Ok(rows)
-                if context.is_recent
-                    && context.was_changed
-                    && !rows.iter().any(|row| shows_last_change(row, context)) =>
-            {
+    async fn existing(
+        &self,
+        context: &Context<'_>,
+        needed: &[&str],
+    ) -> Result<Vec<Row>, Unanswered> {
+        match self.find_all(context, needed).await {
+            Ok(rows) if self.may_be_outdated(&rows, context) => {
                 Err(Unanswered::NoEffect(Fault::NotListedYet))
             }
             Ok(rows) if rows.iter().any(|row| row.tells_of(context.booking_id)) => Ok(rows),
-            Ok(_) if context.is_recent => Err(Unanswered::NoEffect(Fault::NotListedYet)),
             Ok(_) if self.must_show(context) => Err(Unanswered::NoEffect(Fault::Missing)),
             Err(Unanswered::Unknown(why)) => Err(Unanswered::NoEffect(why)),
             other => other.map(|_| Vec::new()),
         }
+    }
+
+    /// Whether the search may not show the new booking yet, or shows it as it was before our last
+    /// change. That change may have left a predecessor, and then the stored id may be the
+    /// predecessor's too.
+    pub(super) fn may_be_outdated(&self, rows: &[Row], context: &Context<'_>) -> bool {
+        let is_current = |row: &Row| match context.was_changed {
+            true => shows_last_change(row, context, &self.lagging(context)),
+            false => row.tells_of(context.booking_id),
+        };
+        context.is_recent && !rows.iter().any(is_current)
+    }
+
+    /// The members that the search may still show as they were before a change of ours.
+    fn lagging(&self, context: &Context<'_>) -> Vec<&'static str> {
+        let may_lag = |member: &&str| self.can_change(member) && context.may_lag_in(member);
+        SHOWN.into_iter().filter(may_lag).collect()
     }
 
     /// Returns the response if it means `done`.
@@ -145,6 +199,10 @@ impl RestBookingSystem {
     }
 }
 
+fn refused(detail: String) -> Unanswered {
+    Unanswered::Refused(Refusal::before_sending(Reason::Other, detail))
+}
+
 /// The booking that stands. Of several, only the one with the stored id is ours.
 fn ours<'a>(rows: &'a [Row], context: &Context<'_>) -> Result<Option<&'a Row>, Unanswered> {
     if rows.len() <= 1 {
@@ -156,9 +214,9 @@ fn ours<'a>(rows: &'a [Row], context: &Context<'_>) -> Result<Option<&'a Row>, U
 
 /// Whether the row is the booking as our last change has left it. Our own earlier request may have
 /// cancelled it since, or changed it again.
-fn shows_last_change(row: &Row, context: &Context<'_>) -> bool {
+fn shows_last_change(row: &Row, context: &Context<'_>, lagging: &[&str]) -> bool {
     let shows = |values| {
-        !row.booking.shown.differences(values).iter().any(|member| context.may_lag_in(member))
+        !row.booking.shown.differences(values).iter().any(|member| lagging.contains(member))
     };
     (row.stands() || context.was_sent)
         && row.has_id(context.booking_id)

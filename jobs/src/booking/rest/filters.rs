@@ -2,13 +2,22 @@
 //! number.
 
 use base64::Engine as _;
-use chrono::{DateTime, NaiveDate, NaiveDateTime, SecondsFormat, TimeDelta, Timelike as _, Utc};
+use chrono::{
+    DateTime, Datelike as _, NaiveDate, NaiveDateTime, SecondsFormat, TimeDelta, Timelike as _, Utc,
+};
 use minijinja::value::{Rest, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value, filters};
 
 use super::language::{failure, failure_on};
 use super::remarks;
+use crate::booking::shown::Day;
 use crate::booking::zone::Zone;
+
+/// 9999-12-31T23:59:00Z
+const LAST_MINUTE: DateTime<Utc> = match DateTime::from_timestamp(253_402_300_740, 0) {
+    Some(last) => last,
+    None => DateTime::<Utc>::MAX_UTC,
+};
 
 pub(super) const FILTERS: [&str; 17] = [
     "base64",
@@ -144,7 +153,16 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
         .as_str()
         .and_then(|text| DateTime::parse_from_rfc3339(text).ok())
         .ok_or_else(|| failure_on("`time` got no time", value))?;
-    let (at, zone) = (at.to_utc(), zone(zone_name)?);
+    let (mut at, zone) = (at.to_utc(), zone(zone_name)?);
+    let day = zone.local(at).date_naive();
+    if day.year() > 9999 || zone.start_of(day).is_none_or(|start| start.year() < 0) {
+        remarks::unfit(
+            "The booking system takes local times, and this one is not between its years 0001 and \
+             9999.",
+        );
+        // A search up to the year 10000 might find nothing.
+        at = zone.first(LAST_MINUTE.naive_utc()).map_or(at, |last| at.min(last));
+    }
     let text = zone.write(at, format).ok_or_else(|| failure("the format has an unknown %"))?;
     let reads_the_same = |other| zone.write(other, format).is_some_and(|other| other == text);
     // A format without minutes, such as that of a day, is vague on purpose.
@@ -173,7 +191,10 @@ fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Er
     let day = || {
         let day = NaiveDate::parse_from_str(&text, format).ok()?;
         let (start, end) = (zone.start_of(day)?, zone.start_of(day.succ_opt()?)?);
-        remarks::day(start.timestamp_micros()..end.timestamp_micros());
+        remarks::day(Day {
+            us: start.timestamp_micros()..end.timestamp_micros(),
+            zone: zone.clone(),
+        });
         Some(start)
     };
     let at: Option<DateTime<Utc>> = match DateTime::parse_from_str(&text, format) {
@@ -182,8 +203,8 @@ fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Er
             NaiveDateTime::parse_from_str(&text, format).map_or_else(|_| day(), |at| zone.first(at))
         }
     };
-    Ok(at
-        .ok_or_else(|| failure_on("`read_time` got no time in its format", value))?
-        .to_rfc3339_opts(SecondsFormat::AutoSi, true)
-        .into())
+    let at = at.ok_or_else(|| failure_on("`read_time` got no time in its format", value))?;
+    // West of Greenwich, the usual "no end" lies in the year 10000 of UTC.
+    let is_no_end = at.year() > 9999 && at - LAST_MINUTE < TimeDelta::days(1);
+    Ok(if is_no_end { LAST_MINUTE } else { at }.to_rfc3339_opts(SecondsFormat::AutoSi, true).into())
 }

@@ -13,9 +13,14 @@ use crate::booking::{Context, transcript};
 
 impl RestBookingSystem {
     /// The booking of the reference: the one that stands, or else one that has ended. `None`: there
-    /// is certainly none.
-    pub(super) async fn find(&self, context: &Context<'_>) -> Result<Option<Row>, Unanswered> {
-        let mut rows = self.find_all(context).await?;
+    /// is certainly none. Of the members in [`super::rows::SHOWN`], the `needed` ones must be
+    /// readable.
+    pub(super) async fn find(
+        &self,
+        context: &Context<'_>,
+        needed: &[&str],
+    ) -> Result<Option<Row>, Unanswered> {
+        let mut rows = self.find_all(context, needed).await?;
         if rows.len() > 1 {
             return Err(Unanswered::Unknown(Fault::SEVERAL));
         }
@@ -23,7 +28,11 @@ impl RestBookingSystem {
     }
 
     /// All bookings of the reference that stand, or else one that has ended.
-    pub(super) async fn find_all(&self, context: &Context<'_>) -> Result<Vec<Row>, Unanswered> {
+    pub(super) async fn find_all(
+        &self,
+        context: &Context<'_>,
+        needed: &[&str],
+    ) -> Result<Vec<Row>, Unanswered> {
         let scope = self.scope(context, context.details);
         let (meaning, response) = self
             .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
@@ -36,13 +45,15 @@ impl RestBookingSystem {
                 (rows.typed(&response.scope, "a list", list)?, complete.is_true(&response.scope)?)
             }
             other => {
-                return self.only_row(other, &response, &reference, &scope).map(|row| vec![row]);
+                return self
+                    .only_row(other, &response, &reference, &scope, needed)
+                    .map(|row| vec![row]);
             }
         };
         let (mut ours, mut unreadable, mut has_others) = (Vec::new(), None::<Mistake>, false);
         let mut doubtful = None;
         for row in rows {
-            match self.mapping.booking.owner(row, &reference, &scope) {
+            match self.mapping.booking.owner(row, &reference, &scope, needed) {
                 Ok(Owner::We(row)) => ours.push(*row),
                 Ok(Owner::Other) => has_others = true,
                 Ok(Owner::Nobody) => {}
@@ -89,6 +100,7 @@ impl RestBookingSystem {
         response: &Response,
         reference: &str,
         scope: &Scope,
+        needed: &[&str],
     ) -> Result<Row, Unanswered> {
         let row = match (meaning, &response.body) {
             (Meaning::Booking { row: Some(row) }, _) => row.value(&response.scope)?,
@@ -96,7 +108,7 @@ impl RestBookingSystem {
             _ => return Err(Unanswered::Unknown(Fault::unreadable("the body is no JSON"))),
         };
         let is_whole_body = matches!(meaning, Meaning::Booking { row: None });
-        let owner = self.mapping.booking.owner(row, reference, scope);
+        let owner = self.mapping.booking.owner(row, reference, scope, needed);
         if is_whole_body && !matches!(owner, Ok(Owner::We(_))) {
             transcript::note(
                 "if the booking is a part of the body, give the rule a `row`, such as row = \"= \

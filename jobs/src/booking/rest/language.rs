@@ -249,6 +249,9 @@ mod language_tests {
             ("2031-10-26T01:30:00Z", "%F %R", true),
             ("2031-10-26T01:30:00Z", "%F %R %z", false),
             ("2031-10-26T01:30:00Z", "%F", false),
+            ("9999-12-31T22:59:00Z", "%F %R", false),
+            ("9999-12-31T23:00:00Z", "%F", true),
+            ("0000-01-01T12:00:00Z", "%F", true),
         ] {
             let (_, remarks) = remarks::collect(|| {
                 value_of(&format!("'{at}' | time('{format}', 'Europe/Berlin')")).unwrap()
@@ -275,6 +278,10 @@ mod language_tests {
                 "2031-07-01T10:00:00Z",
             ),
             ("'2031-07-01' | read_time('%F', 'Asia/Tokyo')", "2031-06-30T15:00:00Z"),
+            ("'9999-12-31' | read_time('%F', 'Asia/Tokyo')", "9999-12-30T15:00:00Z"),
+            ("'9999-12-31 23:59' | read_time('%F %R', 'Europe/Berlin')", "9999-12-31T22:59:00Z"),
+            ("'9999-12-31 23:59' | read_time('%F %R', 'America/Lima')", "9999-12-31T23:59:00Z"),
+            ("'9999-12-31T23:30:00Z' | time('%F %R', 'Europe/Berlin')", "9999-12-31 23:59"),
             ("1940666400 | read_time('%s', 'Asia/Tokyo')", "2031-07-01T10:00:00Z"),
             (
                 "'2031-07-01 12:00 +0200' | read_time('%F %R %z', 'Asia/Tokyo')",

@@ -45,7 +45,7 @@ use crate::booking::{
 };
 use login::{Session, Token};
 use mapping::Call;
-use rows::{Row, State};
+use rows::{Row, SHOWN, State};
 use rules::{Meaning, Response};
 use template::Scope;
 
@@ -346,7 +346,13 @@ impl RestBookingSystem {
                 booking_id: rows::booking_id(id, &response.scope)?,
                 shown: Shown::default(),
             },
-            _ => match self.only_row(meaning, &response, &self.form_of(new.reference), &scope)? {
+            _ => match self.only_row(
+                meaning,
+                &response,
+                &self.form_of(new.reference),
+                &scope,
+                &SHOWN,
+            )? {
                 Row { state: State::Booked, booking, .. } => booking,
                 Row { state: State::Pending, .. } => {
                     return Err(Unanswered::Unknown(Fault::Undecided));
@@ -367,7 +373,10 @@ impl Adapter for RestBookingSystem {
         let reference = uuid::Uuid::now_v7().to_string();
         let sample = self.mapping.item_codes().next().and_then(crate::booking::sample);
         let mistake = |what: String| Err(CheckError::Mistakes(vec![what]));
-        match self.find(&Context { details: sample.as_ref(), ..Context::new(&reference) }).await {
+        match self
+            .find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, &SHOWN)
+            .await
+        {
             Ok(None) => Ok(()),
             Ok(Some(_)) => {
                 mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into())
@@ -405,7 +414,9 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
-        let found = self.find(context).await;
+        // After a refused cancellation, only the state of the booking matters.
+        let is_cancellation = context.has_reservation && context.changed_to.is_none();
+        let found = self.find(context, if is_cancellation { &[] } else { &SHOWN }).await;
         match found.map(|row| row.filter(|row| row.tells_of(context.booking_id))) {
             // The booking exists, and the search lags. After a refused cancellation, "not found"
             // would count as cancelled.
@@ -416,6 +427,10 @@ impl Adapter for RestBookingSystem {
             Ok(None) => Lookup::NotFound,
             Ok(Some(row)) => match row.state {
                 State::Booked => Lookup::Found(row.booking),
+                // It was confirmed once, and it may stay pending for good, as an unpaid order does.
+                State::Pending if context.has_reservation && row.has_id(context.booking_id) => {
+                    Lookup::Found(row.booking)
+                }
                 State::Pending => Lookup::Unknown(Fault::Undecided),
                 State::Cancelled | State::Expired | State::Refused => {
                     Lookup::Refused(Refusal::with_status(200))
@@ -426,7 +441,7 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
-        let Some(row) = self.find(context).await.map_err(inconclusive)? else {
+        let Some(row) = self.find(context, &SHOWN).await.map_err(inconclusive)? else {
             return Ok(Standing::NotFound);
         };
         Ok(match row.state {
@@ -439,7 +454,12 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
-        let Some(row) = self.find(context).await.map_err(inconclusive)? else { return Ok(None) };
+        let found = self.find(context, &SHOWN).await.map_err(inconclusive)?;
+        // The predecessor of a changed booking has void tickets.
+        if self.may_be_outdated(found.as_slice(), context) {
+            return Err(Fault::NotListedYet);
+        }
+        let Some(row) = found else { return Ok(None) };
         let mut details = None;
         if let Some(template) = self.mapping.details.as_ref().filter(|_| row.state == State::Booked)
         {

@@ -2,9 +2,10 @@
 //! of a time in a response. A filter can return nothing but its value, so these travel beside it.
 
 use std::cell::{Cell, RefCell};
-use std::ops::Range;
 
 use serde_json::Value;
+
+use crate::booking::shown::Day;
 
 #[derive(Default)]
 pub(super) struct Remarks {
@@ -16,7 +17,7 @@ pub(super) struct Remarks {
 
 tokio::task_local! {
     static REMARKS: RefCell<Remarks>;
-    static DAY: Cell<Option<Range<i64>>>;
+    static DAY: Cell<Option<Day>>;
 }
 
 pub(super) fn collect<T>(build: impl FnOnce() -> T) -> (T, Remarks) {
@@ -36,11 +37,11 @@ pub(super) fn is_building() -> bool {
     REMARKS.try_with(|_| ()).is_ok()
 }
 
-/// Returns the latest day that `read_time` has read, in microseconds.
-pub(super) fn with_day<T>(read: impl FnOnce() -> T) -> (T, Option<Range<i64>>) {
+/// Returns the latest day that `read_time` has read.
+pub(super) fn with_day<T>(read: impl FnOnce() -> T) -> (T, Option<Day>) {
     DAY.sync_scope(Cell::default(), || (read(), DAY.with(Cell::take)))
 }
 
-pub(super) fn day(day: Range<i64>) {
+pub(super) fn day(day: Day) {
     let _ = DAY.try_with(|latest| latest.set(Some(day)));
 }

@@ -97,12 +97,14 @@ impl RowReader {
         self.shown.iter().any(|(name, _)| *name == member)
     }
 
-    /// Reads one row. `reference` is ours, in the form of the system.
+    /// Reads one row. `reference` is ours, in the form of the system. A member of [`SHOWN`] that is
+    /// not `needed` may be unreadable.
     pub(super) fn owner(
         &self,
         row: Value,
         reference: &str,
         booking: &Scope,
+        needed: &[&str],
     ) -> Result<Owner, Mistake> {
         // With a default, a list of bare ids would look like the bookings of other channels.
         if !row.is_object() && !row.is_array() {
@@ -144,11 +146,14 @@ impl RowReader {
             let (value, day) = remarks::with_day(|| {
                 template.typed(&scope, expected, |value| fits(&value).then_some(value))
             });
+            if value.is_err() && !needed.contains(name) {
+                continue;
+            }
             shown.insert((*name).to_owned(), value?);
             days.extend(day.map(|day| (*name, day)));
         }
         let mut shown = Shown::read(Value::from(shown).to_string().as_bytes());
-        days.iter().for_each(|(name, day)| shown.widen(name, day));
+        days.into_iter().for_each(|(name, day)| shown.widen(name, day));
         let booking = Booking { booking_id: booking_id(&self.id, &scope)?, shown };
         Ok(Owner::We(Box::new(Row { booking, state, json: names["row"].take() })))
     }

@@ -185,6 +185,18 @@ impl<'a> Attempt<'a> {
                     tracing::error!(%reference, %why, left_out, "a request was not sent");
                 }
             }
+            // Only a rule of a mapping says this of a request that the system has understood.
+            FaultClass::Misconfigured
+                if matches!(why, Fault::NotAccepted { status: 400 | 422 }) =>
+            {
+                if let Some(left_out) = pass("wrong item") {
+                    tracing::error!(
+                        %reference, %why, left_out,
+                        "the booking system does not accept the request; check the item and the \
+                         secrets. `reservation-ctl booking check --book ITEM` shows its response"
+                    );
+                }
+            }
             FaultClass::Misconfigured => {
                 if let Some(left_out) = pass("misconfigured") {
                     tracing::error!(

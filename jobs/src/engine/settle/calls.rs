@@ -2,6 +2,8 @@
 //! entry in the journal.
 
 use entity::tables::reservation::Details;
+use entity::tables::reservation_past::CHANGEABLE;
+use serde_json::Value;
 
 use super::attempt::Attempt;
 use super::journal::{CallEntry, lookup_entry, send_entry};
@@ -102,7 +104,9 @@ impl Attempt<'_> {
     pub(super) async fn send_change(&self, turn: Turn, details: &Details) -> Sent {
         let began = BootInstant::now();
         let lease_lasts = || self.lease_lasts();
-        let context = self.context(Some(details), &lease_lasts);
+        let patch = serde_json::from_slice::<Value>(&self.record.request).unwrap_or_default();
+        let named = Vec::from_iter(CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()));
+        let context = Context { named: &named, ..self.context(Some(details), &lease_lasts) };
         let result = turn
             .call(self.settler.booking().change(&context, &self.record.reference, details))
             .await;

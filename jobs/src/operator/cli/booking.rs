@@ -76,7 +76,7 @@ pub async fn run(
         }
         None => {}
     }
-    if let Err(wrong) = booking_check::run(
+    let checked = booking_check::run(
         &*adapter::of(system),
         &settings,
         &items,
@@ -84,11 +84,11 @@ pub async fn run(
         booking.rest.mapping().map(AsRef::as_ref),
         stop,
     )
-    .await
-    {
+    .await;
+    let needs_ascii = checked.map_err(|wrong| {
         wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
-        return Err("the check failed".into());
-    }
+        "the check failed"
+    })?;
     if book.is_none() {
         // The check of OCTO has read the products.
         let probe = takes_any_path(booking, &address, items.first());
@@ -120,8 +120,13 @@ pub async fn run(
              --with",
         );
     }
+    let names = match needs_ascii {
+        true => "It booked only a name in ASCII, so expect refusals for guests such as Jörg.\n",
+        false => "",
+    };
     Ok(format!(
-        "OK: the system did what the settings claim, and no booking is left.\nNot verified:\n- {}",
+        "OK: the system did what the settings claim, and no booking is left.\n{names}\
+         Not verified:\n- {}",
         open.join("\n- ")
     ))
 }
@@ -143,8 +148,7 @@ fn request(
     quantity: u16,
     with: Map<String, Value>,
 ) -> Result<(Details, Extras), String> {
-    // The name is not ASCII, because some systems return it in another character set.
-    let name = "Connection Check Jörg";
+    let name = booking_check::GUEST;
     let mut request = json!({"item_code": item_code, "quantity": quantity, "reserved_by": name});
     for (name, value) in &with {
         request[name] = value.clone();

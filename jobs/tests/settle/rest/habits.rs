@@ -371,3 +371,15 @@ async fn a_change_of_nothing_is_not_sent() {
     assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
     assert_eq!(mapped.targets(), ["GET /v1/search"]);
 }
+
+#[tokio::test]
+async fn a_member_that_tells_of_a_lag_must_be_readable() {
+    let mut mapped = Mapped::with(&TIMED).await;
+    let moved = reservation(&json!({"starts_at": "2031-07-01T15:00:00Z"}));
+    let ours = Reservation { version: 2, ..moved };
+    let mut context = Context::of(ID, None, Some(&ours));
+    context.is_recent = true;
+    let found = list(&[row_with(1, &json!({"at": "soon"}))]);
+    let sent = mapped.cancel(&context, &[(200, &found)]).await;
+    assert!(matches!(sent, SendResult::NoEffect(_)), "{sent:?}");
+}
