@@ -367,7 +367,150 @@ fn a_missing_date_or_seat_is_no_final_refusal() {
             let service = pretix.program(case, "api", &edits).start().await;
             let reply = service.post(&case.key(), &request(1)).await;
             reply.expect_problem(502, "booking-system-misconfigured");
+            eventually("the log names the item", async || {
+                service.log().contains("check the item").then_some(())
+            })
+            .await;
             service.kill_9();
         }
+    });
+}
+
+/// Books `quantity` tickets. Returns the id of the reservation, and the address of its order.
+async fn book(case: &Case, service: &Service, quantity: u32) -> (String, String) {
+    let booked = service.settle(&case.key(), &request(quantity)).await.expect_reserved();
+    (booked.id(), format!("orders/{}/", booked.json()["booking_id"].as_str().unwrap()))
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn a_ticket_that_staff_have_cancelled_is_not_reported_as_restored() {
+    run(Engine::Sqlite, "restore", async |case| {
+        let pretix = Pretix::with_product("0.00", 3).await;
+        let service = pretix.program(case, "api", &[("\"5s\"", "\"1h\"")]).start().await;
+        let (id, order) = book(case, &service, 3).await;
+        let ticket =
+            &pretix.call("PATCH", &order, &json!({"comment": "ill"})).await["positions"][0];
+        let cancel = json!({"cancel_positions": [{"position": ticket["id"]}]});
+        pretix.call("POST", &format!("{order}change/"), &cancel).await;
+
+        let restore = service.patch(&id, &case.key(), "*", &json!({"quantity": 3}));
+        restore.await.expect_problem(422, "booking-rejected");
+        let shown = pretix.call("GET", &order, &Value::Null).await;
+        assert_eq!(
+            (shown["positions"].as_array().unwrap().len(), &shown["comment"]),
+            (2, &json!("ill"))
+        );
+        service.delete(&id).await.expect_no_content();
+    });
+}
+
+/// The mapping says what pretix's books show, and has a line that avoids it.
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn a_cancelled_order_keeps_its_payment_unless_its_price_is_zero() {
+    let file = include_str!("../../../mappings/pretix.toml");
+    let line = |start| file.lines().find(|line| line.starts_with(start)).unwrap();
+    let free = (line("json.positions"), line("#   json.positions").trim_start_matches(['#', ' ']));
+    run(Engine::Sqlite, "payments", async |case| {
+        let pretix = Pretix::with_product("23.00", 10).await;
+        pretix.call("PATCH", "settings/", &json!({"invoice_generate": "paid"})).await;
+        for (edits, paid) in [(&[][..], "46.00"), (&[free], "0.00")] {
+            let service = pretix.program(case, "api", edits).start().await;
+            let (id, order) = book(case, &service, 2).await;
+            let shown = pretix.call("GET", &order, &Value::Null).await;
+            assert!(is_let_in(&pretix, &shown["positions"][0]).await);
+            service.delete(&id).await.expect_no_content();
+            let shown = pretix.call("GET", &order, &Value::Null).await;
+            let [payment] = &shown["payments"].as_array().unwrap()[..] else { panic!("{shown}") };
+            assert_eq!(
+                json!([shown["status"], payment["state"], payment["amount"], shown["refunds"]]),
+                json!(["c", "confirmed", paid, []])
+            );
+            let invoices = format!("invoices/?order={}", shown["code"].as_str().unwrap());
+            let invoices = pretix.call("GET", &invoices, &Value::Null).await;
+            assert_eq!(invoices["count"] == 0, paid == "0.00", "{invoices}");
+            service.kill_9();
+        }
+        pretix.call("PATCH", "settings/", &json!({"invoice_generate": "False"})).await;
+    });
+}
+
+/// Scans the ticket at a new door.
+async fn is_let_in(pretix: &Pretix, ticket: &Value) -> bool {
+    let door = json!({"name": "Door", "all_products": true, "limit_products": []});
+    let door = pretix.call("POST", "checkinlists/", &door).await;
+    let scan = json!({"secret": ticket["secret"], "lists": [door["id"]]});
+    pretix.try_call_organizer("POST", "checkinrpc/redeem/", &scan).await.json()["status"] == "ok"
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn an_order_is_pending_while_the_door_refuses_it() {
+    run(Engine::Sqlite, "unpaid", async |case| {
+        let pretix = Pretix::with_product("23.00", 3).await;
+        // pretix refuses this cancellation, because the fee is no number.
+        let refused = [("json.send_email = false", "json.cancellation_fee = \"much\"")];
+        let service = pretix.program(case, "api", &refused).start().await;
+        let (id, order) = book(case, &service, 1).await;
+        let one_more = json!({"create_positions": [{"item": pretix.product}]});
+        let unpaid = pretix.call("POST", &format!("{order}change/"), &one_more).await;
+        let booking = async || service.get(&format!("/reservations/{id}/booking")).await.json();
+        for (is_valid, status) in [(false, "pending"), (true, "confirmed"), (false, "pending")] {
+            pretix.call("PATCH", &order, &json!({"valid_if_pending": is_valid})).await;
+            let shown = booking().await;
+            assert_eq!(
+                (&shown["status"], shown.get("details").is_some()),
+                (&json!(status), is_valid)
+            );
+            assert_eq!(is_let_in(&pretix, &unpaid["positions"][0]).await, is_valid);
+        }
+        service.delete(&id).await.expect_problem(422, "booking-rejected");
+        service.kill_9();
+
+        let service = pretix.service(case).start().await;
+        service.delete(&id).await.expect_no_content();
+        assert!(pretix.orders().await.is_empty());
+    });
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn a_national_phone_number_stays_here() {
+    run(Engine::Sqlite, "phone", async |case| {
+        let pretix = Pretix::with_product("0.00", 3).await;
+        let service = pretix.service(case).start().await;
+        for (phone, kept) in [("030 901820", Value::Null), ("+49 30 901820", json!("+4930901820"))]
+        {
+            let body = changed(&request(1), json!({"contact": {"phone": phone}}));
+            let booked = service.settle(&case.key(), &body).await.expect_reserved().json();
+            let order = format!("orders/{}/", booked["booking_id"].as_str().unwrap());
+            assert_eq!(pretix.call("GET", &order, &Value::Null).await["phone"], kept);
+        }
+    });
+}
+
+/// `docs/guarantees.md` tells the desk how to notice both.
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn a_split_or_reactivated_order_outlives_the_cancellation() {
+    run(Engine::Sqlite, "split", async |case| {
+        let pretix = Pretix::with_product("0.00", 3).await;
+        let service = pretix.service(case).start().await;
+        let (id, order) = book(case, &service, 2).await;
+        let ticket = &pretix.call("GET", &order, &Value::Null).await["positions"][1];
+        let split = json!({"split_positions": [{"position": ticket["id"]}]});
+        pretix.call("POST", &format!("{order}change/"), &split).await;
+        let refreshed = service.request("POST", &format!("/reservations/{id}/refresh")).await;
+        assert_eq!(refreshed.json()["differences"], json!(["quantity"]));
+        service.delete(&id).await.expect_no_content();
+        let [other] = &pretix.orders().await[..] else { panic!("one order") };
+        assert_eq!(other["api_meta"]["reservation_id"], id);
+
+        pretix.call("POST", &format!("{order}reactivate/"), &json!({})).await;
+        service.delete(&id).await.expect_no_content();
+        assert_eq!(pretix.orders().await.len(), 2);
+        let booking = service.get(&format!("/reservations/{id}/booking")).await;
+        assert_eq!(booking.json()["status"], "confirmed");
     });
 }

@@ -33,8 +33,15 @@ fn mapped(case: &Case, program: &'static str, name: &str, edits: Edits<'_>) -> S
         .set("BOOKING_MAPPING", file.display())
 }
 
-/// Calls the system as its staff would. HTTP/1.0 gets a response without chunks.
+/// Calls the system as its staff would.
 async fn call(port: u16, method: &str, target: &str, token: &str, body: &Value) -> Value {
+    let reply = try_call(port, method, target, token, body).await;
+    assert!(reply.status < 300, "{method} {target}: {reply:?}");
+    reply.json()
+}
+
+/// HTTP/1.0 gets a response without chunks.
+async fn try_call(port: u16, method: &str, target: &str, token: &str, body: &Value) -> Reply {
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let head = format!(
         "Host: 127.0.0.1\r\nAuthorization: Token {token}\r\nContent-Type: \
@@ -45,9 +52,7 @@ async fn call(port: u16, method: &str, target: &str, token: &str, body: &Value) 
     wire.write(format!("{method} {target} HTTP/1.0\r\n{head}\r\n\r\n{body}").as_bytes())
         .await
         .unwrap();
-    let reply = Reply::new(wire.read(Unframed::UntilClose).await.unwrap());
-    assert!(reply.status < 300, "{method} {target}: {reply:?}");
-    reply.json()
+    Reply::new(wire.read(Unframed::UntilClose).await.unwrap())
 }
 
 pub struct JsonServer {
@@ -161,6 +166,11 @@ impl Pretix {
 
     pub async fn call_organizer(&self, method: &str, target: &str, body: &Value) -> Value {
         call(self.port, method, &format!("{}/{target}", Self::ORGANIZER), &self.token, body).await
+    }
+
+    pub async fn try_call_organizer(&self, method: &str, target: &str, body: &Value) -> Reply {
+        try_call(self.port, method, &format!("{}/{target}", Self::ORGANIZER), &self.token, body)
+            .await
     }
 
     /// The orders of the product that are not cancelled.
