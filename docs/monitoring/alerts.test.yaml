@@ -15,6 +15,7 @@ tests:
       - { series: 'reservation_api_booking_call_seconds_bucket{call="book",le="5.0"}', values: "0+10x80" }
       - { series: 'reservation_api_booking_call_seconds_bucket{call="book",le="+Inf"}', values: "0+10x80" }
       - { series: 'reservation_api_booking_gate_waiting', values: "0x52 500x12 0x16" }
+      - { series: 'reservation_api_booking_gate_paused', values: "0x54 1x6 0x20" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="done"}', values: "0+10x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="unknown"}', values: "0+1x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="not accepted"}', values: "3x80" }
@@ -33,6 +34,7 @@ tests:
       - { eval_time: 15m, alertname: ReservationBookingsSlow }
       - { eval_time: 15m, alertname: ReservationBookingSystemSlow }
       - { eval_time: 15m, alertname: ReservationBookingsQueued }
+      - { eval_time: 15m, alertname: ReservationGatePaused }
       - { eval_time: 15m, alertname: ReservationDatabaseAway }
       - { eval_time: 15m, alertname: ReservationRequestsNotStored }
       - { eval_time: 15m, alertname: ReservationBookingSystemRejectsUs }
@@ -82,6 +84,7 @@ tests:
       - { series: 'reservation_api_booking_call_seconds_bucket{call="look up",le="10.0"}', values: "0+99x80" }
       - { series: 'reservation_api_booking_call_seconds_bucket{call="look up",le="+Inf"}', values: "0+99x80" }
       - { series: 'reservation_api_booking_gate_waiting', values: "500x80" }
+      - { series: 'reservation_api_booking_gate_paused', values: "1x56 0 1x23" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="done"}', values: "0+1x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="no connection"}', values: "0+2x80" }
       - { series: 'reservation_api_booking_calls_total{call="book",result="not accepted"}', values: "0+1x80" }
@@ -107,6 +110,9 @@ tests:
       - eval_time: 15m
         alertname: ReservationBookingsQueued
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: Calls have waited for the booking system for five minutes } }]
+      - eval_time: 15m
+        alertname: ReservationGatePaused
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: Failures or 429s have held calls to the booking system back for minutes } }]
       - eval_time: 15m
         alertname: ReservationDatabaseAway
         exp_alerts: [{ exp_labels: { severity: page, instance: a }, exp_annotations: { summary: a cannot read its database } }]

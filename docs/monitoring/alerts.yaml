@@ -37,6 +37,13 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: Calls have waited for the booking system for five minutes }
 
+      - alert: ReservationGatePaused
+        # The gauge is 0 for a moment if a probe is due and no call waits.
+        expr: max(avg_over_time(reservation_api_booking_gate_paused[2m])) > 0.8
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: Failures or 429s have held calls to the booking system back for minutes }
+
       - alert: ReservationDatabaseAway
         expr: reservation_api_database_reading_age_seconds > 30
         for: 1m

@@ -35,9 +35,11 @@ pub(super) fn line_up(service: &Service, request: &KeyedRequest, new: Option<&Ne
             new.and_then(|new| new.before.as_ref()).map_or("", |before| &before.details.item_code)
         }
     };
-    let lane = Lane::new(&request.account, item_code, Kind::Send);
-    // A cancellation frees a place, so it does not wait behind the new bookings.
-    let priority = if is_cancellation(request) { Priority::Settling } else { Priority::New };
+    let (lane, priority) = match is_cancellation(request) {
+        // A cancellation frees a place, so it does not wait behind the new bookings.
+        true => (Lane::of_cancellations(&request.account, item_code), Priority::Settling),
+        false => (Lane::new(&request.account, item_code, Kind::Send), Priority::New),
+    };
     service.settler.gate().line_up(lane, priority)
 }
 

@@ -18,6 +18,8 @@ tests!(both [
     a_429_of_one_item_leaves_the_others_alone,
     an_outage_holds_the_queue_back,
     a_gate_that_is_too_narrow_says_so,
+    cancellations_that_fail_lower_the_limit_and_the_log_says_why,
+    tickets_that_hang_leave_a_turn_to_those_of_another_account,
     the_429_of_a_lookup_holds_calls_back_too,
     a_probe_that_gets_429_undoes_no_202,
     a_duplicate_of_a_waiting_request_is_never_told_that_nothing_was_booked,
@@ -301,6 +303,44 @@ async fn a_gate_that_is_too_narrow_says_so(case: &Case) {
     })
     .await;
     assert!(service.log().contains("set BOOKING_CONCURRENCY"));
+}
+
+async fn cancellations_that_fail_lower_the_limit_and_the_log_says_why(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("BOOKING_TIMEOUT", "120s").set("ANSWER_WITHIN", "120s");
+    let service = service.start().await;
+    let mut ids = Vec::new();
+    for _ in 0..4 {
+        ids.push(service.post(&case.key(), &case.body()).await.id());
+    }
+    upstream.on_change([vec![Status(502)]]);
+    let _callers: Vec<_> =
+        ids.iter().map(|id| tokio::spawn(service.delete(id).attempt())).collect();
+    eventually("the log names the reason", async || {
+        service.log().contains("calls get 502, 503 or 504").then_some(())
+    })
+    .await;
+    assert_eq!(gate_metric(&service, "limit").await, 4);
+}
+
+async fn tickets_that_hang_leave_a_turn_to_those_of_another_account(case: &Case) {
+    let upstream = case.upstream().await;
+    let [first, second] = ["a", "b"].map(|letter| letter.repeat(40));
+    let setup = case.api(&upstream).set("API_TOKENS", format!("a:{first},b:{second}"));
+    let service = setup.set("BOOKING_TIMEOUT", "120s").set("ANSWER_WITHIN", "120s").start().await;
+    let ticket_of = async |token: &str| {
+        let id = service.post(&case.key(), &case.body()).token(token).await.id();
+        format!("/reservations/{id}/booking")
+    };
+    let (of_first, of_second) = (ticket_of(&first).await, ticket_of(&second).await);
+    upstream.on_lookup([vec![vec![Silence]; 8], vec![vec![Answer]]].concat());
+    let _hanging: Vec<_> =
+        (0..10).map(|_| tokio::spawn(service.get(&of_first).token(&first).attempt())).collect();
+    until_waiting(&service, 2).await;
+    eventually("eight calls hang", async || (upstream.requests("GET").len() == 8).then_some(()))
+        .await;
+    assert_eq!(service.get(&of_second).token(&second).await.status, 200);
+    assert_eq!(gate_metric(&service, "waiting").await, 2);
 }
 
 async fn the_429_of_a_lookup_holds_calls_back_too(case: &Case) {

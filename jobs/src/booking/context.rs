@@ -28,6 +28,8 @@ pub struct Context<'a> {
     pub was_sent: bool,
     /// A reservation exists. An operator who adopts a booking names a `booking_id` without one.
     pub(crate) has_reservation: bool,
+    /// The account of the reservation. Empty until the booking is confirmed.
+    pub(crate) account: &'a str,
     /// The reservation was changed at least once.
     pub(crate) was_changed: bool,
     /// It names the members that were changed. Without it, every member counts as changed.
@@ -52,6 +54,7 @@ impl<'a> Context<'a> {
             is_recent: false,
             was_sent: false,
             has_reservation: false,
+            account: "",
             was_changed: false,
             past: None,
             named: &CHANGEABLE,
@@ -68,8 +71,9 @@ impl<'a> Context<'a> {
         reservation: Option<&'a Reservation>,
     ) -> Self {
         match reservation {
-            Some(Reservation { details, extras, booking_id, version, .. }) => Self {
+            Some(Reservation { account, details, extras, booking_id, version, .. }) => Self {
                 has_reservation: true,
+                account,
                 was_changed: *version > 1,
                 details: Some(details),
                 changed_to: request,

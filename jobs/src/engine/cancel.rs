@@ -17,7 +17,7 @@ use super::settle::policy::Trigger;
 use super::settle::{Outcome, Promise, Settler};
 use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
-use crate::gate::{Kind, Lane, Priority};
+use crate::gate::{Lane, Priority};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How a cancellation ended.
@@ -89,7 +89,7 @@ impl Settler {
     pub async fn cancel(&self, reservation: &Reservation) -> Result<Cancelled, StoreError> {
         let Reservation { account, id, version, .. } = reservation;
         // As for a request, the turn comes before the claim. So no key waits without a send.
-        let lane = Lane::new(account, &reservation.details.item_code, Kind::Send);
+        let lane = Lane::of_cancellations(account, &reservation.details.item_code);
         let mut ticket = self.gate().line_up(lane, Priority::Settling);
         if timeout(self.settings().answer_within, ticket.wait()).await != Ok(true) {
             let retry_after_s = self.gate().retry_after_s();

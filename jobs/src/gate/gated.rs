@@ -10,7 +10,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use entity::tables::reservation::Details;
 
-use super::{CallResult, Gate, Lane, Priority};
+use super::{CallResult, Gate, Kind, Lane, Priority, Turn};
 use crate::booking::adapter::{self, Adapter, Fault, Habits, Lookup, Sent};
 use crate::booking::{Booking, CheckError, Context, Created, NewBooking, Standing};
 
@@ -45,13 +45,28 @@ impl Gate {
     }
 }
 
+/// No account has an empty name.
+fn lane_of_operators(kind: Kind) -> Lane {
+    Lane::new("", "", kind)
+}
+
 impl Gated {
     async fn call<R: CallResult>(&self, call: impl Future<Output = R>) -> Result<R, Fault> {
-        // No account has an empty name.
-        match self.gate.turn(Lane::new("", "", R::KIND), self.priority, self.within).await {
-            Some(turn) => Ok(turn.call(call).await),
-            None => Err(Fault::NoTurn { retry_after_s: self.gate.retry_after_s() }),
-        }
+        Ok(self.turn(lane_of_operators(R::KIND)).await?.call(call).await)
+    }
+
+    /// Asks for a booking that stands, such as for a guest's ticket or for a refresh.
+    async fn read<R: CallResult>(
+        &self,
+        context: &Context<'_>,
+        call: impl Future<Output = R>,
+    ) -> Result<R, Fault> {
+        Ok(self.turn(Lane::of_reads(context.account)).await?.call(call).await)
+    }
+
+    async fn turn(&self, lane: Lane) -> Result<Turn, Fault> {
+        let turn = self.gate.turn(lane, self.priority, self.within).await;
+        turn.ok_or_else(|| Fault::NoTurn { retry_after_s: self.gate.retry_after_s() })
     }
 }
 
@@ -85,7 +100,10 @@ impl Adapter for Gated {
     }
 
     async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
-        self.call(self.booking.cancel(context, key)).await.unwrap_or_else(Sent::NoEffect)
+        match self.turn(lane_of_operators(Kind::Send)).await {
+            Ok(turn) => turn.cancel(self.booking.cancel(context, key)).await,
+            Err(why) => Sent::NoEffect(why),
+        }
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
@@ -93,11 +111,11 @@ impl Adapter for Gated {
     }
 
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
-        self.call(self.booking.standing(context)).await?
+        self.read(context, self.booking.standing(context)).await?
     }
 
     async fn inspect(&self, context: &Context<'_>) -> Result<Option<adapter::Inspected>, Fault> {
-        self.call(self.booking.inspect(context)).await?
+        self.read(context, self.booking.inspect(context)).await?
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {

@@ -1,12 +1,14 @@
 //! Finds how many calls the booking system can serve at once. It uses no clock and no network.
 //!
-//! A system that has spare workers books as fast as ever. A full one queues our calls, so they take
-//! longer. Each *round* tries a higher limit once, and judges it by a sample of the bookings that
-//! began near it. `ARCHITECTURE.md` tells the rule. Its numbers come from `population.rs`, so judge
-//! a change there and not by one system.
+//! A system that has spare workers books at its *baseline latency*. A full one queues our calls, so
+//! they take longer, or it loses them. Each *round* tries a higher limit once, and judges it by a
+//! sample of the bookings that began near it. `ARCHITECTURE.md` tells the rule. Its numbers come
+//! from `simulation`, so judge a change there and not by one system.
 
 use std::time::Duration;
 
+use super::incident::{CALM, Incident};
+use super::latency::{Latency, SAMPLE};
 use super::signal::Ending;
 
 const FIRST: f64 = 8.0;
@@ -16,10 +18,36 @@ const STEP: f64 = 3.0;
 /// The step that is tried although a full system might then lose calls. Only such a risk can show
 /// that a slow system has more workers.
 const RISK: f64 = 1.65;
-/// The most bookings in a round, and about as many make the usual time.
-const SAMPLE: f64 = 32.0;
+
+/// The share by which the first trial exceeds the limit after lost calls, and after a queue.
+const GROWTH_AFTER_LOSS: f64 = 0.013;
+const GROWTH_AFTER_QUEUE: f64 = 0.065;
+/// The least and the most by which a round without a queue multiplies that share.
+const GROWTH_RISES_BY: (f64, f64) = (1.05, 2.0);
+/// The share reaches this value after about ten rounds without a queue.
+const GROWTH_WHEN_CLEAR: f64 = 65.0;
+
+/// A trial that is so many times slower than the baseline shows a queue.
+const QUEUED: f64 = 1.1;
+/// A step back to this share of the calls would visibly shorten a queue.
+const HALVED: f64 = 0.55;
+/// Two rounds take equally long if their ratio lies in this range.
+const AS_LONG: std::ops::Range<f64> = 0.85..1.1;
+
+// These four are shares of `BOOKING_TIMEOUT`.
+/// A delay below this is no queue worth avoiding.
+const TINY: f64 = 0.005;
+/// On a system that books within this time, one round at the first limit costs little.
+const QUICK: f64 = 0.2;
+/// Beyond this, a little more queue would lose calls. An error that takes so long is a timeout.
+const NEAR_TIMEOUT: f64 = 0.4;
+/// A trial should end within this time even if the system is full already.
+const SAFE: f64 = 0.6;
+
 /// So many answers make up for one lost call, so that stray failures do not add up.
 const LOSS: f64 = 10.0;
+/// So many quick 502, 503 or 504 may be chance.
+const STRAY_ERRORS: f64 = 3.0;
 
 #[derive(Debug)]
 pub(super) struct Limit {
@@ -27,25 +55,63 @@ pub(super) struct Limit {
     proven: f64,
     /// So many are tried in this round.
     trial: f64,
-    /// Bounds the next step: at 1, it may be `RISK`. It falls where a queue shows or calls are
-    /// lost, and grows with each round without them.
-    courage: f64,
+    phase: Phase,
     /// `BOOKING_TIMEOUT` in seconds.
     timeout: f64,
     /// How long bookings take without a queue of ours.
-    usual: Times,
-    /// The proven limit and the mean time of the last round, if the limit fell because of it.
-    stepped_back_from: Option<(f64, f64)>,
+    baseline: Latency,
+    stepped_back: Option<StepBack>,
     /// The first round after the last step back. Earlier calls were the reason for it, and must not
     /// count again.
     shrunk_in: u64,
+    /// The answers that must still make up for quick errors. A small round would forget them.
+    owed_for_errors: f64,
+    /// Whether the last answered send took so long that a queue may be near the timeout.
+    was_slow: bool,
+    incident: Incident,
     round: Round,
+}
+
+/// How far the next trial may go.
+#[derive(Debug, Clone, Copy, PartialEq)]
+enum Phase {
+    /// Nothing has shown where the capacity lies, so trials are as large as is safe.
+    SlowStart,
+    /// A queue or lost calls have shown it. A trial exceeds the limit by at most this share.
+    Careful { growth: f64 },
+}
+
+impl Phase {
+    const fn growth(self) -> f64 {
+        match self {
+            Self::SlowStart => f64::INFINITY,
+            Self::Careful { growth } => growth,
+        }
+    }
+
+    fn step(self) -> f64 {
+        STEP.min(1.0 + self.growth())
+    }
+
+    fn speed_up(&mut self, factor: f64) {
+        if let Self::Careful { growth } = self {
+            *growth *= factor.clamp(GROWTH_RISES_BY.0, GROWTH_RISES_BY.1);
+        }
+    }
+}
+
+/// The round before a fall, until the next one is judged.
+#[derive(Debug, Clone, Copy)]
+struct StepBack {
+    proven: f64,
+    /// Its mean time, if that was the reason.
+    seconds: Option<f64>,
 }
 
 #[derive(Debug, Default)]
 struct Round {
     number: u64,
-    /// If the round only checks the usual time: the limit that follows if that time was right.
+    /// If the round only checks the baseline: the limit that follows if the baseline was right.
     checks_for: Option<f64>,
     /// Whether the calls under way have reached the trial.
     was_full: bool,
@@ -54,9 +120,12 @@ struct Round {
     /// Calls of the sample that are under way. The round waits for them, or only the quick ones
     /// would count.
     open: u32,
-    times: Times,
+    times: Latency,
     slowest: f64,
-    /// The answers that must still make up for lost calls. These two also count outside the sample.
+    /// The sends that were answered since the sample last grew.
+    unsampled: u32,
+    /// The answers that must still make up for timeouts and 429s. These two also count outside the
+    /// sample.
     owed: f64,
     answered: f64,
 }
@@ -73,9 +142,10 @@ impl Round {
     }
 
     /// Answers count in advance only during the trial: a full system loses its calls after all
-    /// others have booked. A quiet time says nothing about a large trial, so it saves up little.
+    /// others have booked. Only 24 answers of a quiet time count, or they would hide the losses of
+    /// the next rush.
     fn note_answer(&mut self, trial: f64, role: Role) {
-        let load = if role.is_usual { trial.min(FIRST) } else { trial };
+        let load = if role.is_baseline { trial.min(FIRST) } else { trial };
         if self.is_trying() && self.answered < STEP * load {
             self.answered += 1.0;
         } else {
@@ -88,42 +158,39 @@ impl Round {
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Role {
     round: u64,
-    is_usual: bool,
+    /// So few calls were under way that this one met no queue of ours.
+    is_baseline: bool,
     is_sample: bool,
+    /// The calls under way when it began, with itself.
+    running: f64,
 }
 
-/// A moving mean and variance of the logarithms of durations. With the durations themselves, one
-/// slow call would look like a queue.
-#[derive(Debug, Clone, Copy, Default)]
-struct Times {
-    count: f64,
-    mean: f64,
-    variance: f64,
+/// A fall of the limit, for the log.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Fall {
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) reason: Reason,
 }
 
-impl Times {
-    fn add(&mut self, seconds: f64) {
-        self.merge(Self { count: 1.0, mean: seconds.ln(), variance: 0.0 });
-    }
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Reason {
+    Queue,
+    Slower,
+    Timeouts,
+    Errors,
+    RateLimit,
+}
 
-    fn merge(&mut self, other: Self) {
-        self.count = (self.count + other.count).min(SAMPLE);
-        let (weight, distance) = (other.count / self.count, other.mean - self.mean);
-        self.mean += weight * distance;
-        self.variance = (1.0 - weight) * (self.variance + weight * distance * distance)
-            + weight * other.variance;
-    }
-
-    fn seconds(self) -> f64 {
-        self.mean.exp()
-    }
-
-    /// How many times slower than `usual` these are at least: two standard errors may be chance.
-    fn slower_than(self, usual: Self) -> f64 {
-        let variance = (self.variance * self.count + usual.variance * usual.count)
-            / (self.count + usual.count - 2.0);
-        let error = (variance / self.count + variance / usual.count).sqrt();
-        (self.mean - usual.mean - 2.0 * error).exp()
+impl Reason {
+    pub(super) const fn as_str(self) -> &'static str {
+        match self {
+            Self::Queue => "bookings take longer than their baseline latency",
+            Self::Slower => "the booking system has become slower",
+            Self::Timeouts => "calls time out",
+            Self::Errors => "calls get 502, 503 or 504",
+            Self::RateLimit => "calls get 429",
+        }
     }
 }
 
@@ -132,11 +199,14 @@ impl Limit {
         Self {
             proven: FIRST,
             trial: FIRST,
-            courage: f64::INFINITY,
+            phase: Phase::SlowStart,
             timeout: timeout.as_secs_f64(),
-            usual: Times::default(),
-            stepped_back_from: None,
+            baseline: Latency::default(),
+            stepped_back: None,
             shrunk_in: 0,
+            owed_for_errors: 0.0,
+            was_slow: false,
+            incident: Incident::new(),
             round: Round::default(),
         }
     }
@@ -149,7 +219,7 @@ impl Limit {
 
     /// Whether rounds were judged, and no queue or loss has shown for many of them.
     pub(super) fn sees_no_queue(&self) -> bool {
-        self.trial > FIRST && self.courage > 100.0
+        self.trial > FIRST && self.phase.growth() > GROWTH_WHEN_CLEAR
     }
 
     /// Notes that a call begins, which makes `running` calls. [`Limit::ended`] must follow.
@@ -162,23 +232,71 @@ impl Limit {
         let is_sample = is_near && is_due && round.is_trying();
         round.open += u32::from(is_sample);
         round.was_full |= running >= trial;
-        let is_usual = running * 2.0 <= self.proven.round().min(FIRST);
-        Role { round: round.number, is_usual, is_sample }
+        let is_baseline = running * 2.0 <= self.proven.round().min(FIRST);
+        Role { round: round.number, is_baseline, is_sample, running }
     }
 
-    pub(super) fn ended(&mut self, role: Role, ending: Ending) {
+    pub(super) fn ended(&mut self, role: Role, ending: Ending) -> Option<Fall> {
+        let from = self.trial.round() as usize;
+        let reason = self.learn(role, ending)?;
+        Some(Fall { from, to: self.value(), reason }).filter(|fall| fall.to < from)
+    }
+
+    /// A probe meets the cause of its pause, so its time says nothing about the capacity. If it
+    /// fails although it goes alone, the load was not that cause.
+    pub(super) fn probe_ended(&mut self, ending: Ending) {
+        match ending {
+            Ending::Booked(_) | Ending::Answered(_) => {
+                self.incident.send_answered(self.proven >= FIRST);
+            }
+            Ending::LookedUp(_) | Ending::Silent => {}
+            _ if self.incident.probe_failed() => self.phase = Phase::SlowStart,
+            _ => {}
+        }
+    }
+
+    /// Returns a reason if the limit has stepped back.
+    fn learn(&mut self, role: Role, ending: Ending) -> Option<Reason> {
         let is_sample = role.is_sample && role.round == self.round.number;
         self.round.open -= u32::from(is_sample);
-        // A full system may still answer refusals and lookups, so in a rush they excuse no loss.
-        if role.is_usual && matches!(ending, Ending::Answered(_)) {
-            self.round.note_answer(self.trial, role);
+        self.measure(role, ending, is_sample);
+        if role.round >= self.shrunk_in {
+            if let Some(reason) = self.loss_of(ending) {
+                if self.are_too_many_lost(role, reason) {
+                    self.fall(role, reason);
+                    return Some(reason);
+                }
+            } else if ending.answered_in().is_some() {
+                self.owed_for_errors = (self.owed_for_errors - 1.0).max(0.0);
+                if !matches!(ending, Ending::LookedUp(_)) {
+                    self.incident.send_answered(self.proven >= FIRST);
+                    self.return_to_first(is_sample && matches!(ending, Ending::Booked(_)));
+                }
+            }
+        }
+        if !is_sample || self.round.open > 0 || self.round.times.count < 4.0 {
+            return None;
+        }
+        match self.round.checks_for {
+            Some(enough) => {
+                self.check_baseline(self.round.times, enough);
+                None
+            }
+            None => self.judge(self.round.times),
+        }
+    }
+
+    /// Adds the call to the baseline and to its round.
+    fn measure(&mut self, role: Role, ending: Ending, is_sample: bool) {
+        if let Ending::Booked(took) | Ending::Answered(took) = ending {
+            let usual = (NEAR_TIMEOUT * self.timeout).max(QUEUED * self.baseline.seconds());
+            self.was_slow = took.as_secs_f64() > usual;
         }
         match ending {
             Ending::Booked(took) => {
-                // Delays that are tiny beside the timeout are no queue worth avoiding.
-                let seconds = took.as_secs_f64() + self.timeout / 200.0;
-                if role.is_usual {
-                    self.usual.add(seconds);
+                let seconds = took.as_secs_f64() + TINY * self.timeout;
+                if role.is_baseline {
+                    self.baseline.add(seconds);
                 }
                 self.round.note_answer(self.trial, role);
                 if is_sample {
@@ -186,112 +304,164 @@ impl Limit {
                     self.round.slowest = self.round.slowest.max(seconds);
                 }
             }
-            Ending::Lost | Ending::Busy(_) | Ending::Unavailable(_)
-                if role.round >= self.shrunk_in =>
-            {
-                self.round.owed += LOSS;
-            }
-            // Such a turn may end at once. If no booking took its place, the trial would prove
-            // calls that were never under way together.
-            Ending::Answered(_) | Ending::Silent
-                if role.round == self.round.number && self.round.times.count == 0.0 =>
-            {
-                self.round.was_full = false;
+            Ending::Answered(_) | Ending::LookedUp(_) | Ending::Silent => {
+                // A full system may still answer refusals and lookups, so in a rush they excuse no
+                // timeout.
+                if role.is_baseline && ending != Ending::Silent {
+                    self.round.note_answer(self.trial, role);
+                }
+                // Such a turn may end at once. If no booking took its place, the trial would prove
+                // calls that were never under way together.
+                if role.round == self.round.number && self.round.times.count == 0.0 {
+                    self.round.was_full = false;
+                }
             }
             _ => {}
         }
-        // One call may fail for a reason of its own, unless losses have left only a few turns.
-        let chance = if self.proven >= FIRST / 2.0 { LOSS } else { 0.0 };
-        if self.round.owed > self.round.answered.max(self.proven.round()).max(chance) {
-            self.courage = 0.02;
-            self.step_back((self.trial / 2.0).min(self.proven), f64::INFINITY);
-        } else if is_sample && self.round.open == 0 && self.round.times.count >= 4.0 {
-            match self.round.checks_for {
-                Some(enough) => self.check_usual(self.round.times, enough),
-                None => self.judge(self.round.times),
+    }
+
+    /// `None`: this ending is no sign of a full system.
+    fn loss_of(&self, ending: Ending) -> Option<Reason> {
+        match ending {
+            Ending::Error(took) if took.as_secs_f64() < NEAR_TIMEOUT * self.timeout => {
+                Some(Reason::Errors)
             }
+            Ending::Unavailable(_) => Some(Reason::Errors),
+            Ending::Error(_) | Ending::Lost => Some(Reason::Timeouts),
+            Ending::Busy(_) => Some(Reason::RateLimit),
+            _ => None,
+        }
+    }
+
+    /// Counts a lost call.
+    fn are_too_many_lost(&mut self, role: Role, reason: Reason) -> bool {
+        self.incident.call_lost();
+        self.round.unsampled = 0;
+        if reason == Reason::Errors && self.incident.error_under_load(role.running) {
+            self.phase = Phase::SlowStart;
+        }
+        if !self.incident.may_fall() {
+            return false;
+        }
+        // Calls may fail for reasons of their own, unless losses have left only a few turns.
+        let chance = if self.proven >= FIRST / 2.0 { LOSS } else { 0.0 };
+        let (owed, excused) = match reason {
+            Reason::Errors => (&mut self.owed_for_errors, STRAY_ERRORS * chance),
+            _ => (&mut self.round.owed, self.round.answered.max(chance)),
+        };
+        *owed += LOSS;
+        *owed > excused.max(self.proven.round())
+    }
+
+    fn fall(&mut self, role: Role, reason: Reason) {
+        let in_trial = role.running > self.proven.round();
+        self.phase = match self.incident.fell(in_trial, reason == Reason::Timeouts && self.was_slow)
+        {
+            true => Phase::SlowStart,
+            false => Phase::Careful { growth: GROWTH_AFTER_LOSS },
+        };
+        self.owed_for_errors = 0.0;
+        self.step_back((self.trial / 2.0).min(self.proven), None);
+    }
+
+    /// Lets any answered send bring a low limit back to the first one. Only the bookings of a rush
+    /// end a round, so it would outlast a quiet time, a sold-out sale and a mass cancellation.
+    fn return_to_first(&mut self, is_sampled: bool) {
+        if self.proven >= FIRST || self.was_slow {
+            return;
+        }
+        self.round.unsampled = if is_sampled { 0 } else { self.round.unsampled + 1 };
+        if self.phase == Phase::SlowStart {
+            self.proven = (self.proven + 1.0).min(FIRST);
+            self.trial = self.trial.max(self.proven);
+        } else if self.round.unsampled >= CALM && self.round.open == 0 {
+            self.next_round((self.proven * self.phase.step()).min(FIRST), 1.0);
+            self.phase.speed_up(GROWTH_RISES_BY.1);
         }
     }
 
     /// The first calls of a rush may have waited for this process, which was busy with its callers.
-    /// Then the usual time would hide a queue for good.
-    fn check_usual(&mut self, times: Times, mut enough: f64) {
-        if self.usual.slower_than(times) > 1.1 {
-            enough *= times.seconds() / self.usual.seconds();
-            self.usual = times;
+    /// Then the baseline would hide a queue for good.
+    fn check_baseline(&mut self, times: Latency, mut enough: f64) {
+        if self.baseline.slower_than(times) > QUEUED {
+            enough *= times.seconds() / self.baseline.seconds();
+            self.baseline = times;
         }
         self.next_round(enough.max(FIRST), 1.0);
     }
 
-    fn judge(&mut self, times: Times) {
+    fn judge(&mut self, times: Latency) -> Option<Reason> {
         self.follow_slower_system(times);
-        let speed = self.usual.seconds() / times.seconds();
+        let speed = self.baseline.seconds() / times.seconds();
         // By Little's law, so many calls keep the workers as busy without a queue.
         let enough = self.trial * speed.min(1.0);
         let our_step = if self.round.number == 0 { FIRST } else { STEP };
         if speed < 1.0 / (our_step + 1.0) {
             // No queue of ours explains that. The system has changed, so what we know is void.
-            (self.usual, self.courage) = (Times::default(), f64::INFINITY);
-            self.step_back(self.proven.min(FIRST), f64::INFINITY);
-        } else if times.slower_than(self.usual) > 1.1 {
+            (self.baseline, self.phase) = (Latency::default(), Phase::SlowStart);
+            self.step_back(self.proven.min(FIRST), None);
+            Some(Reason::Slower)
+        } else if times.slower_than(self.baseline) > QUEUED {
             self.shrink(times, enough);
+            Some(Reason::Queue)
         } else {
             self.grow(times, enough);
+            None
         }
     }
 
-    /// Lets the usual time rise only where our queue cannot be the cause. A plain moving average
+    /// Lets the baseline rise only where our queue cannot be the cause. A plain moving average
     /// would follow the queue, and several processes would push each other into the timeout.
-    fn follow_slower_system(&mut self, times: Times) {
-        if let Some((before, seconds)) = self.stepped_back_from.take() {
+    fn follow_slower_system(&mut self, times: Latency) {
+        if let Some(before) = self.stepped_back.take() {
             // Half as many calls would have shortened a queue. After a smaller step, chance could
             // hide that, and if the time has grown, another process may be adding to the queue.
-            if self.proven <= before * 0.55 && (0.85..1.1).contains(&(times.seconds() / seconds)) {
-                (self.usual, self.courage) = (times, f64::INFINITY);
+            let is_as_slow =
+                before.seconds.is_some_and(|s| AS_LONG.contains(&(times.seconds() / s)));
+            if self.proven <= before.proven * HALVED && is_as_slow {
+                (self.baseline, self.phase) = (times, Phase::SlowStart);
             } else if self.proven <= FIRST {
-                self.usual = times;
+                self.baseline = times;
             }
         }
-        if self.usual.count == 0.0 {
-            self.usual = times;
+        if self.baseline.count == 0.0 {
+            self.baseline = times;
         }
     }
 
-    fn shrink(&mut self, times: Times, enough: f64) {
-        // On such a system, one round at the first limit costs little.
-        let is_quick = self.usual.seconds() < 0.2 * self.timeout;
-        if self.courage.is_infinite() && enough > FIRST && is_quick {
+    fn shrink(&mut self, times: Latency, enough: f64) {
+        let is_quick = self.baseline.seconds() < QUICK * self.timeout;
+        if self.phase == Phase::SlowStart && enough > FIRST && is_quick {
             self.next_round(FIRST, 1.0);
             self.shrunk_in = self.round.number;
             self.round.checks_for = Some(enough);
         } else {
             let floor = self.proven.min(if self.margin(times) < 1.0 { FIRST / 2.0 } else { FIRST });
             let to = if self.trial <= FIRST { floor } else { enough.max(floor) };
-            self.step_back(to, times.seconds());
+            self.step_back(to, Some(times.seconds()));
         }
-        self.courage = self.courage.min(0.1);
+        self.phase = Phase::Careful { growth: self.phase.growth().min(GROWTH_AFTER_QUEUE) };
     }
 
-    fn grow(&mut self, times: Times, enough: f64) {
-        let is_quicker = times.mean < self.usual.mean;
-        if is_quicker || (self.courage >= 1.0 && times.slower_than(self.usual) <= 1.0) {
-            self.usual.merge(times);
+    fn grow(&mut self, times: Latency, enough: f64) {
+        self.incident.round_passed(self.trial);
+        let is_quicker = times.seconds() < self.baseline.seconds();
+        if is_quicker || (self.phase.step() >= RISK && times.slower_than(self.baseline) <= 1.0) {
+            self.baseline.merge(times);
         }
-        // If the system is full already, calls take longer by the same factor, and should still end
-        // in time.
-        let safe = 0.6 * self.timeout / self.round.slowest;
-        let most = STEP.min(1.0 + (RISK - 1.0) * self.courage);
-        self.next_round(enough.max(self.proven), safe.max(RISK).min(most));
-        self.courage *= self.margin(times).clamp(1.05, 2.0);
+        // If the system is full already, calls take longer by the same factor.
+        let safe = SAFE * self.timeout / self.round.slowest;
+        self.next_round(enough.max(self.proven), safe.max(RISK).min(self.phase.step()));
+        self.phase.speed_up(self.margin(times));
     }
 
-    /// Below 1, calls are near the timeout: a little more queue would lose them.
-    fn margin(&self, times: Times) -> f64 {
-        0.4 * self.timeout / times.seconds()
+    /// Below 1, calls are near the timeout.
+    fn margin(&self, times: Latency) -> f64 {
+        NEAR_TIMEOUT * self.timeout / times.seconds()
     }
 
-    fn step_back(&mut self, to: f64, seconds: f64) {
-        self.stepped_back_from = Some((self.proven, seconds));
+    fn step_back(&mut self, to: f64, seconds: Option<f64>) {
+        self.stepped_back = Some(StepBack { proven: self.proven, seconds });
         self.next_round(to, 1.0);
         self.shrunk_in = self.round.number;
     }

@@ -4,26 +4,29 @@
 //! A call that waits here has no effect, and its caller can be told so. A call that waits in the
 //! booking system's queue may time out, and then nobody knows whether it booked.
 //!
-//! `queue` says who goes next, `limit` how many go at once, `pace` how often, and `pause` who must
-//! wait because calls fail. All are pure; this file adds the clock and the waiting.
+//! `queue` says who goes next, `limit` how many go at once, `pace` how often, and `pause`, the
+//! circuit breakers, who must wait because calls fail.
+//! All are pure; this file adds the clock and the waiting.
 //! No crate fits: those that adapt a limit are layers around a call, but a worker needs its turn
 //! *before* it claims a key and checks its lease.
 
 mod gated;
+mod incident;
+mod lane;
+mod latency;
 mod limit;
 mod pace;
 mod pause;
-#[cfg(test)]
-mod population;
 mod queue;
 mod schedule;
 mod settings;
 mod signal;
 #[cfg(test)]
+mod simulation;
+#[cfg(test)]
 mod tests;
 
-use std::hash::{BuildHasher as _, RandomState};
-use std::sync::{Arc, LazyLock, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use prometheus_client::metrics::family::MetricConstructor as _;
@@ -32,11 +35,13 @@ use prometheus_client::registry::{Registry, Unit};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
+pub use lane::{Lane, Priority};
 pub use settings::{Concurrency, GateSettings, Rate, RateOrOff};
 pub use signal::{CallResult, Kind, Signal};
 
 use crate::process::metrics::{Seconds, Source, gauge};
-use queue::TicketId;
+use limit::{Fall, Reason};
+use queue::PlaceId;
 use schedule::{Call, Schedule};
 use signal::Ending;
 
@@ -44,33 +49,6 @@ use signal::Ending;
 const RETRY_WITHIN_S: u64 = 60;
 
 const WARN_EVERY: Duration = Duration::from_secs(60);
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Priority {
-    /// Finishes what was sent before: lookups, confirmations, repetitions, cancellations.
-    Settling,
-    /// The first call for a request.
-    New,
-    /// Nothing depends on it, such as a refresh. It gets only turns that no other call can use.
-    Background,
-}
-
-/// Calls of one lane wait in the order of their arrival. Lanes share the turns evenly.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub struct Lane {
-    account: u64,
-    item: u64,
-    /// Lookups may work while the bookings of an item hang.
-    kind: Kind,
-}
-
-impl Lane {
-    #[must_use]
-    pub fn new(account: &str, item_code: &str, kind: Kind) -> Self {
-        static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
-        Self { account: HASHER.hash_one(account), item: HASHER.hash_one(item_code), kind }
-    }
-}
 
 /// Clones share everything.
 #[derive(Debug, Clone)]
@@ -160,13 +138,14 @@ impl Gate {
 
     /// How long this lane has been paused without an answered probe.
     pub(crate) fn paused_for(&self, lane: Lane) -> Option<Duration> {
-        let since = self.lock().schedule.pauses.since(lane)?;
+        let since = self.lock().schedule.pauses.since(lane.item, lane.circuit(Priority::New))?;
         Some(self.0.started.elapsed().saturating_sub(since))
     }
 
     /// How long a pause of its own item still holds this lane back.
     pub(crate) fn item_held_for(&self, lane: Lane) -> Duration {
-        let probe_at = self.lock().schedule.pauses.item_probes_at(lane);
+        let probe_at =
+            self.lock().schedule.pauses.item_probes_at(lane.item, lane.circuit(Priority::New));
         probe_at.unwrap_or_default().saturating_sub(self.0.started.elapsed())
     }
 
@@ -201,7 +180,8 @@ impl Gate {
         if state.is_closed {
             let Schedule { queue, pauses, .. } = &mut state.schedule;
             queue.dismiss(|lane, priority, waiter| {
-                waiter.is_kept || (priority == Priority::Settling && !pauses.holds(lane, now))
+                let is_held = pauses.holds(lane.item, lane.circuit(priority), now);
+                waiter.is_kept || (priority == Priority::Settling && !is_held)
             });
         }
         if state.schedule.queue.waiting() > 0
@@ -270,7 +250,7 @@ impl Source for Gate {
 #[derive(Debug)]
 pub struct Ticket {
     gate: Gate,
-    id: TicketId,
+    id: PlaceId,
     since: Instant,
     receiver: oneshot::Receiver<()>,
     /// `Some` once it has its turn.
@@ -322,7 +302,27 @@ impl Ticket {
 
 impl Drop for Ticket {
     fn drop(&mut self) {
-        self.gate.change(|state, now| state.schedule.ended(self.id, self.call, now));
+        let fall = self.gate.change(|state, now| state.schedule.ended(self.id, self.call, now));
+        match fall {
+            // In a rush, every few trials end this way.
+            Some(Fall { from, to, reason: reason @ Reason::Queue }) => {
+                tracing::info!(
+                    from,
+                    to,
+                    reason = reason.as_str(),
+                    "the gate has lowered its limit"
+                );
+            }
+            Some(Fall { from, to, reason }) => {
+                tracing::warn!(
+                    from,
+                    to,
+                    reason = reason.as_str(),
+                    "the gate has lowered its limit"
+                );
+            }
+            None => {}
+        }
     }
 }
 
@@ -338,16 +338,28 @@ impl Turn {
     }
 
     /// Makes the call, and learns from its result and its duration.
-    pub async fn call<R: CallResult>(mut self, call: impl Future<Output = R>) -> R {
+    pub async fn call<R: CallResult>(self, call: impl Future<Output = R>) -> R {
+        self.make(call, true).await
+    }
+
+    /// As [`Turn::call`], for a cancellation. Its success proves no capacity for bookings.
+    pub(crate) async fn cancel<R: CallResult>(self, call: impl Future<Output = R>) -> R {
+        self.make(call, false).await
+    }
+
+    async fn make<R: CallResult>(mut self, call: impl Future<Output = R>, may_book: bool) -> R {
         let ticket = &mut self.0;
         ticket.gate.0.waited.observe(ticket.waited.unwrap_or_default().as_secs_f64());
         // A call that is dropped half-way has used its turn too.
-        ticket.call = Some(Call { ending: Ending::Silent, requests: 1 });
+        ticket.call = Some(Call { kind: R::KIND, ending: Ending::Silent, requests: 1 });
         let began = Instant::now();
         let (result, traffic) = crate::booking::traffic::of(call).await;
-        let ending =
-            traffic.retry_after.map_or_else(|| Ending::of(&result, began.elapsed()), Ending::Busy);
-        ticket.call = Some(Call { ending, requests: traffic.requests });
+        let ending = match (traffic.retry_after, Ending::of(&result, began.elapsed())) {
+            (Some(retry_after), _) => Ending::Busy(retry_after),
+            (None, Ending::Booked(took)) if !may_book => Ending::Answered(took),
+            (None, ending) => ending,
+        };
+        ticket.call = Some(Call { kind: R::KIND, ending, requests: traffic.requests });
         result
     }
 }

@@ -1,22 +1,23 @@
-//! Holds calls back while the booking system cannot take them. It uses no clock; times count from
-//! the start of the process.
+//! The circuit breakers: they hold calls back while the booking system cannot take them. They use
+//! no clock; times count from the start of the process.
 //!
-//! A pause lets single calls through as *probes*, and ends when one is answered. So a wrong
-//! `Retry-After` costs little, and the queue never runs into a system that is still down.
+//! An open breaker is a *pause*. It lets single calls through as *probes*, and ends when one is
+//! answered. So a wrong `Retry-After` costs little, and the queue never runs into a system that is
+//! still down.
 
 use std::collections::HashMap;
 use std::time::Duration;
 
+use super::lane::Circuit::{self, FirstSends, Lookups, Reads, Repetitions};
 use super::signal::Ending;
-use super::{Kind, Lane};
 
 /// So many failures in a row are no chance. Each may leave an unknown outcome.
 const IN_A_ROW: u32 = 5;
 /// A probe without a connection has no effect, so it may be repeated soon.
 const RECONNECT_AFTER: Duration = Duration::from_millis(250);
 
-/// One item, or all. The kinds are apart because lookups may work while bookings do not.
-type Scope = (Option<u64>, Kind);
+/// One item, or all.
+type Scope = (Option<u64>, Circuit);
 
 #[derive(Debug)]
 pub(super) struct Pauses {
@@ -37,8 +38,25 @@ struct Pause {
     is_for_429: bool,
 }
 
-fn scopes(lane: Lane) -> [Scope; 2] {
-    [(Some(lane.item), lane.kind), (None, lane.kind)]
+fn scopes(item: u64, circuit: Circuit) -> [Scope; 2] {
+    [(Some(item), circuit), (None, circuit)]
+}
+
+/// The circuits that open if the system asks a call to wait. Reads never hold back what settles.
+const fn told_to_wait(circuit: Circuit) -> &'static [Circuit] {
+    match circuit {
+        FirstSends | Repetitions | Lookups => &[FirstSends, Repetitions, Lookups, Reads],
+        Reads => &[Reads],
+    }
+}
+
+/// The circuits that close if a probe is answered. A lookup proves nothing about sends.
+const fn proven_by(circuit: Circuit) -> &'static [Circuit] {
+    match circuit {
+        FirstSends | Repetitions => &[FirstSends, Repetitions, Lookups, Reads],
+        Lookups => &[Lookups, Reads],
+        Reads => &[Reads],
+    }
 }
 
 impl Pauses {
@@ -46,18 +64,22 @@ impl Pauses {
         Self { timeout, pauses: HashMap::new(), failures: HashMap::new() }
     }
 
-    pub(super) fn holds(&self, lane: Lane, now: Duration) -> bool {
-        scopes(lane).iter().any(|scope| self.pauses.get(scope).is_some_and(|p| now < p.probe_at))
+    fn of(&self, item: u64, circuit: Circuit) -> impl Iterator<Item = &Pause> {
+        scopes(item, circuit).into_iter().filter_map(|scope| self.pauses.get(&scope))
     }
 
-    /// When the oldest pause of this lane began.
-    pub(super) fn since(&self, lane: Lane) -> Option<Duration> {
-        scopes(lane).iter().filter_map(|scope| Some(self.pauses.get(scope)?.since)).min()
+    pub(super) fn holds(&self, item: u64, circuit: Circuit, now: Duration) -> bool {
+        self.of(item, circuit).any(|pause| now < pause.probe_at)
     }
 
-    /// When the item of this lane gets its next probe, if it has a pause of its own.
-    pub(super) fn item_probes_at(&self, lane: Lane) -> Option<Duration> {
-        self.pauses.get(&(Some(lane.item), lane.kind)).map(|pause| pause.probe_at)
+    /// When the oldest pause of these calls began.
+    pub(super) fn since(&self, item: u64, circuit: Circuit) -> Option<Duration> {
+        self.of(item, circuit).map(|pause| pause.since).min()
+    }
+
+    /// When the item gets its next probe, if it has a pause of its own.
+    pub(super) fn item_probes_at(&self, item: u64, circuit: Circuit) -> Option<Duration> {
+        self.pauses.get(&(Some(item), circuit)).map(|pause| pause.probe_at)
     }
 
     /// `None`: no pause holds a call back now.
@@ -66,12 +88,12 @@ impl Pauses {
     }
 
     /// Notes a call that no pause holds. Returns whether it is a probe.
-    pub(super) fn began(&mut self, lane: Lane, now: Duration) -> bool {
+    pub(super) fn began(&mut self, item: u64, circuit: Circuit, now: Duration) -> bool {
         // Callers choose the items, so what nobody has needed for a while must take no memory.
         self.pauses.retain(|_, pause| now < pause.probe_at + self.timeout);
         self.failures.retain(|_, (_, last)| now < *last + self.timeout * 3);
         let mut is_probe = false;
-        for scope in scopes(lane) {
+        for scope in scopes(item, circuit) {
             if let Some(pause) = self.pauses.get_mut(&scope) {
                 // A system that hangs always has a probe under way, which sees it recover.
                 let longest = if pause.is_for_429 { self.timeout * 2 } else { self.timeout };
@@ -83,39 +105,48 @@ impl Pauses {
         is_probe
     }
 
-    pub(super) fn ended(&mut self, lane: Lane, was_probe: bool, ending: Ending, now: Duration) {
-        let [item, all] = scopes(lane);
+    pub(super) fn ended(
+        &mut self,
+        (item, circuit): (u64, Circuit),
+        was_probe: bool,
+        ending: Ending,
+        now: Duration,
+    ) {
         match ending {
-            Ending::Booked(_) | Ending::Answered(_) => {
-                for scope in [item, all] {
-                    self.failures.remove(&scope);
-                    // A call from before the pause proves nothing, nor a lookup about sends.
-                    if was_probe {
-                        self.pauses.remove(&scope);
-                        self.pauses.remove(&(scope.0, Kind::Lookup));
+            Ending::Booked(_) | Ending::Answered(_) | Ending::LookedUp(_) => {
+                for item in [Some(item), None] {
+                    let counted = if circuit == Repetitions { FirstSends } else { circuit };
+                    self.failures.remove(&(item, counted));
+                    // A call from before the pause proves nothing.
+                    for circuit in proven_by(circuit).iter().filter(|_| was_probe) {
+                        self.pauses.remove(&(item, *circuit));
+                    }
+                    // Repetitions that always fail may have kept their pause alive after that of
+                    // the first sends was forgotten.
+                    if circuit == FirstSends && !self.pauses.contains_key(&(item, FirstSends)) {
+                        self.pauses.remove(&(item, Repetitions));
                     }
                 }
             }
             Ending::Busy(retry_after) => {
-                let is_second_item = !self.pauses.contains_key(&item)
-                    && self
-                        .pauses
-                        .iter()
-                        .any(|((other, _), pause)| pause.is_for_429 && *other != item.0);
-                self.obey(item.0, retry_after, true, now);
+                let is_second_item = !self.pauses.contains_key(&(Some(item), circuit))
+                    && self.pauses.iter().any(|((other, of), pause)| {
+                        pause.is_for_429 && *of == circuit && *other != Some(item)
+                    });
+                self.obey((Some(item), circuit), retry_after, true, now);
                 if is_second_item {
-                    self.obey(None, retry_after, true, now);
+                    self.obey((None, circuit), retry_after, true, now);
                 }
             }
-            Ending::Unavailable(retry_after) => self.obey(None, retry_after, false, now),
-            Ending::Unreachable => self.obey(None, RECONNECT_AFTER, false, now),
-            Ending::Lost | Ending::Failed => {
-                if self.count_failure(item, now) == 1 {
-                    self.count_failure(all, now);
+            Ending::Unavailable(retry_after) => self.obey((None, circuit), retry_after, false, now),
+            Ending::Unreachable => self.obey((None, circuit), RECONNECT_AFTER, false, now),
+            Ending::Lost | Ending::Error(_) | Ending::Failed => {
+                if self.count_failure((Some(item), circuit), now) == 1 {
+                    self.count_failure((None, circuit), now);
                 }
             }
             Ending::Silent if was_probe => {
-                for scope in [item, all] {
+                for scope in scopes(item, circuit) {
                     self.pauses.entry(scope).and_modify(|pause| pause.probe_at = now);
                 }
             }
@@ -123,29 +154,30 @@ impl Pauses {
         }
     }
 
-    /// Pauses both kinds. The next probe comes after `wait` at the latest.
-    fn obey(&mut self, item: Option<u64>, wait: Duration, is_for_429: bool, now: Duration) {
+    /// The next probe comes after `wait` at the latest.
+    fn obey(&mut self, (item, circuit): Scope, wait: Duration, is_for_429: bool, now: Duration) {
         let wait = wait.max(RECONNECT_AFTER);
-        let gap = wait.min(self.timeout / 2);
-        for kind in [Kind::Send, Kind::Lookup] {
-            let new = Pause { since: now, probe_at: now + gap, gap, is_for_429 };
-            let pause = self.pauses.entry((item, kind)).or_insert(new);
+        for circuit in told_to_wait(circuit) {
+            let pause = self.open((item, *circuit), wait.min(self.timeout / 2), is_for_429, now);
             pause.probe_at = pause.probe_at.min(now.saturating_add(wait));
         }
     }
 
-    fn count_failure(&mut self, scope: Scope, now: Duration) -> u32 {
-        let (count, last) = self.failures.entry(scope).or_default();
+    fn count_failure(&mut self, (item, circuit): Scope, now: Duration) -> u32 {
+        let (count, last) = self.failures.entry((item, circuit)).or_default();
         (*count, *last) = (count.saturating_add(1), now);
-        if *count >= IN_A_ROW {
-            let gap = self.timeout / 10;
-            self.pauses.entry(scope).or_insert(Pause {
-                since: now,
-                probe_at: now + gap,
-                gap,
-                is_for_429: false,
-            });
+        let count = *count;
+        if count >= IN_A_ROW {
+            self.open((item, circuit), self.timeout / 10, false, now);
+            if circuit == FirstSends {
+                self.open((item, Repetitions), self.timeout / 10, false, now);
+            }
         }
-        *count
+        count
+    }
+
+    fn open(&mut self, scope: Scope, gap: Duration, is_for_429: bool, now: Duration) -> &mut Pause {
+        let new = Pause { since: now, probe_at: now + gap, gap, is_for_429 };
+        self.pauses.entry(scope).or_insert(new)
     }
 }

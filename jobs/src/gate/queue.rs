@@ -1,6 +1,6 @@
 //! Chooses who gets the next turn. It uses no clock and no network.
 //!
-//! Calls wait in *lanes*, one per account, item and kind of call. The account with the fewest calls
+//! Calls wait in *lanes*, one per account, item and purpose. The account with the fewest calls
 //! under way goes first, and within it the lane with the fewest. So a rush takes only the turns
 //! that nobody else wants.
 
@@ -47,9 +47,9 @@ struct LaneState<W> {
     waiting: [BTreeMap<(Instant, u64), W>; 3],
 }
 
-/// Names a ticket, while it waits and during its turn.
+/// Names a place in the queue, while it waits and during its turn.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct TicketId {
+pub(super) struct PlaceId {
     pub(super) lane: Lane,
     pub(super) priority: Priority,
     arrived: Instant,
@@ -87,21 +87,25 @@ impl<W> Queue<W> {
         self.running
     }
 
+    pub(super) fn has_waiters(&self, lane: Lane) -> bool {
+        self.lanes.get(&lane).is_some_and(|state| !state.waiting.iter().all(BTreeMap::is_empty))
+    }
+
     pub(super) fn push(
         &mut self,
         lane: Lane,
         priority: Priority,
         arrived: Instant,
         waiter: W,
-    ) -> TicketId {
+    ) -> PlaceId {
         self.counter += 1;
-        let id = TicketId { lane, priority, arrived, number: self.counter };
+        let id = PlaceId { lane, priority, arrived, number: self.counter };
         self.put(id, waiter);
         id
     }
 
-    /// Replaces the waiter of a ticket that has had no turn, also if it was dismissed.
-    pub(super) fn put(&mut self, id: TicketId, waiter: W) {
+    /// Replaces the waiter of a place that has had no turn, also if it was dismissed.
+    pub(super) fn put(&mut self, id: PlaceId, waiter: W) {
         let share = Share { running: 0, since: self.counter };
         let state = self.lanes.entry(id.lane).or_insert_with(|| {
             self.accounts.entry(id.lane.account).or_insert(Account { share, lanes: 0 }).lanes += 1;
@@ -112,7 +116,7 @@ impl<W> Queue<W> {
     }
 
     /// Does nothing if it does not wait any more.
-    pub(super) fn remove(&mut self, id: TicketId) {
+    pub(super) fn remove(&mut self, id: PlaceId) {
         let Some(state) = self.lanes.get_mut(&id.lane) else { return };
         let removed = state.waiting[id.priority as usize].remove(&(id.arrived, id.number));
         self.waiting -= usize::from(removed.is_some());
@@ -137,8 +141,8 @@ impl<W> Queue<W> {
     pub(super) fn pop(
         &mut self,
         room: Room,
-        is_held: impl Fn(Lane) -> bool,
-    ) -> Option<(W, TicketId)> {
+        is_held: impl Fn(Lane, Priority) -> bool,
+    ) -> Option<(W, PlaceId)> {
         let (limit, has_spare) = match room {
             Room::Unlimited => (usize::MAX, false),
             Room::Exactly(limit) => (limit, false),
@@ -152,7 +156,7 @@ impl<W> Queue<W> {
             let candidates = self.lanes.iter().filter(|(lane, state)| {
                 !state.waiting[priority as usize].is_empty()
                     && (!is_full || state.share.running == 0)
-                    && !is_held(**lane)
+                    && !is_held(**lane, priority)
             });
             let first = candidates.min_by_key(|(lane, state)| {
                 (self.accounts.get(&lane.account).map(|account| account.share), state.share)
@@ -182,7 +186,7 @@ impl<W> Queue<W> {
         for share in [&mut state.share, &mut account.share] {
             *share = Share { running: share.running + 1, since: self.counter };
         }
-        Some((waiter, TicketId { lane, priority, arrived, number }))
+        Some((waiter, PlaceId { lane, priority, arrived, number }))
     }
 
     /// Ends a turn that [`Queue::pop`] gave.

@@ -4,12 +4,13 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use super::limit::{Limit, Role};
+use super::lane::{Circuit, Lane, Purpose};
+use super::limit::{Fall, Limit, Role};
 use super::pace::Pace;
 use super::pause::Pauses;
-use super::queue::{Queue, Room, TicketId};
+use super::queue::{PlaceId, Queue, Room};
 use super::signal::Ending;
-use super::{Concurrency, GateSettings, Kind, Priority};
+use super::{Concurrency, GateSettings, Kind};
 
 #[derive(Debug)]
 pub(super) struct Schedule<W> {
@@ -18,9 +19,11 @@ pub(super) struct Schedule<W> {
     pace: Pace,
     concurrency: Concurrency,
     limit: Limit,
-    /// The turns under way, by the numbers of their tickets. A probe has no role: it meets the
+    /// The turns under way, by the numbers of their places. A probe has no role: it meets the
     /// cause of its pause, which says nothing about the capacity.
     turns: HashMap<u64, Option<Role>>,
+    /// How many of them are for reads and cancellations.
+    not_booking: usize,
     /// A moving average of answered calls.
     call_takes: Duration,
 }
@@ -28,6 +31,7 @@ pub(super) struct Schedule<W> {
 /// What a turn was used for.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Call {
+    pub(super) kind: Kind,
     pub(super) ending: Ending,
     /// HTTP requests, if the adapter uses our client.
     pub(super) requests: u32,
@@ -42,6 +46,7 @@ impl<W> Schedule<W> {
             concurrency: settings.concurrency,
             limit: Limit::new(settings.timeout),
             turns: HashMap::new(),
+            not_booking: 0,
             call_takes: settings.timeout / 10,
         }
     }
@@ -71,46 +76,73 @@ impl<W> Schedule<W> {
     }
 
     /// Gives the next turn, if anybody may have one now.
-    pub(super) fn next(&mut self, now: Duration) -> Option<(W, TicketId)> {
+    pub(super) fn next(&mut self, now: Duration) -> Option<(W, PlaceId)> {
         if self.queue.waiting() == 0 || now < self.pace.opens_at() {
             return None;
         }
-        let (waiter, id) = self.queue.pop(self.room(), |lane| self.pauses.holds(lane, now))?;
+        let is_held =
+            |lane: Lane, priority| self.pauses.holds(lane.item, lane.circuit(priority), now);
+        let (waiter, id) = self.queue.pop(self.room(), is_held)?;
         self.pace.count(1, now);
-        let is_probe = self.pauses.began(id.lane, now);
-        let may_book = id.lane.kind == Kind::Send;
-        let role = (!is_probe).then(|| self.limit.began(self.queue.running(), may_book));
+        let is_probe = self.pauses.began(id.lane.item, id.lane.circuit(id.priority), now);
+        self.not_booking += usize::from(is_beside_bookings(id.lane));
+        // If reads or cancellations fill the limit, a few quick bookings among them do not show
+        // that the system can make so many bookings at once.
+        let running = self.queue.running();
+        let may_book = id.lane.purpose == Purpose::Send
+            && (self.not_booking * 2 <= running || self.queue.has_waiters(id.lane));
+        let role = (!is_probe).then(|| self.limit.began(running, may_book));
         self.turns.insert(id.number, role);
         Some((waiter, id))
     }
 
-    pub(super) fn is_probe(&self, id: TicketId) -> bool {
+    pub(super) fn is_probe(&self, id: PlaceId) -> bool {
         matches!(self.turns.get(&id.number), Some(None))
     }
 
-    /// Ends the wait or the turn of a ticket. `None`: it made no call.
-    pub(super) fn ended(&mut self, id: TicketId, call: Option<Call>, now: Duration) {
-        let Some(role) = self.turns.remove(&id.number) else { return self.queue.remove(id) };
+    /// Ends the wait or the turn of a place in the queue. `None`: it made no call.
+    pub(super) fn ended(&mut self, id: PlaceId, call: Option<Call>, now: Duration) -> Option<Fall> {
+        let Some(role) = self.turns.remove(&id.number) else {
+            self.queue.remove(id);
+            return None;
+        };
         self.queue.ended(id.lane);
+        self.not_booking -= usize::from(is_beside_bookings(id.lane));
         match call {
             None => self.pace.unused(),
             Some(Call { requests: requests @ 2.., .. }) => self.pace.count(requests - 1, now),
             Some(_) => {}
         }
-        // A repetition may fail for a reason that lies in its one request.
-        let is_repetition = id.priority == Priority::Settling && id.lane.kind == Kind::Send;
-        let is_off = self.concurrency == Concurrency::Off;
+        let (item, mut circuit) = (id.lane.item, id.lane.circuit(id.priority));
+        let mut was_probe = role.is_none();
+        let is_send = |circuit| matches!(circuit, Circuit::FirstSends | Circuit::Repetitions);
+        // A retry lines up to send, and then uses its turn for a lookup. The next send is the probe.
+        if is_send(circuit) && call.is_some_and(|call| call.kind == Kind::Lookup) {
+            self.pauses.ended((item, circuit), was_probe, Ending::Silent, now);
+            (circuit, was_probe) = (Circuit::Lookups, false);
+        }
+        let is_uncounted = circuit == Circuit::Repetitions || self.concurrency == Concurrency::Off;
         let ending = match call.map_or(Ending::Silent, |call| call.ending) {
-            Ending::Lost | Ending::Failed if is_repetition || is_off => Ending::Uncounted,
+            Ending::Lost | Ending::Error(_) | Ending::Failed if is_uncounted => Ending::Uncounted,
+            // A read that fails at once leaves no unknown outcome, and blocks no turn.
+            Ending::Error(_) | Ending::Failed if circuit == Circuit::Reads => Ending::Uncounted,
             ending => ending,
         };
-        if let Ending::Booked(took) | Ending::Answered(took) = ending {
+        if let Some(took) = ending.answered_in() {
             self.call_takes = (self.call_takes * 7 + took) / 8;
         }
-        self.pauses.ended(id.lane, role.is_none(), ending, now);
-        if let Some(role) = role {
-            self.limit.ended(role, ending);
+        self.pauses.ended((item, circuit), was_probe, ending, now);
+        // Most lookups follow a send that has failed and was counted. Reads may fail by themselves.
+        let counts = is_send(circuit) || ending.answered_in().is_some() || ending == Ending::Silent;
+        match role {
+            Some(role) => self.limit.ended(role, if counts { ending } else { Ending::Uncounted }),
+            None if is_send(circuit) => {
+                self.limit.probe_ended(ending);
+                None
+            }
+            None => None,
         }
+        .filter(|_| self.concurrency == Concurrency::Auto)
     }
 
     /// When time alone may give a turn next.
@@ -130,4 +162,8 @@ impl<W> Schedule<W> {
             per_call.saturating_mul(count(self.queue.waiting())),
         )
     }
+}
+
+const fn is_beside_bookings(lane: Lane) -> bool {
+    matches!(lane.purpose, Purpose::Cancellation | Purpose::Read)
 }

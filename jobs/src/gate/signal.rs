@@ -46,13 +46,17 @@ pub trait CallResult {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Ending {
     Booked(Duration),
-    /// A refusal or a lookup. It may be far quicker than a booking, so its time says nothing.
+    /// A refusal or a cancellation. It may be far quicker than a booking, so its time says nothing.
     Answered(Duration),
-    /// No response in time, or 502, 503 or 504: the system may be full.
+    /// An answered lookup. Sends may still fail.
+    LookedUp(Duration),
+    /// No response in time: the system may be full.
     Lost,
+    /// 502, 503 or 504 after this time: the system may be full or down.
+    Error(Duration),
     /// Another 5xx, or a broken connection.
     Failed,
-    /// One of these two, but it must not hold other calls back.
+    /// One of these three, but it must not hold other calls back.
     Uncounted,
     /// 429, with its `Retry-After`.
     Busy(Duration),
@@ -63,14 +67,23 @@ pub(super) enum Ending {
 }
 
 impl Ending {
-    pub(super) fn of(result: &impl CallResult, took: Duration) -> Self {
+    pub(super) const fn answered_in(self) -> Option<Duration> {
+        match self {
+            Self::Booked(took) | Self::Answered(took) | Self::LookedUp(took) => Some(took),
+            _ => None,
+        }
+    }
+
+    pub(super) fn of<R: CallResult>(result: &R, took: Duration) -> Self {
         match (result.signal(took), result.fault()) {
             (Signal::Answered(took), _) if result.has_booked() => Self::Booked(took),
+            (Signal::Answered(took), _) if R::KIND == Kind::Lookup => Self::LookedUp(took),
             (Signal::Answered(took), _) => Self::Answered(took),
             (Signal::Busy(retry_after), _) => Self::Busy(retry_after),
             (_, Some(Fault::Status { status: 503, retry_after: Some(retry_after) })) => {
                 Self::Unavailable(*retry_after)
             }
+            (Signal::Failed, Some(Fault::Status { .. })) => Self::Error(took),
             (Signal::Failed, _) => Self::Lost,
             (_, Some(Fault::NoConnection(_))) => Self::Unreachable,
             (_, Some(Fault::Disconnected | Fault::Status { status: 500.., .. })) => Self::Failed,

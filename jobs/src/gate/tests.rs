@@ -1,7 +1,7 @@
 //! Rushes against a simulated booking system, in simulated time, and the waiting itself.
 
 use std::collections::BTreeMap;
-use std::hash::{BuildHasherDefault, DefaultHasher};
+use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
 use super::*;
@@ -25,7 +25,7 @@ fn lane(item: &str) -> Lane {
 }
 
 const fn send(ending: Ending) -> Option<Call> {
-    Some(Call { ending, requests: 1 })
+    Some(Call { kind: Kind::Send, ending, requests: 1 })
 }
 
 const BOOKED: Ending = Ending::Booked(ms(1));
@@ -36,7 +36,7 @@ impl<W> Schedule<W> {
     }
 
     /// Gives all turns that are possible.
-    fn all(&mut self, now: Duration) -> Vec<(W, TicketId)> {
+    fn all(&mut self, now: Duration) -> Vec<(W, PlaceId)> {
         std::iter::from_fn(|| self.next(now)).collect()
     }
 }
@@ -55,13 +55,15 @@ impl Schedule<()> {
     }
 
     /// Lines up `count` more sends, and gives all turns that are possible.
-    fn begin(&mut self, count: usize) -> Vec<((), TicketId)> {
+    fn begin(&mut self, count: usize) -> Vec<((), PlaceId)> {
         (0..count).for_each(|_| self.push(lane("seat"), Priority::New, ()));
         self.all(ms(0))
     }
 
-    fn end(&mut self, turns: &[((), TicketId)], ending: Ending) {
-        turns.iter().for_each(|((), id)| self.ended(*id, send(ending), ms(0)));
+    fn end(&mut self, turns: &[((), PlaceId)], ending: Ending) {
+        for ((), id) in turns {
+            self.ended(*id, send(ending), ms(0));
+        }
     }
 
     /// Books as many of the waiting sends and `count` more as get a turn. Returns the next limit.
@@ -78,7 +80,7 @@ struct Rush {
     processes: Vec<Schedule<()>>,
     /// When each worker is free.
     workers: Vec<Duration>,
-    under_way: BTreeMap<(Duration, u64), (usize, TicketId, Ending)>,
+    under_way: BTreeMap<(Duration, u64), (usize, PlaceId, Ending)>,
     now: Duration,
     calls: u64,
 }
@@ -265,14 +267,154 @@ fn lost_calls_halve_the_limit_once_and_only_a_used_limit_grows() {
     (0..9).for_each(|item| schedule.push(lane(&item.to_string()), Priority::New, ()));
     let turns = schedule.all(ms(0));
     assert_eq!(turns.len(), 8);
-    turns.into_iter().for_each(|((), id)| schedule.ended(id, send(Ending::Lost), ms(0)));
+    schedule.end(&turns, Ending::Lost);
     assert_eq!(schedule.limit(), Some(4));
+}
 
+const ERROR: Ending = Ending::Error(ms(1));
+const LOOKED_UP: Ending = Ending::LookedUp(ms(1));
+
+#[test]
+fn an_incident_lowers_the_limit_again_only_after_a_later_send_is_answered() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
-    for limit in [8, 4, 4, 2, 1] {
-        schedule.book("seat", Ending::Lost, ms(0));
+    let early = schedule.begin(1);
+    for (item, limit) in [("a", 8), ("a", 4)] {
+        schedule.book(item, Ending::Lost, ms(0));
         assert_eq!(schedule.limit(), Some(limit));
     }
+    schedule.end(&early, BOOKED);
+    schedule.call(Lane::new("shop", "a", Kind::Lookup), Priority::Settling, LOOKED_UP, ms(0));
+    assert!((0..4).all(|_| schedule.book("b", Ending::Lost, ms(0))));
+    assert_eq!(schedule.limit(), Some(4));
+    assert!([BOOKED, Ending::Lost, Ending::Lost].iter().all(|end| schedule.book("c", *end, ms(0))));
+    assert!(schedule.limit() < Some(4));
+}
+
+#[test]
+fn three_quick_errors_may_be_chance_but_a_slow_one_is_a_timeout() {
+    for (ending, count, reason) in [
+        (ERROR, 4, Reason::Errors),
+        (Ending::Error(ms(5000)), 2, Reason::Timeouts),
+        (Ending::Busy(ms(1)), 2, Reason::RateLimit),
+    ] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        let falls: Vec<_> = (schedule.begin(count).into_iter())
+            .map(|((), id)| schedule.ended(id, send(ending), ms(0)))
+            .collect();
+        let last = Some(Fall { from: 8, to: 4, reason });
+        assert_eq!(falls, [vec![None; count - 1], vec![last]].concat());
+    }
+}
+
+#[test]
+fn failures_of_lookups_and_reads_leave_the_limit_alone() {
+    for lane in [Lane::new("shop", "seat", Kind::Lookup), Lane::of_reads("shop")] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        assert!((0..5).all(|_| schedule.call(lane, Priority::New, Ending::Lost, ms(0))));
+        assert_eq!(schedule.limit(), Some(8));
+    }
+}
+
+#[test]
+fn reads_that_fail_pause_only_reads() {
+    let (reads, lookups) = (Lane::of_reads("shop"), Lane::new("shop", "shop", Kind::Lookup));
+    for (ending, pauses_its_account, pauses_all) in [
+        (ERROR, false, false),
+        (Ending::Lost, true, false),
+        (Ending::Busy(ms(5000)), true, false),
+        (Ending::Unavailable(ms(5000)), true, true),
+    ] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        let mut read = |lane, ending| schedule.call(lane, Priority::New, ending, ms(0));
+        assert_eq!((0..6).all(|_| read(reads, ending)), !pauses_its_account, "{ending:?}");
+        assert_eq!(read(Lane::of_reads("other"), LOOKED_UP), !pauses_all, "{ending:?}");
+        assert!(read(lookups, LOOKED_UP) && schedule.book("shop", BOOKED, ms(0)), "{ending:?}");
+    }
+}
+
+#[test]
+fn any_answered_send_brings_a_low_limit_back_to_eight() {
+    for answer in [BOOKED, Ending::Answered(ms(1))] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        for ending in [Ending::Lost, Ending::Lost, BOOKED].repeat(2) {
+            schedule.book("seat", ending, ms(0));
+        }
+        assert!(schedule.limit() < Some(4));
+        assert!((0..200).all(|_| schedule.book("seat", answer, ms(0))));
+        assert_eq!(schedule.limit(), Some(8), "{answer:?}");
+    }
+}
+
+/// Slow answers show a queue that is near the timeout.
+#[test]
+fn a_low_limit_climbs_at_once_only_if_no_answer_is_slow() {
+    for (before, after, limit) in [(1, 1, 6), (9000, 1, 4), (1, 9000, 4)] {
+        let [before, after] = [before, after].map(|took| Ending::Answered(ms(took)));
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        for ending in [before, Ending::Lost, Ending::Lost, after, after] {
+            schedule.book("seat", ending, ms(0));
+        }
+        assert_eq!(schedule.limit(), Some(limit), "{before:?} {after:?}");
+    }
+}
+
+#[test]
+fn only_one_failed_probe_undoes_a_fall() {
+    let mut incident = incident::Incident::new();
+    assert!(!incident.probe_failed());
+    incident.fell(true, false);
+    assert!(incident.probe_failed() && !incident.probe_failed());
+}
+
+#[test]
+fn a_failed_probe_lets_the_limit_grow_as_at_the_start() {
+    for (probes, limit) in [([BOOKED, BOOKED], 8), ([ERROR, BOOKED], 24)] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        schedule.batch(8, 1);
+        let trial = schedule.begin(24);
+        schedule.end(&trial[12..], ERROR);
+        schedule.end(&trial[..12], BOOKED);
+        assert_eq!(schedule.limit(), Some(8));
+        assert!(schedule.book("seat", probes[0], ms(1000)));
+        assert!(schedule.book("seat", probes[1], ms(3000)));
+        (0..8).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
+        let round = schedule.all(ms(3000));
+        schedule.end(&round, BOOKED);
+        assert_eq!(schedule.limit(), Some(limit));
+    }
+}
+
+#[test]
+fn repetitions_take_no_probe_from_a_new_request_or_a_cancellation() {
+    let repeat = |schedule: &mut Schedule<()>, now| {
+        schedule.call(lane("seat"), Priority::Settling, Ending::Failed, ms(now))
+    };
+    for (first, priority, now) in [
+        (lane("seat"), Priority::New, 3000),
+        (Lane::of_cancellations("shop", "seat"), Priority::Settling, 3000),
+        // Nobody has needed the pause of the first sends for so long that it is forgotten.
+        (lane("seat"), Priority::New, 15_000),
+    ] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        assert!((0..5).all(|_| schedule.book("seat", Ending::Failed, ms(0))));
+        assert!(!repeat(&mut schedule, 0));
+        let probes = [1000, 3000, 7000, 15_000].into_iter().filter(|at| *at <= now);
+        assert!(probes.into_iter().all(|at| repeat(&mut schedule, at)));
+        assert!(schedule.call(first, priority, BOOKED, ms(now)));
+        assert!(repeat(&mut schedule, now), "its answer ends the pause");
+    }
+}
+
+/// A retry lines up to send, and its worker may look the booking up first.
+#[test]
+fn a_lookup_in_the_turn_of_a_send_ends_no_pause_of_sends() {
+    let mut schedule = Schedule::new(&settings("auto", "off"));
+    assert!((0..5).all(|_| schedule.book("seat", Ending::Failed, ms(0))));
+    (0..5).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
+    let [((), probe)] = schedule.all(ms(1000))[..] else { panic!("one probe") };
+    let lookup = Call { kind: Kind::Lookup, ending: LOOKED_UP, requests: 1 };
+    schedule.ended(probe, Some(lookup), ms(1000));
+    assert_eq!(schedule.all(ms(1000)).len(), 1);
 }
 
 #[test]
@@ -333,7 +475,9 @@ fn only_bookings_raise_the_limit() {
     for (call, limit) in [(send(BOOKED), 24), (send(Ending::Answered(ms(1))), 8), (None, 8)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
         (0..20).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
-        schedule.all(ms(0)).into_iter().for_each(|((), id)| schedule.ended(id, call, ms(1)));
+        for ((), id) in schedule.all(ms(0)) {
+            schedule.ended(id, call, ms(1));
+        }
         assert_eq!(schedule.limit(), Some(limit));
         // The calls that taught nothing have left room in the round.
         assert_eq!(schedule.batch(0, 1), 24);
@@ -377,7 +521,7 @@ fn slow_first_calls_do_not_hide_a_queue_for_good() {
 }
 
 #[test]
-fn the_check_of_the_usual_time_corrects_the_limit_by_its_error() {
+fn the_check_of_the_baseline_corrects_the_limit_by_its_error() {
     for (at_eight, limit) in [(600, 39), (200, 16)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
         let limits = [600, 600, 1300, at_eight].map(|took| schedule.batch(100, took));
@@ -386,7 +530,7 @@ fn the_check_of_the_usual_time_corrects_the_limit_by_its_error() {
 }
 
 #[test]
-fn the_check_of_the_usual_time_ignores_earlier_losses_and_never_raises_the_limit() {
+fn the_check_of_the_baseline_ignores_earlier_losses_and_never_raises_the_limit() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
     schedule.batch(8, 200);
     schedule.batch(24, 200);
@@ -551,7 +695,9 @@ fn no_period_has_more_requests_than_the_rate() {
     for (rate, count, period_s, requests) in
         [("120/m", 120, 60, 1), ("120/m", 120, 60, 2), ("2/s", 2, 1, 1), ("1/m", 1, 60, 1)]
     {
-        let began = beginnings(rate, period_s * 10, |_| Some(Call { ending: BOOKED, requests }));
+        let began = beginnings(rate, period_s * 10, |_| {
+            Some(Call { kind: Kind::Send, ending: BOOKED, requests })
+        });
         let (calls, period) = (count / requests as usize, Duration::from_secs(period_s));
         assert!(
             began.windows(calls + 1).all(|window| window[calls] - window[0] > period),
@@ -597,7 +743,7 @@ fn an_outage_gets_single_probes_until_a_send_is_answered() {
         (0..10).for_each(|_| schedule.push(lane("other"), Priority::New, ()));
         assert!(schedule.all(ms(wait - 1)).is_empty());
         let lookup = Lane::new("shop", "other", Kind::Lookup);
-        assert!(schedule.call(lookup, Priority::Settling, Ending::Answered(ms(1)), ms(wait)));
+        assert!(schedule.call(lookup, Priority::Settling, LOOKED_UP, ms(wait)));
         for (call, now) in [(None, wait), (send(ending), wait), (send(BOOKED), wait * 2)] {
             let [((), probe)] = schedule.all(ms(now))[..] else { panic!("{ending:?} {call:?}") };
             assert!(schedule.is_probe(probe));
@@ -724,4 +870,17 @@ async fn callers_are_spread_further_if_the_queue_is_long() {
     assert!(spread().into_iter().eq(1..=2));
     let _waiting: Vec<_> = (0..41).map(|_| gate.line_up(lane("a"), Priority::New)).collect();
     assert!(spread().into_iter().eq(1..=11));
+}
+
+#[tokio::test]
+async fn a_cancellation_proves_no_capacity_even_in_the_turn_of_a_booking() {
+    for (cancels, limit) in [(true, 8), (false, 24)] {
+        let gate = Gate::new(&settings("auto", "off"));
+        for place in [(); 8].map(|()| gate.line_up(lane("seat"), Priority::New)) {
+            let turn = place.turn().await.unwrap();
+            let done = async { crate::booking::adapter::Sent::Done { status: 200, result: () } };
+            let _ = if cancels { turn.cancel(done).await } else { turn.call(done).await };
+        }
+        assert_eq!(gate.lock().schedule.limit(), Some(limit));
+    }
 }

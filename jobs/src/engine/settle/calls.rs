@@ -117,7 +117,7 @@ impl Attempt<'_> {
     pub(super) async fn send_cancellation(&self, turn: Turn) -> Sent {
         let began = BootInstant::now();
         let result = turn
-            .call(
+            .cancel(
                 self.settler
                     .booking()
                     .cancel(&self.context(None, &|| self.lease_lasts()), &self.record.reference),

@@ -1,9 +1,7 @@
 //! Judges the rule for the limit on many booking systems, in simulated time.
 //!
 //! A system has workers and one queue, which it serves even if the sender has gone. The yardstick
-//! is the best fixed limit, which knows the number of workers. `--nocapture` shows the figures.
-
-#![expect(clippy::print_stdout, reason = "the tests print their figures")]
+//! is the best fixed limit, which knows the number of workers.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap, VecDeque};
@@ -12,18 +10,18 @@ use std::time::Duration;
 use rand::rngs::Xoshiro256PlusPlus as Dice;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::limit::Limit;
-use super::signal::Ending;
+use crate::gate::limit::Limit;
+use crate::gate::signal::Ending;
 use Load::{AfterQuiet, Burst, Steady, TwoSales};
 use Takes::{About, Between, Refusal, Skewed};
 
-const TIMEOUT: Duration = Duration::from_secs(10);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
 /// More workers than any load needs.
-const WIDE: usize = 1_000_000;
+pub(super) const WIDE: usize = 1_000_000;
 
 /// The seconds that a worker needs for a call.
 #[derive(Debug, Clone, Copy)]
-enum Takes {
+pub(super) enum Takes {
     About(f64),
     Between(f64, f64),
     /// Log-normal, with this median.
@@ -32,7 +30,7 @@ enum Takes {
 }
 
 impl Takes {
-    fn draw(self, dice: &mut Dice) -> f64 {
+    pub(super) fn draw(self, dice: &mut Dice) -> f64 {
         match self {
             About(seconds) => seconds * dice.random_range(0.95..1.05),
             Between(least, most) => dice.random_range(least..most),
@@ -57,13 +55,13 @@ enum Load {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct System {
-    workers: usize,
-    takes: Takes,
+pub(super) struct System {
+    pub(super) workers: usize,
+    pub(super) takes: Takes,
     /// From this second on, calls take another time.
     later: Option<(u64, Takes)>,
     /// The share of calls that it refuses at once.
-    refuses: f64,
+    pub(super) refuses: f64,
     /// The share of calls that get a 502, whatever the load.
     fails: f64,
     load: Load,
@@ -138,7 +136,7 @@ impl System {
                 };
                 lost += usize::from(ending == Ending::Lost);
                 let fails = self.fails > 0.0 && dice.random_bool(self.fails);
-                let ending = if fails { Ending::Lost } else { ending };
+                let ending = if fails { Ending::Error(end.abs_diff(now)) } else { ending };
                 let call = (process, limit.began(*running, true), ending);
                 under_way.insert((end.min(now + TIMEOUT), waits.len()), call);
             }
@@ -169,7 +167,7 @@ impl System {
     }
 
     /// Draws a system that can serve the first calls of all processes within the timeout.
-    fn draw(seed: u64, is_wide: bool) -> Self {
+    pub(super) fn draw(seed: u64, is_wide: bool) -> Self {
         let dice = &mut Dice::seed_from_u64(!seed);
         let scale =
             |dice: &mut Dice, least: f64, most: f64| dice.random_range(least.ln()..most.ln()).exp();

@@ -1,0 +1,39 @@
+//! Compares the times of calls, allowing for their spread.
+
+/// About so many calls make a mean.
+pub(super) const SAMPLE: f64 = 32.0;
+
+/// A moving mean and variance of the logarithms of durations. With the durations themselves, one
+/// slow call would look like a queue.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Latency {
+    pub(super) count: f64,
+    mean: f64,
+    variance: f64,
+}
+
+impl Latency {
+    pub(super) fn add(&mut self, seconds: f64) {
+        self.merge(Self { count: 1.0, mean: seconds.ln(), variance: 0.0 });
+    }
+
+    pub(super) fn merge(&mut self, other: Self) {
+        self.count = (self.count + other.count).min(SAMPLE);
+        let (weight, distance) = (other.count / self.count, other.mean - self.mean);
+        self.mean += weight * distance;
+        self.variance = (1.0 - weight) * (self.variance + weight * distance * distance)
+            + weight * other.variance;
+    }
+
+    pub(super) fn seconds(self) -> f64 {
+        self.mean.exp()
+    }
+
+    /// How many times slower than `other` these are at least: two standard errors may be chance.
+    pub(super) fn slower_than(self, other: Self) -> f64 {
+        let variance = (self.variance * self.count + other.variance * other.count)
+            / (self.count + other.count - 2.0);
+        let error = (variance / self.count + variance / other.count).sqrt();
+        (self.mean - other.mean - 2.0 * error).exp()
+    }
+}

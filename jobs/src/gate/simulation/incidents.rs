@@ -1,0 +1,283 @@
+//! The whole gate during and after incidents of the booking system.
+
+use std::ops::Range;
+
+use rand::rngs::Xoshiro256PlusPlus as Dice;
+use rand::{RngExt as _, SeedableRng as _};
+
+use super::population::Takes::About;
+use super::population::{System, WIDE};
+use super::world::{Caller, Failure, Seen, Wish, World};
+
+const GUEST: Caller =
+    Caller { comes_at: 0.0, wish: Wish::Booking, account: "shop", item: "show", fails: None };
+
+/// The seeds of the tests that draw at random. Set `GATE_SEEDS_FROM` to try others.
+fn seeds() -> Range<u64> {
+    let first = std::env::var("GATE_SEEDS_FROM").map_or(1000, |text| text.parse().unwrap());
+    first..first + 200
+}
+
+/// So many callers, evenly over this time.
+fn evenly(count: usize, time: Range<f64>, caller: Caller) -> Vec<Caller> {
+    let at = |n: usize| time.start + (time.end - time.start) * n as f64 / count as f64;
+    (0..count).map(|n| Caller { comes_at: at(n), ..caller }).collect()
+}
+
+/// The mean time from their arrival to their answer.
+fn mean_wait(world: &World, seen: &Seen, is_meant: impl Fn(&Caller) -> bool) -> f64 {
+    let meant = world.callers.iter().zip(&seen.answered_at).filter(|(caller, _)| is_meant(caller));
+    let waits: Vec<_> = meant.map(|(caller, at)| at - caller.comes_at).collect();
+    waits.iter().sum::<f64>() / waits.len() as f64
+}
+
+/// Draws a system of the population, and callers that it can serve until `until`. Also returns the
+/// mean time of a booking.
+fn ordinary_day(seed: u64, dice: &mut Dice, until: f64) -> (World, f64) {
+    let System { workers, takes, refuses, .. } = System::draw(seed, seed.is_multiple_of(2));
+    let call_time = (0..100).map(|_| takes.draw(dice)).sum::<f64>() / 100.0;
+    let per_second = dice
+        .random_range(1.0..15.0_f64)
+        .min(dice.random_range(0.3..0.7) * workers as f64 / call_time);
+    let items = &["show", "room", "tour", "seat"][..dice.random_range(1..=4)];
+    let mut world = World::new(workers, takes);
+    world.processes = if workers == WIDE && dice.random_bool(0.3) { 2 } else { 1 };
+    world.callers = evenly((per_second * until) as usize, 0.0..until, GUEST);
+    for (n, caller) in world.callers.iter_mut().enumerate() {
+        caller.item = items[n % items.len()];
+        caller.account = ["shop", "agency"][dice.random_range(0..2)];
+        caller.wish = match dice.random_range(0..20) {
+            0 => Wish::Cancellation,
+            1 => Wish::Ticket,
+            _ if dice.random_bool(refuses) => Wish::SoldOut,
+            _ => Wish::Booking,
+        };
+    }
+    world.ends_at = until + 300.0;
+    (world, call_time)
+}
+
+/// At least 19 of 20 runs must meet the goal. `judge` returns a wait, its yardstick and the time of
+/// a call.
+fn nearly_all(what: &str, judge: impl Fn(u64) -> (f64, f64, f64, String)) {
+    let meets_goal = |seed: &u64| {
+        let (wait, yardstick, call_time, case) = judge(*seed);
+        let is_met = wait <= 1.5 * yardstick + 2.0 * call_time;
+        if !is_met {
+            println!("seed {seed}: {wait:.1} s against {yardstick:.1} s; {case}");
+        }
+        is_met
+    };
+    let met = seeds().filter(meets_goal).count();
+    println!("{what}: {met} of 200");
+    assert!(met >= 190);
+}
+
+#[test]
+fn after_an_incident_the_gate_is_never_worse_than_a_restart() {
+    nearly_all("as good as a restart", |seed| {
+        let dice = &mut Dice::seed_from_u64(seed);
+        let failure = [
+            Failure::Gateway(1.0),
+            Failure::Gateway(1.0),
+            Failure::Gateway(dice.random_range(0.2..0.8)),
+            Failure::Hang,
+            Failure::Hang,
+            Failure::InternalError,
+            Failure::Maintenance,
+            Failure::NoConnection,
+            Failure::RateLimit,
+        ][dice.random_range(0..9)];
+        let begins = dice.random_range(3.0..40.0);
+        let ends = begins + dice.random_range(0.0..4.1_f64).exp();
+        let (mut world, call_time) = ordinary_day(seed, dice, ends + 90.0);
+        (world.incident, world.spares_lookups) = (Some((failure, begins..ends)), dice.random());
+        let [wait, yardstick] = [false, true].map(|restarts| {
+            let seen = World { restarts, ..world.clone() }.run(seed);
+            let from = seen.recovered_at.unwrap();
+            mean_wait(&world, &seen, |caller| (from..from + 30.0).contains(&caller.comes_at))
+        });
+        let World { workers, takes, incident, processes, .. } = &world;
+        let rate = world.callers.len() as f64 / (ends + 90.0);
+        let case = format!("{processes} x {workers} {takes:.2?} {rate:.1}/s {incident:.1?}");
+        (wait, yardstick, call_time, case)
+    });
+}
+
+#[test]
+fn a_failure_stays_where_it_is() {
+    nearly_all("as good as without the failure", |seed| {
+        let dice = &mut Dice::seed_from_u64(seed);
+        let (mut world, call_time) = ordinary_day(seed, dice, 90.0);
+        let is_ordinary = |caller: &Caller| caller.fails.is_none() && caller.comes_at >= 10.0;
+        let yardstick = mean_wait(&world, &world.run(seed), is_ordinary);
+        let broken = |fails| Caller { item: "broken", fails: Some(fails), ..GUEST };
+        let ticket = |fails| Caller { wish: Wish::Ticket, fails: Some(fails), ..GUEST };
+        let (count, caller) = [
+            (dice.random_range(10..150), broken(Failure::Gateway(1.0))),
+            (dice.random_range(10..150), broken(Failure::RateLimit)),
+            (dice.random_range(10..150), broken(Failure::Hang)),
+            (6, Caller { fails: Some(Failure::InternalError), ..GUEST }),
+            (6, Caller { fails: Some(Failure::Gateway(1.0)), ..GUEST }),
+            (dice.random_range(10..150), ticket(Failure::Gateway(1.0))),
+        ][dice.random_range(0..6)];
+        let until = if dice.random() { 10.5 } else { 80.0 };
+        world.callers.extend(evenly(count, 10.0..until, caller));
+        let wait = mean_wait(&world, &world.run(seed), is_ordinary);
+        let World { workers, takes, processes, .. } = &world;
+        let Caller { wish, item, fails, .. } = caller;
+        let rate = (world.callers.len() - count) as f64 / 90.0;
+        let case =
+            format!("{processes} x {workers} {takes:.2?} {rate:.1}/s; {count} until {until}");
+        let case = format!("{case} {wish:?} {item} {fails:?}");
+        (wait, yardstick, call_time, case)
+    });
+}
+
+/// Over 20 seeds: the mean time at which the last of these callers is answered, counted from the
+/// first one's arrival, and the mean number of unknown outcomes.
+fn served(what: &str, world: &World, is_meant: impl Fn(&Caller) -> bool) -> (f64, f64) {
+    let (mut seconds, mut unknown) = (0.0, 0.0);
+    for seed in seeds().take(20) {
+        let seen = world.run(seed);
+        let meant = || world.callers.iter().zip(&seen.answered_at).filter(|(c, _)| is_meant(c));
+        let first = meant().map(|(caller, _)| caller.comes_at).fold(f64::INFINITY, f64::min);
+        seconds += (meant().map(|(_, at)| *at).fold(0.0, f64::max) - first) / 20.0;
+        unknown += seen.unknown as f64 / 20.0;
+    }
+    println!("{what}: {seconds:.1} s, {unknown:.1} unknown");
+    (seconds, unknown)
+}
+
+#[test]
+fn callers_go_at_full_speed_after_an_outage() {
+    for (failure, lasts, count, over) in [
+        (Failure::Gateway(1.0), 5.0, 60, 15.0),
+        (Failure::Gateway(1.0), 60.0, 240, 30.0),
+        (Failure::Gateway(0.5), 20.0, 60, 15.0),
+        (Failure::Hang, 12.0, 60, 15.0),
+        (Failure::Hang, 20.0, 60, 15.0),
+    ] {
+        let ends = 4.0 + lasts;
+        let before = evenly(2 * ends as usize, 0.0..ends, GUEST);
+        let world = World {
+            incident: Some((failure, 4.0..ends)),
+            callers: [before, evenly(count, ends..ends + over, GUEST)].concat(),
+            ..World::new(WIDE, About(2.0))
+        };
+        let what = format!("{failure:?} for {lasts} s");
+        let (seconds, _) = served(&what, &world, |caller| caller.comes_at >= ends);
+        assert!(seconds < 2.0 * (over + 2.0));
+    }
+}
+
+/// A floor for the limit, or a quick return after every fall, would fail here.
+#[test]
+fn a_tight_proxy_is_used_and_leaves_few_unknown_outcomes() {
+    for (proxy_allows, processes, takes, count, within, may_be_unknown) in [
+        (10, 1, 0.5, 300, 32.0, 40.0),
+        (10, 3, 0.5, 300, 32.0, 70.0),
+        (4, 3, 0.3, 1000, 150.0, 140.0),
+        (2, 1, 0.3, 120, 36.0, 24.0),
+        (2, 1, 3.0, 120, 360.0, 24.0),
+        (2, 2, 0.3, 120, 36.0, 54.0),
+        (1, 1, 0.3, 300, 180.0, 48.0),
+    ] {
+        let callers = vec![GUEST; count];
+        let world = World {
+            proxy_allows,
+            processes,
+            callers,
+            ends_at: 600.0,
+            ..World::new(WIDE, About(takes))
+        };
+        let what =
+            format!("{count} callers in {processes} processes, proxy of {proxy_allows}, {takes} s");
+        let (seconds, unknown) = served(&what, &world, |_| true);
+        assert!(seconds < within && unknown < may_be_unknown);
+    }
+}
+
+/// The load that the system served a moment ago must not excuse its errors for long.
+#[test]
+fn a_proxy_that_becomes_tight_is_kept_to() {
+    for calls in [2, 6] {
+        let world = World {
+            incident: Some((Failure::Narrow(calls), 20.0..900.0)),
+            callers: evenly(2000, 0.0..40.0, GUEST),
+            ends_at: 900.0,
+            ..World::new(WIDE, About(0.5))
+        };
+        assert!(served(&format!("a proxy falls to {calls}"), &world, |_| true).1 < 200.0);
+    }
+}
+
+/// Here the limit is seldom full, and the errors come one by one.
+#[test]
+fn a_tight_proxy_is_kept_to_on_an_ordinary_day() {
+    for (proxy_allows, processes) in [(2, 1), (5, 1), (5, 2)] {
+        let dice = &mut Dice::seed_from_u64(1);
+        let at =
+            |_| Caller { comes_at: dice.random_range(0.0..700.0 / proxy_allows as f64), ..GUEST };
+        let callers = (0..1000).map(at).collect();
+        let world = World {
+            proxy_allows,
+            processes,
+            callers,
+            ends_at: 900.0,
+            ..World::new(WIDE, About(0.5))
+        };
+        let what = format!("an ordinary day in {processes} processes, proxy of {proxy_allows}");
+        assert!(served(&what, &world, |_| true).1 < 150.0);
+    }
+}
+
+#[test]
+fn stray_errors_do_not_throttle_a_rush_that_is_sold_out() {
+    let callers = vec![Caller { wish: Wish::SoldOut, ..GUEST }; 3000];
+    let incident = Some((Failure::Gateway(0.01), 0.0..300.0));
+    let world = World { callers, incident, ..World::new(WIDE, About(1.0)) };
+    assert!(served("sold out", &world, |_| true).0 < 20.0);
+}
+
+#[test]
+fn many_cancellations_or_tickets_do_not_open_the_gate_for_the_next_sale() {
+    for wish in [Wish::Cancellation, Wish::Ticket] {
+        let many = vec![Caller { wish, ..GUEST }; 800];
+        let few = evenly(100, 0.0..100.0, Caller { account: "agency", ..GUEST });
+        let sale = evenly(200, 120.0..120.1, GUEST);
+        let callers = [many, few, sale].concat();
+        let world = World { callers, others_take: Some(1.0), ..World::new(2, About(0.5)) };
+        assert!(served(&format!("a sale after many of {wish:?}"), &world, |_| true).1 < 1.0);
+    }
+}
+
+#[test]
+fn calls_that_time_out_in_a_queue_lower_the_limit_for_good() {
+    for (wish, takes, count, within, may_be_unknown) in [
+        (Wish::Cancellation, 1.5, 24, 60.0, 12.0),
+        (Wish::Cancellation, 1.5, 200, 400.0, 25.0),
+        (Wish::Booking, 1.5, 200, 400.0, 25.0),
+        (Wish::Booking, 4.0, 100, 500.0, 35.0),
+    ] {
+        let callers = vec![Caller { wish, ..GUEST }; count];
+        let world = World { callers, ends_at: 900.0, ..World::new(1, About(takes)) };
+        let (seconds, unknown) =
+            served(&format!("{count} of {wish:?}, {takes} s"), &world, |_| true);
+        assert!(seconds < within && unknown < may_be_unknown);
+    }
+}
+
+#[test]
+fn tickets_slow_neither_bookings_nor_the_tickets_of_another_account() {
+    let ticket = Caller { wish: Wish::Ticket, ..GUEST };
+    let flaky = evenly(180, 0.0..30.0, Caller { fails: Some(Failure::Gateway(0.2)), ..ticket });
+    let of_many = ["a", "b", "c", "d", "e", "f"].map(|account| Caller { account, ..ticket });
+    for tickets in [flaky, vec![ticket; 400], of_many.repeat(200)] {
+        let other = evenly(30, 0.5..30.0, Caller { account: "agency", ..ticket });
+        let callers = [tickets, other, evenly(120, 0.0..30.0, GUEST)].concat();
+        let world = World { callers, others_take: Some(1.0), ..World::new(WIDE, About(1.0)) };
+        let is_meant = |caller: &Caller| caller.wish == Wish::Booking || caller.account == "agency";
+        assert!(served("beside tickets", &world, is_meant).0 < 35.0);
+    }
+}
