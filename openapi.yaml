@@ -1960,7 +1960,7 @@ paths:
         - "Reservations"
   /reservations/cancel:
     post:
-      description: "The counterpart of `ensure`: it needs only the order number, and works whatever has become\nof the order. **204 means that no booking of this order stands, and that `ensure` will\nnever make one.** Send the same request until you get a final response. If a booking is\nstill under way, the service cancels it when it shows, even if you do not come back."
+      description: "The counterpart of `ensure`: it needs only the order number, and works whatever has become\nof the order. **204 means that no booking of this order stands, and that `ensure` will\nnever make one.** Send the same request until you get a final response. If a booking is\nstill under way, the service cancels it when it shows, even if you do not come back.\n\nA `POST /reservations` with this `client_reference` counts too, once it has its 202 or has\nreached the booking system. One that you send or retry later still books, and so may one\nthat still waits for its turn without a 202. Then cancel the order again.\n\nThe number is closed for good, even if no order has it yet. A mistyped number gets 204 too."
       operationId: "cancelOrder"
       requestBody:
         content:

@@ -8,13 +8,14 @@ use std::sync::Arc;
 use entity::lifecycle::OrderId;
 use entity::tables::reservation::Reservation;
 use futures_util::future::join_all;
+use jobs::engine::cancel::refusal_in;
 use jobs::engine::closed_order::Progress;
 use jobs::engine::representation;
 
 use super::flow;
 use super::keyed::KeyedRequest;
 use super::prefer::Preference;
-use super::problems::outcome_pending_soon;
+use super::problems::{outcome_pending_soon, refused};
 use super::response::{Content, KeyedResponse};
 use crate::problem::{Code, Problem};
 use crate::state::Service;
@@ -58,7 +59,10 @@ pub(crate) async fn answer(
 /// Cancels one booking as its `DELETE` would.
 async fn cancel(service: &Arc<Service>, booked: &Reservation) -> Result<(), Problem> {
     let request = KeyedRequest::cancel(booked.account.clone(), booked.id.clone(), Ok(None));
-    flow::answer(service, &request, Preference::default()).await.map(drop)
+    let request = KeyedRequest { is_admitted: true, ..request };
+    let response = flow::answer(service, &request, Preference::default()).await?;
+    let (status, body) = response.content.status_and_body();
+    refusal_in(status, body).map_or(Ok(()), |refusal| Err(refused(service, &booked.id, refusal)))
 }
 
 fn progress(end: &Result<(), Problem>) -> Progress {

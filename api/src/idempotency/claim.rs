@@ -217,7 +217,8 @@ impl Claim {
     }
 
     async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> (Ended, bool) {
-        let Self { service, key, order, ticket, seat, promise, .. } = self;
+        let Self { service, key, order, ticket, mut seat, promise, .. } = self;
+        seat.iter_mut().for_each(Seat::forget_key);
         let (settler, record) = (&service.settler, Arc::clone(&leased.record));
         let ended =
             settler.run_claim(leased, claim_sent_at, Trigger::Request, ticket, promise).await;

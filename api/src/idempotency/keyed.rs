@@ -64,6 +64,8 @@ pub(crate) struct KeyedRequest {
     pub(crate) body: Vec<u8>,
     /// Under each version of the rules that this process knows, newest first.
     pub(crate) fingerprints: Vec<Fingerprint>,
+    /// It is part of a request that `RATE_LIMIT` has counted already.
+    pub(crate) is_admitted: bool,
 }
 
 impl KeyedRequest {
@@ -94,11 +96,18 @@ impl KeyedRequest {
 
     pub(crate) fn cancel(account: String, id: String, if_match: IfMatch) -> Self {
         let CancelKey { digest, body, fingerprints } = CancelKey::of(&account, &id);
-        Self { account, intent: Intent::Cancel { id, if_match }, digest, body, fingerprints }
+        Self {
+            account,
+            intent: Intent::Cancel { id, if_match },
+            digest,
+            body,
+            fingerprints,
+            is_admitted: false,
+        }
     }
 
     fn new(account: String, intent: Intent, digest: KeyDigest, body: Vec<u8>) -> Self {
         let fingerprints = fingerprint::fingerprints(intent.operation(), intent.path_id(), &body);
-        Self { account, intent, digest, body, fingerprints }
+        Self { account, intent, digest, body, fingerprints, is_admitted: false }
     }
 }

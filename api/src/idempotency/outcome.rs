@@ -57,7 +57,9 @@ async fn first_response(
     match outcome {
         Outcome::Completed(response) => Ok(Content::new(&response, &service.public_base).into()),
         // This refusal is not stored, so it follows the caller's language like every problem.
-        Outcome::CancellationRefused(refusal) => Err(problems::refused(service, record, refusal)),
+        Outcome::CancellationRefused(refusal) => {
+            Err(problems::refused(service, &record.reservation_id, refusal))
+        }
         Outcome::Unclaimed(why) => {
             Err(problems::unclaimed(&unclaimed_for.unwrap_or(why.into()), intent))
         }

@@ -39,21 +39,37 @@ pub(super) async fn of_new_key(
     service: &Service,
     request: &KeyedRequest,
 ) -> Result<Checked, Problem> {
+    let checked = match of_reservation(service, request).await {
+        // A stored key answers first, also in a process that took it for new. The reservation may
+        // show the work of this very key, so the key is read after it.
+        Err(problem) if problem.code() != Code::StorageUnavailable => {
+            match service.find(&request.digest).await? {
+                Some(record) if !record.is_expired() => Checked::KeyExists,
+                Some(_) | None => return Err(problem),
+            }
+        }
+        checked => checked?,
+    };
+    if matches!(checked, Checked::Met(_)) {
+        // A full disk may have room for the claim and none for the outcome.
+        service.check_suspect_storage().await?;
+        if service.is_rate_limited() && !request.is_admitted {
+            // A refused request does not count towards the limit, so this comes last.
+            refuse_if_busy(service, request).await?;
+            service.admit(&request.account, request.digest)?;
+        }
+    }
+    Ok(checked)
+}
+
+async fn of_reservation(service: &Service, request: &KeyedRequest) -> Result<Checked, Problem> {
     let (account, public_base) = (&request.account, &service.public_base);
-    let new = match &request.intent {
+    Ok(Checked::Met(match &request.intent {
         Intent::Create { .. } | Intent::Order { .. } => NewClaim::default(),
         Intent::Change { id, change, if_match } => match Found::find(service, account, id).await? {
-            Found::Permanent(before) => match of_change(&before, change, if_match, public_base) {
-                Ok(precondition) => {
-                    NewClaim { precondition: Some(precondition), before: Some(before) }
-                }
-                // The reservation may show the work of this very key, so the key is read after it.
-                Err(problem) => {
-                    return match service.find(&request.digest).await? {
-                        Some(record) if !record.is_expired() => Ok(Checked::KeyExists),
-                        Some(_) | None => Err(problem),
-                    };
-                }
+            Found::Permanent(before) => NewClaim {
+                precondition: Some(of_change(&before, change, if_match, public_base)?),
+                before: Some(before),
             },
             Found::KeyOnly(creation) if is_settled(&creation) => {
                 return Err(too_late(id, public_base));
@@ -75,15 +91,7 @@ pub(super) async fn of_new_key(
                 ));
             }
         },
-    };
-    // A full disk may have room for the claim and none for the outcome.
-    service.check_suspect_storage().await?;
-    if service.is_rate_limited() {
-        // A refused request does not count towards the limit, so this comes last.
-        refuse_if_busy(service, request).await?;
-        service.admit(account, request.digest)?;
-    }
-    Ok(Checked::Met(new))
+    }))
 }
 
 /// Returns false if the key of this `creation` may still book.

@@ -69,12 +69,12 @@ pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
 }
 
 /// The booking system refused a cancellation, which is not stored.
-pub(super) fn refused(service: &Service, record: &Record, refusal: Refusal) -> Problem {
+pub(super) fn refused(service: &Service, id: &str, refusal: Refusal) -> Problem {
     Problem::new(
         Code::BookingRejected,
         "The booking system refused this request. Nothing was changed.",
     )
-    .instance(location(&service.public_base, &record.reservation_id))
+    .instance(location(&service.public_base, id))
     .reason(refusal.reason, refusal.reason_text)
 }
 

@@ -66,6 +66,10 @@ impl Content {
         }
     }
 
+    pub(super) fn status_and_body(&self) -> (u16, &[u8]) {
+        (self.status.as_u16(), &self.body)
+    }
+
     /// Approximate size in memory.
     #[must_use]
     pub fn bytes(&self) -> usize {

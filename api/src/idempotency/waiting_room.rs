@@ -31,7 +31,8 @@ struct Taken {
 pub(super) struct Seat {
     room: Arc<WaitingRoom>,
     account: String,
-    key: KeyDigest,
+    /// `None` once the key is claimed.
+    key: Option<KeyDigest>,
     bytes: usize,
 }
 
@@ -60,10 +61,10 @@ impl WaitingRoom {
         taken.bytes += bytes;
         taken.bytes_by_account.insert(account.to_owned(), of_account);
         *taken.seats_by_key.entry(key).or_default() += 1;
-        Some(Seat { room: Arc::clone(self), account: account.to_owned(), key, bytes })
+        Some(Seat { room: Arc::clone(self), account: account.to_owned(), key: Some(key), bytes })
     }
 
-    /// Whether a request with this key has a seat.
+    /// Whether a request with this key has a seat, and has not claimed the key yet.
     pub(super) fn has(&self, key: &KeyDigest) -> bool {
         self.taken().seats_by_key.contains_key(key)
     }
@@ -73,12 +74,22 @@ impl WaitingRoom {
     }
 }
 
+impl Seat {
+    /// From its claim on, the stored key speaks for the request. A cancellation may withdraw that
+    /// key long before the worker gets its turn and notices.
+    pub(super) fn forget_key(&mut self) {
+        if let Some(key) = self.key.take() {
+            subtract(&mut self.room.taken().seats_by_key, &key, 1);
+        }
+    }
+}
+
 impl Drop for Seat {
     fn drop(&mut self) {
+        self.forget_key();
         let mut taken = self.room.taken();
         taken.bytes -= self.bytes;
         subtract(&mut taken.bytes_by_account, &self.account, self.bytes);
-        subtract(&mut taken.seats_by_key, &self.key, 1);
     }
 }
 

@@ -90,6 +90,12 @@ impl ReservationsApi {
     /// of the order. **204 means that no booking of this order stands, and that `ensure` will
     /// never make one.** Send the same request until you get a final response. If a booking is
     /// still under way, the service cancels it when it shows, even if you do not come back.
+    ///
+    /// A `POST /reservations` with this `client_reference` counts too, once it has its 202 or has
+    /// reached the booking system. One that you send or retry later still books, and so may one
+    /// that still waits for its turn without a 202. Then cancel the order again.
+    ///
+    /// The number is closed for good, even if no order has it yet. A mistyped number gets 204 too.
     #[oai(path = "/reservations/cancel", method = "post", operation_id = "cancelOrder")]
     async fn cancel_order(
         &self,

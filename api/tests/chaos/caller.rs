@@ -235,7 +235,7 @@ pub async fn attempt(world: &World, dice: &mut Dice, intent: &Intent) -> Option<
     attempt_with(world, dice, intent, prefer).await
 }
 
-async fn attempt_with(
+pub async fn attempt_with(
     world: &World,
     dice: &mut Dice,
     intent: &Intent,

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::caller::{End, attempt, retry, retry_until_final, text};
+use super::caller::{End, attempt, attempt_with, new_key, retry, retry_until_final, text};
 use super::common::dice::Dice;
 use super::ledger::Intent;
 use super::world::World;
@@ -23,25 +23,39 @@ fn order(number: &str, item_code: &str) -> Intent {
     post("/reservations/ensure", &body)
 }
 
-/// Cancels an order before, during or after its `ensure`. The shop may leave before it has its 204:
-/// then the server must cancel the booking by itself.
+/// Cancels an order before, during or after its `ensure`, or after the 202 of a keyed request.
 pub async fn cancel(world: &World, dice: &mut Dice, item: &str) {
-    let (ensure, cancel) =
-        (order(item, item), post("/reservations/cancel", &json!({"client_reference": item})));
+    let ensure = order(item, item);
     let mut other = Dice::of(world.seed, &format!("cancel {item}"));
-    let cancelling = async {
-        let latest_ms = *other.one_of(&[1, 20, 200, 2000]);
-        tokio::time::sleep(Duration::from_millis(other.between(0, latest_ms))).await;
-        for _ in 0..other.between(1, 4) {
-            if attempt(world, &mut other, &cancel).await.is_some_and(|reply| reply.status == 204) {
-                return world.record_cancelled(item, "cancelled orders");
-            }
-            tokio::time::sleep(Duration::from_secs(1)).await;
+    let cancelling = close(world, &mut other, item);
+    if dice.percent(40) {
+        // After its 202 nobody repeats it, not even the oracle: a later claim may still book.
+        let keyed = Intent { target: "/reservations".into(), key: Some(new_key()), ..ensure };
+        let reply = attempt_with(world, dice, &keyed, "Prefer: respond-async\r\n").await;
+        if reply.is_some_and(|reply| reply.status == 202) {
+            world.ledger.count("checks", "keyed orders closed after their 202");
+            cancelling.await;
+        } else {
+            retry(world, dice, &keyed, false).await;
         }
-    };
+        return;
+    }
     // A caller that has given up must not ask again.
     if let ((), End::Final(_)) = tokio::join!(cancelling, retry_until_final(world, dice, &ensure)) {
         attempt(world, dice, &ensure).await;
+    }
+}
+
+/// The shop may leave before it has its 204: then the server must cancel the booking by itself.
+async fn close(world: &World, dice: &mut Dice, item: &str) {
+    let cancel = post("/reservations/cancel", &json!({"client_reference": item}));
+    let latest_ms = *dice.one_of(&[1, 20, 200, 2000]);
+    tokio::time::sleep(Duration::from_millis(dice.between(0, latest_ms))).await;
+    for _ in 0..dice.between(1, 4) {
+        if attempt(world, dice, &cancel).await.is_some_and(|reply| reply.status == 204) {
+            return world.record_cancelled(item, "cancelled orders");
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
     }
 }
 

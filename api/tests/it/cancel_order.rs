@@ -11,8 +11,14 @@ tests!(both [
     a_released_key_is_not_claimed_again,
     the_release_job_repeats_a_cancellation_until_it_is_refused,
     no_booking_follows_a_204_in_a_race,
+    a_keyed_request_with_the_number_is_withdrawn_or_cancelled,
+    a_keyed_request_holds_the_204_back_until_it_is_settled,
+    a_replayed_refusal_is_a_refusal,
+    every_delete_of_a_request_that_waits_succeeds,
 ] sqlite [
     the_body_names_one_order,
+    a_corrected_order_follows_one_that_was_deleted_while_it_waited,
+    a_cancellation_counts_once_for_the_rate_limit,
     a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key,
     the_release_job_cancels_while_bookings_of_a_paused_item_wait,
     an_order_belongs_to_its_account,
@@ -246,4 +252,114 @@ async fn the_release_job_cancels_while_bookings_of_a_paused_item_wait(case: &Cas
     assert_eq!(cancel(&service, &body).await.status, 503);
     until_checked(case).await;
     assert_eq!(standing(&upstream, &body), 0);
+}
+
+/// One call at a time, for as long as the test wants.
+async fn narrow(case: &Case, upstream: &Upstream) -> Service {
+    let setup = case.api(upstream).set("BOOKING_CONCURRENCY", 1).set("BOOKING_TIMEOUT", "60s");
+    setup.set("ANSWER_WITHIN", "60s").start().await
+}
+
+/// Returns the id of a keyed request that has its 202.
+async fn accept(case: &Case, service: &Service, body: &Value) -> String {
+    let reply = service.post(&case.key(), body).prefer("respond-async").await;
+    assert_eq!(reply.status, 202, "{reply:?}");
+    reply.id()
+}
+
+async fn a_keyed_request_with_the_number_is_withdrawn_or_cancelled(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = narrow(case, &upstream).await;
+    let (sent, waits) = (order(case), changed(&case.body(), json!({"client_reference": "\"1\\"})));
+    let others =
+        [json!({"client_reference": "\"1\\7"}), json!({"metadata": {"client_reference": "\"1\\"}})]
+            .map(|more| changed(&case.body(), more));
+    upstream.on_post(&sent, [vec![Gate("go on"), Answer]]);
+    accept(case, &service, &sent).await;
+    upstream.wait_for_post(&sent).await;
+    let id = accept(case, &service, &waits).await;
+    for body in &others {
+        accept(case, &service, body).await;
+    }
+    cancel(&service, &waits).await.expect_no_content();
+    assert_eq!(service.reservation(&id).await.json()["status"], "rejected");
+    cancel(&service, &sent).await.expect_problem(503, "outcome-pending");
+    upstream.open_gate("go on");
+    until_checked(case).await;
+    for body in &others {
+        upstream.wait_for_booking(body).await;
+    }
+    assert_eq!((upstream.bookings_of(&sent).len(), standing(&upstream, &sent)), (1, 0));
+    assert!(upstream.posts(&waits).is_empty());
+}
+
+async fn a_keyed_request_holds_the_204_back_until_it_is_settled(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "60s");
+    let (service, body) = (setup.set("ANSWER_WITHIN", "60s").start().await, order(case));
+    upstream.on_post(&body, [vec![Silence]]);
+    accept(case, &service, &body).await;
+    upstream.wait_for_post(&body).await;
+    for (key, status) in [
+        ("state = 'outcome_unknown', lease_until_ms = NULL", 503),
+        ("account = 'other'", 204),
+        ("account = 'local', state = 'released', next_look_at_ms = 1", 503),
+        ("next_look_at_ms = NULL, expires_at_ms = 9000000000000000", 204),
+    ] {
+        case.database.execute(&format!("UPDATE idempotency_key SET {key}")).await;
+        assert_eq!(cancel(&service, &body).await.status, status, "{key}");
+    }
+}
+
+/// A refusal expires at once, but the database's clock may step back.
+async fn a_replayed_refusal_is_a_refusal(case: &Case) {
+    let upstream = case.upstream().await;
+    let (service, body) = (case.api(&upstream).set("SCHEDULER", "off").start().await, order(case));
+    ensure(&service, &body).await.expect_created();
+    upstream.on_change([vec![Status(409)]]);
+    let first = cancel(&service, &body).await;
+    first.expect_problem(422, "booking-rejected");
+    case.database.execute("UPDATE idempotency_key SET expires_at_ms = 9000000000000000").await;
+    assert_eq!(cancel(&service, &body).await.json(), first.json());
+    assert_eq!((upstream.requests("DELETE").len(), standing(&upstream, &body)), (1, 1));
+}
+
+async fn every_delete_of_a_request_that_waits_succeeds(case: &Case) {
+    let upstream = case.upstream().await;
+    let (service, first) = (narrow(case, &upstream).await, case.body());
+    upstream.on_post(&first, [vec![Silence]]);
+    accept(case, &service, &first).await;
+    let mut ids = Vec::new();
+    for _ in 0..5 {
+        ids.push(accept(case, &service, &case.body()).await);
+    }
+    let delete = async |id: &String| service.delete(id).await.status;
+    let statuses = together(ids.iter().flat_map(|id| [id; 8]).map(delete)).await;
+    assert_eq!(statuses, [204; 40]);
+}
+
+async fn a_corrected_order_follows_one_that_was_deleted_while_it_waited(case: &Case) {
+    let upstream = case.upstream().await;
+    let (service, first, body) = (narrow(case, &upstream).await, case.body(), order(case));
+    upstream.on_post(&first, [vec![Gate("go on"), Answer]]);
+    accept(case, &service, &first).await;
+    let id = ensure(&service, &body).prefer("respond-async").await.id();
+    service.delete(&id).await.expect_no_content();
+    let corrected = ensure(&service, &changed(&body, json!({"quantity": 2}))).in_flight();
+    eventually("it waits behind the withdrawn request, or has its response", async || {
+        let waits = service.get("/metrics").await.text().contains("booking_gate_waiting 2");
+        (waits || corrected.is_finished()).then_some(())
+    })
+    .await;
+    upstream.open_gate("go on");
+    assert_eq!(corrected.await.unwrap().expect_created()["quantity"], 2);
+    assert_eq!(upstream.posts(&body).len(), 1);
+}
+
+async fn a_cancellation_counts_once_for_the_rate_limit(case: &Case) {
+    let upstream = case.upstream().await;
+    let (service, body) = (case.api(&upstream).set("RATE_LIMIT", "2/h").start().await, order(case));
+    ensure(&service, &body).await.expect_created();
+    cancel(&service, &body).await.expect_no_content();
+    cancel(&service, &order(case)).await.expect_problem(429, "too-many-requests");
 }

@@ -3,6 +3,7 @@
 use super::support::prelude::*;
 
 tests!(both [
+    a_reused_key_is_named_before_what_is_wrong_with_the_reservation,
     a_refusal_of_a_duplicated_change_is_not_believed,
     a_refusal_of_a_single_send_is_final_whatever_the_lookup_shows,
     a_200_that_shows_other_values_is_not_stored_as_the_change,
@@ -203,4 +204,20 @@ async fn a_200_that_shows_other_values_is_not_stored_as_the_change(case: &Case) 
         (upstream.requests("PATCH").len() >= 4).then_some(())
     })
     .await;
+}
+
+/// The second process has never seen the key.
+async fn a_reused_key_is_named_before_what_is_wrong_with_the_reservation(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (key, change, refused) = (case.key(), json!({"quantity": 2}), case.body());
+    let id = service.post(&case.key(), &case.body()).await.id();
+    assert_eq!(service.patch(&id, &key, "*", &change).await.status, 200);
+    upstream.on_post(&refused, [vec![Status(409)]]);
+    let refusal = service.post(&case.key(), &refused).await.json();
+    let rejected = refusal["instance"].as_str().unwrap().rsplit('/').next().unwrap();
+    for service in [&service, &case.api(&upstream).start().await] {
+        for id in [rejected, "01a23514-c809-7725-b0df-027ff534f0c3"] {
+            service.patch(id, &key, "*", &change).await.expect_problem(422, "key-reused");
+        }
+    }
 }

@@ -9,7 +9,7 @@ use super::Keys;
 use super::fragments::UNSENT;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
-use crate::key::KeyDigest;
+use crate::key::{COLUMNS, KeyDigest, Record};
 
 /// An order number within its account.
 #[doc(hidden)]
@@ -70,13 +70,32 @@ statement!(CLOSE as Sql, {
 
 statement!(FIND = "find closed order", "SELECT closed_at_ms FROM closed_order WHERE digest = $1");
 
+// No index has the order number of a key, because every booking would pay for it. So this reads the
+// unsettled keys, each state by its own index. One statement sees a key that moves between them.
+statement!(UNSETTLED as Sql, {
+    let states = [
+        "state = 'in_progress'",
+        "state = 'outcome_unknown'",
+        "state = 'released' AND next_look_at_ms IS NOT NULL",
+    ];
+    let [postgres, sqlite] = ["position($2::bytea in request)", "instr(request, $2)"].map(|at| {
+        let of_order = format!("account = $1 AND operation = 'createReservation' AND {at} = 1");
+        let select = |state| {
+            format!("SELECT {} FROM idempotency_key WHERE {state} AND {of_order}", *COLUMNS)
+        };
+        states.map(select).join(" UNION ALL ")
+    });
+    Sql::for_each("find keys of order", &postgres, &sqlite)
+});
+
 statement!(
     END_CHECKS = "end order checks",
     "UPDATE closed_order SET next_check_at_ms = NULL WHERE digest = $1 AND closings = $2"
 );
 
 // An order whose key may still book waits for that key, however long it takes, and costs no write
-// meanwhile. MATERIALIZED: as in `lease.rs`.
+// meanwhile. MATERIALIZED: as in `lease.rs`. The update does not compare the time again: the rows
+// are locked, and PostgreSQL might look for them among all that are due.
 statement!(
     TAKE = "take closed orders",
     "WITH due AS MATERIALIZED (SELECT digest FROM closed_order WHERE next_check_at_ms <= {{now}} \
@@ -85,7 +104,7 @@ statement!(
      LIMIT $2 {{skip_locked}}) UPDATE closed_order SET next_check_at_ms = {{now}} + $1 \
      + CASE WHEN closed_at_ms < {{now}} - 3000000 THEN 300000 \
      ELSE ({{now}} - closed_at_ms) / 10 END \
-     WHERE digest IN (SELECT digest FROM due) AND next_check_at_ms <= {{now}} \
+     WHERE digest IN (SELECT digest FROM due) \
      RETURNING account, client_reference, closings"
 );
 
@@ -115,6 +134,16 @@ impl Keys {
     pub async fn order_closed_at_ms(&self, order: &OrderId) -> Result<Option<i64>, StoreError> {
         let row = self.db.read(&FIND, vec![order.digest().into()]).await?.pop();
         Ok(row.map(|row| row.try_get_by_index(0)).transpose()?)
+    }
+
+    /// The unsettled creations with the number of this order, by `ensure` or under a key of their
+    /// caller.
+    pub async fn unsettled_of_order(&self, order: &OrderId) -> Result<Vec<Record>, StoreError> {
+        // The canonical form of a request begins with its order number.
+        let number = serde_json::Value::from(order.number.as_str());
+        let beginning = format!("{{\"client_reference\":{number}").into_bytes();
+        let values = vec![order.account.clone().into(), beginning.into()];
+        self.db.read(&UNSETTLED, values).await?.iter().map(Record::read).collect()
     }
 
     /// Returns at most `limit` closed orders whose check is due. Each is postponed by `hold_ms`, so

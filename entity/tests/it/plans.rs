@@ -6,7 +6,7 @@ use crate::support::{
     Fresh, LONG_MS, change_of, confirmed, entry, lease, new_key, response, to_version, unknown,
 };
 use entity::key::KeyState;
-use entity::lifecycle::{Effect, KeyFilter, Precondition, Transition};
+use entity::lifecycle::{Effect, KeyFilter, OrderId, Precondition, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Filter, Reservation, Selection, Status};
 use entity::tables::{attempt_journal, booking_reference};
@@ -176,6 +176,25 @@ async fn an_order_reads_no_other_reservation_of_its_account() {
     assert!(read < 1000, "{read} rows");
 }
 
+/// The statistics are from a time when nothing was due.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_checks_of_closed_orders_read_only_their_batch() {
+    const READ: &str = "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes \
+         WHERE relname = 'closed_order'";
+    let url = Fresh::postgres_database().await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    let many = "ALTER TABLE closed_order SET (autovacuum_enabled = off); ANALYZE closed_order; \
+         INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, \
+         next_check_at_ms) SELECT sha256(i::text::bytea), 'local', i, 1, i \
+         FROM generate_series(1, 5000) AS i";
+    fresh.raw.execute_unprepared(many).await.unwrap();
+    assert_eq!(fresh.keys.take_closed_orders(LONG_MS, 8).await.unwrap().len(), 8);
+    drop(fresh);
+    let read = counted(&url, READ).await;
+    assert!(read < 100, "{read} entries of indexes");
+}
+
 /// With ten million keys, one scan takes seconds.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
@@ -203,6 +222,8 @@ async fn no_request_reads_a_whole_table() {
     keys.find_creation("local", &before.id).await.unwrap();
     keys.find_by_reference(&before.id).await.unwrap();
     keys.backlog().await.unwrap();
+    let order = OrderId { account: "local".into(), number: "order-17".into() };
+    keys.unsettled_of_order(&order).await.unwrap();
     for state in [None, Some(KeyState::InProgress), Some(KeyState::OutcomeUnknown)] {
         keys.list(&KeyFilter { state, limit: 10, ..KeyFilter::default() }).await.unwrap();
     }

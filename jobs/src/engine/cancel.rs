@@ -9,14 +9,15 @@ use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, Precondition, Transition,
 };
 use entity::tables::reservation::Reservation;
+use serde::Deserialize;
 use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::representation;
 use super::settle::policy::Trigger;
 use super::settle::{Outcome, Promise, Settler};
-use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
+use crate::booking::{Reason, Refusal};
 use crate::gate::{Lane, Priority};
 use crate::process::boot_clock::{BootInstant, millis};
 
@@ -52,6 +53,21 @@ impl CancelKey {
     }
 }
 
+/// What the stored response to a cancellation says, unless it is the 204. A refusal expires at once,
+/// but is replayed if the database's clock steps back.
+#[must_use]
+pub fn refusal_in(status: u16, body: &[u8]) -> Option<Refusal> {
+    #[derive(Default, Deserialize)]
+    struct Stored {
+        reason: Option<Reason>,
+        reason_text: Option<String>,
+    }
+    (status != 204).then(|| {
+        let Stored { reason, reason_text } = serde_json::from_slice(body).unwrap_or_default();
+        Refusal { reason, reason_text, ..Refusal::default() }
+    })
+}
+
 #[doc(hidden)]
 impl Settler {
     /// Makes sure that the key of this `creation` books nothing any more. Returns false if it still
@@ -76,9 +92,15 @@ impl Settler {
             State::InProgress { .. } => {
                 keys.refuse_unsent(creation, &response, retention_ms).await?
             }
-            State::Released { .. } | State::OutcomeUnknown { .. } => Transition::NotApplied,
+            State::Released { .. } | State::OutcomeUnknown { .. } => return Ok(false),
         };
-        Ok(stored == Transition::Applied)
+        if stored == Transition::Applied {
+            return Ok(true);
+        }
+        // Another cancellation may have stored its refusal first.
+        Ok(keys.find_by_reference(&creation.reference).await?.is_some_and(
+            |now| matches!(now.state, State::Completed { response, .. } if response.status == 422),
+        ))
     }
 
     /// Cancels a confirmed reservation as `DELETE` does, under the same key. Run it in a task of its
@@ -112,8 +134,9 @@ impl Settler {
         let (sent_at, decision) = (BootInstant::now(), CommitDecision::default());
         let leased = match self.keys().claim_key(&key, None, ClaimMode::Insert, &decision).await? {
             ClaimResult::Leased(leased) => leased,
-            ClaimResult::Completed { response, .. } if response.status == 204 => {
-                return Ok(Cancelled::Done);
+            ClaimResult::Completed { response, .. } => {
+                let refusal = refusal_in(response.status, &response.body);
+                return Ok(refusal.map_or(Cancelled::Done, Cancelled::Refused));
             }
             ClaimResult::PreconditionFailed => return Ok(Cancelled::Busy),
             _ => return Ok(Cancelled::Pending),

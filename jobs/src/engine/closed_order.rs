@@ -52,13 +52,20 @@ impl Progress {
 
 #[doc(hidden)]
 impl Settler {
-    /// Withdraws the key of an order that is closed already, and finds what is left to cancel.
+    /// Withdraws the keys of an order that is closed already, and finds what is left to cancel.
+    ///
+    /// A creation under a caller's own key counts like the key of the order. But the closing does
+    /// not stop its claim, so one that is claimed after this read goes unnoticed.
     pub async fn left_of_order(&self, order: &OrderId) -> Result<LeftOfOrder, StoreError> {
-        // The key is read first. If it books between the two reads, it still counts as open.
-        let may_book = match self.keys().find(&order.digest()).await? {
-            Some(key) if !key.is_expired() => !self.withdraw(&key).await?,
-            Some(_) | None => false,
-        };
+        // The keys are read first. One that books before the last read still counts as open.
+        let digest = order.digest();
+        let own = self.keys().find(&digest).await?.filter(|key| !key.is_expired());
+        let mut keyed = self.keys().unsettled_of_order(order).await?;
+        keyed.retain(|key| key.digest != digest);
+        let mut may_book = false;
+        for key in own.iter().chain(&keyed) {
+            may_book |= !self.withdraw(key).await?;
+        }
         let (db, OrderId { account, number }) = (self.keys().db(), order);
         let confirmed =
             reservation::confirmed_of_order(db, account, number, AT_ONCE as u64).await?;
