@@ -156,6 +156,8 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
         assert_eq!(rows(case, "public", "moving").await, [""; 0]);
         assert_eq!(routes(case), ["cell-2"]);
     }
+    let room = "SELECT nextval('new.webhook_event_id_seq') - max(id) AS n FROM new.webhook_event";
+    assert!(case.database.number(room).await > 0, "the next event gets a number that is taken");
     case.database
         .execute(
             "UPDATE new.idempotency_key SET state = 'released', expires_at_ms = 1 \

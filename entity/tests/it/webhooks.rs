@@ -17,6 +17,7 @@ crate::on_both_databases![
     an_account_without_a_webhook_has_no_events,
     events_of_one_reservation_are_sent_one_after_the_other,
     events_of_one_order_are_sent_one_after_the_other,
+    events_behind_one_that_failed_are_not_due_before_it,
     a_webhook_that_is_off_or_paused_gets_nothing,
     nothing_holds_back_an_event_that_is_sent_again,
     an_answer_that_comes_late_changes_nothing_that_was_decided_since,
@@ -324,6 +325,12 @@ async fn a_copy_of_the_database_goes_on_with_webhooks_and_events() {
     }
     assert_eq!(types(&fresh).await.len(), 4);
     assert!(hook(&fresh, "third").await > 2);
+
+    let reservation = confirmed(&fresh).await;
+    fresh.raw.execute_unprepared("ALTER TABLE webhook_event ALTER id RESTART").await.unwrap();
+    let action =
+        OperatorAction { said: "refresh".into(), reason: "gone".into(), operator: "kim".into() };
+    assert!(fresh.keys.follow_cancellation(&reservation, &action).await.unwrap());
 }
 
 /// Two events of one reservation and one of another, as two processes see them.
@@ -416,6 +423,40 @@ async fn events_of_one_order_are_sent_one_after_the_other(fresh: Fresh) {
     assert_eq!(webhook::send_again(&fresh.db, Again::One { id: all[1] }).await.unwrap(), 2);
     assert_eq!(send(Next::Delivered).await, [all[0]]);
     assert_eq!(send(Next::Delivered).await, [all[1]]);
+}
+
+async fn events_behind_one_that_failed_are_not_due_before_it(fresh: Fresh) {
+    const HOLD_MS: i64 = 30_000;
+    let id = hook(&fresh, "local").await;
+    for (reservation, order) in [("a", "'o'"), ("b", "NULL"), ("c", "'o'"), ("b", "NULL")] {
+        let insert = format!(
+            "INSERT INTO webhook_event (webhook_id, event_type, operation, reservation_id, key_id, \
+             client_reference, created_at_ms, next_attempt_at_ms) \
+             VALUES ({id}, '', '', '{reservation}', '', {order}, 1, 1)"
+        );
+        fresh.raw.execute_unprepared(&insert).await.unwrap();
+    }
+    let postpone = async || webhook::postpone_waiting(&fresh.db, id, 10, HOLD_MS).await.unwrap();
+    let take = async || webhook::take(&fresh.db, id, 10, HOLD_MS).await.unwrap();
+    let answer = async |events: Vec<Event>, next| {
+        let answers: Vec<_> = events.into_iter().map(|it| (it, String::new(), next)).collect();
+        webhook::answered(&fresh.db, &answers).await.unwrap();
+    };
+    let first = take().await;
+    assert_eq!(postpone().await, 0, "the first ones may be delivered at any moment");
+    answer(first, Next::Again { in_ms: 10 * HOLD_MS }).await;
+    assert_eq!(postpone().await, 2);
+    assert_eq!(webhook::due(&fresh.db).await.unwrap().len(), 0);
+    let all = events(&fresh).await;
+    for (first, behind) in [(&all[0], &all[2]), (&all[1], &all[3])] {
+        assert_eq!(behind.next_attempt_at_ms, first.next_attempt_at_ms);
+        assert_eq!(webhook::send_again(&fresh.db, Again::One { id: first.id }).await.unwrap(), 1);
+        for expected in [first, behind] {
+            let taken = take().await;
+            assert_eq!(taken.iter().map(|event| event.id).collect::<Vec<_>>(), [expected.id]);
+            answer(taken, Next::Delivered).await;
+        }
+    }
 }
 
 async fn a_webhook_that_is_off_or_paused_gets_nothing(fresh: Fresh) {

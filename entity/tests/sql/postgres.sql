@@ -95,8 +95,25 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   AND unsent_attempt = attempt) IS NOT TRUE) IS NULL ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE closed_order
   SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN closed_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 3000000 THEN 300000 ELSE ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - closed_at_ms) / 10 END
   WHERE digest IN (SELECT digest FROM due)
-  AND next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   RETURNING account, client_reference, closings;
+
+-- entity::lifecycle::closed_order::UNSETTLED
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE state = 'in_progress'
+  AND account = $1
+  AND operation = 'createReservation'
+  AND position($2::bytea in request) = 1 UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND account = $1
+  AND operation = 'createReservation'
+  AND position($2::bytea in request) = 1 UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE state = 'released'
+  AND next_look_at_ms IS NOT NULL
+  AND account = $1
+  AND operation = 'createReservation'
+  AND position($2::bytea in request) = 1;
 
 -- entity::lifecycle::erase::DELETE_KEY
 DELETE FROM idempotency_key
@@ -630,3 +647,21 @@ WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS 
   AND attempts = attempt
   AND (next_attempt_at_ms = held_until_ms OR (next_attempt_at_ms IS NULL
   AND is_delivered = 1));
+
+-- entity::tables::webhook::delivery::POSTPONE
+WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webhook_event
+  WHERE webhook_id = $1
+  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, coalesce((SELECT next_attempt_at_ms FROM webhook_event AS earlier
+  WHERE webhook_id = $1
+  AND earlier.client_reference IS NOT NULL
+  AND earlier.client_reference COLLATE "C" = due.client_reference
+  AND earlier.id < due.id
+  AND next_attempt_at_ms IS NOT NULL ORDER BY earlier.id LIMIT 1), (SELECT next_attempt_at_ms FROM webhook_event AS earlier
+  WHERE webhook_id = $1
+  AND earlier.reservation_id IS NOT NULL
+  AND earlier.reservation_id COLLATE "C" = due.reservation_id
+  AND earlier.id < due.id
+  AND next_attempt_at_ms IS NOT NULL ORDER BY earlier.id LIMIT 1)) AS until_ms FROM due) UPDATE webhook_event
+  SET next_attempt_at_ms = until_ms FROM behind
+  WHERE id = event_id
+  AND until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2;

@@ -23,6 +23,10 @@ use crate::webhooks::{Answer, CALL_TIMEOUT, Receiver, Verdict};
 const CALLS: usize = 16;
 /// How often a run looks for events while calls are under way.
 const TAKE_AGAIN: Duration = Duration::from_secs(1);
+/// An event that was taken comes up again after this time, unless its answer is noted.
+const HOLD: Duration = CALL_TIMEOUT.saturating_mul(2);
+/// One statement looks at this many events for those that wait for an earlier one.
+const POSTPONE_AT_ONCE: u32 = 500;
 /// The pauses between the attempts for one event, in seconds: the schedule of the specification.
 const PAUSES_S: [i64; 9] = [5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400];
 
@@ -66,11 +70,14 @@ impl DeliverWebhooks {
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<DeliveryReport, StoreError> {
         let began = BootInstant::now();
         let (mut report, mut failed, mut calls) = (DeliveryReport::default(), None, Calls::new());
+        let mut postponed_at: Option<BootInstant> = None;
         loop {
             let is_over = began.elapsed_ms() >= millis(self.time_limit);
             let may_take = failed.is_none() && !stop.is_cancelled() && !is_over;
             if may_take {
-                failed = self.take(&mut calls).await.err();
+                let postpones = postponed_at.is_none_or(|at| at.elapsed() >= TAKE_AGAIN);
+                failed = self.take(&mut calls, postpones).await.err();
+                postponed_at = if postpones { Some(BootInstant::now()) } else { postponed_at };
             }
             tokio::select! {
                 ended = calls.join_next() => match ended {
@@ -94,18 +101,20 @@ impl DeliverWebhooks {
         }
     }
 
-    /// Takes events that are due, and starts their calls.
-    async fn take(&self, calls: &mut Calls) -> Result<(), StoreError> {
+    /// Takes events that are due, and starts their calls. If it `postpones`, it first moves those
+    /// out of the way that wait for an earlier event.
+    async fn take(&self, calls: &mut Calls, postpones: bool) -> Result<(), StoreError> {
         for webhook in webhook::due(&self.db).await? {
             let id = webhook.id;
+            let postpone =
+                || webhook::postpone_waiting(&self.db, id, POSTPONE_AT_ONCE, millis(HOLD));
+            while postpones && postpone().await? > u64::from(POSTPONE_AT_ONCE / 2) {}
             let Called { receiver, free } = self.called(webhook);
             // A batch costs the database no more than a single event.
             if free.available_permits() < CALLS / 2 {
                 continue;
             }
-            for event in
-                webhook::take(&self.db, id, free.available_permits(), 2 * millis(CALL_TIMEOUT))
-                    .await?
+            for event in webhook::take(&self.db, id, free.available_permits(), millis(HOLD)).await?
             {
                 let (receiver, permit) =
                     (receiver.clone(), Arc::clone(&free).acquire_owned().await);

@@ -31,6 +31,7 @@ mod m20261226_000034_create_closed_order;
 mod m20261226_000035_index_events_of_orders;
 mod m20261226_000036_index_starts;
 mod m20261226_000040_add_changed_members;
+mod m20261226_000044_count_events_of_refreshes;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] =
@@ -66,5 +67,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261226_000035_index_events_of_orders::Migration),
         Box::new(m20261226_000036_index_starts::Migration),
         Box::new(m20261226_000040_add_changed_members::Migration),
+        Box::new(m20261226_000044_count_events_of_refreshes::Migration),
     ]
 }

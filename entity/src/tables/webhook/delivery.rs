@@ -9,7 +9,7 @@ use super::event::{
     Column, Entity, Event, Model, at_most, choose, is_chosen, lock_in_order, waits,
 };
 use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
-use crate::database::sql::statement;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::tables::webhook::{self, Webhook};
 
@@ -95,6 +95,43 @@ pub async fn take(
     db.returning("take events", &take.with(choose(next))).await
 }
 
+statement!(POSTPONE as Sql, {
+    let first_of = |same: &str| {
+        format!(
+            "(SELECT next_attempt_at_ms FROM webhook_event AS earlier WHERE webhook_id = $1 \
+             AND earlier.{same} IS NOT NULL AND earlier.{same}{{by_bytes}} = due.{same} \
+             AND earlier.id < due.id AND next_attempt_at_ms IS NOT NULL ORDER BY earlier.id LIMIT 1)"
+        )
+    };
+    let template = format!(
+        "WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webhook_event \
+         WHERE webhook_id = $1 AND next_attempt_at_ms <= {{now}} ORDER BY next_attempt_at_ms \
+         LIMIT $3 {{skip_locked}}), behind AS MATERIALIZED (SELECT id AS event_id, \
+         coalesce({}, {}) AS until_ms FROM due) UPDATE webhook_event \
+         SET next_attempt_at_ms = until_ms FROM behind \
+         WHERE id = event_id AND until_ms > {{now}} + $2",
+        first_of("client_reference"),
+        first_of("reservation_id")
+    );
+    Sql::new("postpone events", &template)
+});
+
+/// Postpones events that wait for an earlier one until its next attempt, and returns their number.
+/// Otherwise each [`take`] would read them all again. It looks at the `limit` events that are due
+/// longest.
+///
+/// An earlier event that is due within `hold_ms` may be under way, and be delivered at any moment.
+/// The events behind it stay due.
+#[doc(hidden)]
+pub async fn postpone_waiting(
+    db: &Database,
+    webhook_id: i64,
+    limit: u32,
+    hold_ms: i64,
+) -> Result<u64, StoreError> {
+    db.execute(&POSTPONE, vec![webhook_id.into(), hold_ms.into(), i64::from(limit).into()]).await
+}
+
 /// Notes the answers to attempts, all in one commit. An event that was taken, sent again or given
 /// up meanwhile stays as it is, but one that was given up may still turn out to be delivered.
 ///
@@ -116,9 +153,15 @@ pub async fn answered(db: &Database, answers: &[(Event, String, Next)]) -> Resul
     // Sorted, as `lock_in_order` locks them.
     let mut answers: Vec<_> = answers.iter().collect();
     answers.sort_by_key(|(event, ..)| event.id);
-    db.write_batches(vec![ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect())])
-        .await
-        .map(|_| ())
+    let done = answers.iter().filter(|(.., next)| !matches!(next, Next::Again { .. }));
+    let done = done.map(|(event, ..)| -> [Value; 4] {
+        let (reservation, order) = (event.reservation_id.clone(), event.client_reference.clone());
+        [event.id.into(), event.webhook_id.into(), reservation.into(), order.into()]
+    });
+    let done: Vec<_> = done.collect();
+    let mut batches = vec![ANSWERED.batch(db.backend(), answers.into_iter().map(values).collect())];
+    batches.extend((!done.is_empty()).then(|| RESUME.batch(db.backend(), done)));
+    db.write_batches(batches).await.map(|_| ())
 }
 
 // After an event is sent again, its attempts are counted anew. So their number does not tell them
@@ -138,6 +181,30 @@ statement!(ANSWERED as BatchSql<6>, {
          WHERE id = event_id AND attempts = attempt AND (next_attempt_at_ms = held_until_ms \
          OR (next_attempt_at_ms IS NULL AND is_delivered = 1))";
     BatchSql::new("note answers", columns, update, update)
+});
+
+// An event that is sent again may be done before the time to which the next one was postponed.
+statement!(RESUME as BatchSql<4>, {
+    let columns = [
+        ("done_id", Kind::Number),
+        ("its_webhook", Kind::Number),
+        ("its_reservation", Kind::Text),
+        ("its_order", Kind::Text),
+    ];
+    let next_of = |column: &str, same: &str| {
+        format!(
+            "(SELECT id FROM webhook_event WHERE webhook_id = its_webhook AND {column} IS NOT NULL \
+             AND {column}{{by_bytes}} = {same} AND id > done_id AND next_attempt_at_ms IS NOT NULL \
+             ORDER BY id LIMIT 1)"
+        )
+    };
+    let update = format!(
+        " UPDATE webhook_event SET next_attempt_at_ms = {{now}} WHERE id IN (SELECT \
+         coalesce({}, {}) FROM batch) AND attempts = 0 AND coalesce(next_attempt_at_ms, 0) > {{now}}",
+        next_of("client_reference", "its_order"),
+        next_of("reservation_id", "its_reservation")
+    );
+    BatchSql::new("resume events", columns, &update, &update)
 });
 
 /// Makes events due now, also delivered ones, and returns their number. A webhook that is switched

@@ -10,6 +10,8 @@ use sea_orm::{
     FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _, Select, UpdateMany,
 };
 
+#[doc(hidden)]
+pub use delivery::postpone_waiting;
 pub use delivery::{Again, Next, answered, due, send_again, take};
 pub use event::{Event, EventFilter, delete_old, events, oldest_waiting_ms, test_event};
 
