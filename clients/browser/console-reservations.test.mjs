@@ -1,5 +1,6 @@
 /** Plays a day at a support desk, on the console's page for reservations. */
 import assert from "node:assert/strict";
+import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
@@ -212,7 +213,7 @@ test("an order that was cancelled before it was booked is shown as closed", asyn
     await call("POST", `${service.url}/reservations/cancel`, { client_reference: "order-2001" });
     const { page } = await open(DESK);
     await search(page, "order-2001");
-    await page.getByText("The shop (acme) has cancelled this order").waitFor();
+    await page.getByText("The shop (acme) has closed this order").waitFor();
 });
 
 test("a list that cannot be read is not shown as empty", async () => {
@@ -221,4 +222,50 @@ test("a list that cannot be read is not shown as empty", async () => {
     await search(page, "Anna");
     await page.getByText("the list could not be read").waitFor();
     assert.equal(await page.locator("#list-note").textContent(), "");
+});
+
+test("a refused cancellation needs a person, and its history says that the booking stands", async () => {
+    const refuses = createServer((request, response) => {
+        const reference = request.url.split("/").pop();
+        let body = "";
+        request.on("data", (part) => (body += part));
+        request.on("end", () => {
+            const [status, answer] = {
+                POST: [201, { booking_id: "BK-1", ...JSON.parse(body || "{}") }],
+                GET: [200, { booking_id: "BK-1", reference }],
+                DELETE: [409, { message: "<b>Too late</b> to cancel" }],
+            }[request.method];
+            response.writeHead(status, { "Content-Type": "application/json" });
+            response.end(JSON.stringify(answer));
+        });
+    });
+    await new Promise((resolve) => refuses.listen(0, "127.0.0.1", resolve));
+    const own = await startService({ BOOKING_URL: `http://127.0.0.1:${refuses.address().port}` });
+    try {
+        const order = { client_reference: "order-1042" };
+        const guest = { item_code: "ROOM-101", quantity: 2, reserved_by: "Anna Müller" };
+        await call("POST", `${own.url}/reservations/ensure`, { ...guest, ...order });
+        assert.equal((await call("POST", `${own.url}/reservations/cancel`, order)).status, 422);
+
+        const page = await (await browser.newContext(DESK)).newPage();
+        await page.goto(`${own.url}/console`);
+        await page.locator("#login input").fill(own.operatorToken);
+        await page.keyboard.press("Enter");
+        await page.locator("#attention").getByText("<b>Too late</b> to cancel").waitFor();
+        await page.getByRole("link", { name: "order-1042" }).click();
+        await page.locator("#notice").getByText("the booking stands").waitFor();
+        assert.deepEqual((await history(page)).slice(1), [
+            "The shop asked to cancel the order",
+            "The cancellation was refused",
+        ]);
+
+        await page.goto(`${own.url}/console`);
+        await page.getByRole("button", { name: "Dismiss…" }).click();
+        await page.locator("#dismissal input").fill("the shop pays the fee");
+        await page.keyboard.press("Enter");
+        await page.getByText("Nothing needs a person.").waitFor();
+    } finally {
+        await own.stop();
+        refuses.close();
+    }
 });

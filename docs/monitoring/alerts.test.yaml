@@ -25,6 +25,7 @@ tests:
       - { series: 'reservation_api_oldest_expired_key_seconds', values: "300x80" }
       - { series: 'reservation_api_oldest_webhook_event_seconds', values: "300x80" }
       - { series: 'reservation_api_disabled_webhooks', values: "0x80" }
+      - { series: 'reservation_api_uncancelled_bookings', values: "0x56 1x2 0x21" }
       - { series: 'reservation_api_webhook_calls_total{result="delivered"}', values: "0+10x80" }
       - { series: 'reservation_api_webhook_calls_total{result="failed"}', values: "0+1x80" }
       - { series: 'reservation_api_database_clock_jump_seconds', values: "0x40 -1x40" }
@@ -42,6 +43,7 @@ tests:
       - { eval_time: 15m, alertname: ReservationKeysStuck }
       - { eval_time: 15m, alertname: ReservationReleaseJobFails }
       - { eval_time: 15m, alertname: ReservationOutcomesUnknown }
+      - { eval_time: 14m30s, alertname: ReservationOrderNotCancelled }
       - { eval_time: 15m, alertname: ReservationCleanupBehind }
       - { eval_time: 15m, alertname: ReservationClockJumped }
       - { eval_time: 15m, alertname: ReservationWebhookLate }
@@ -94,6 +96,7 @@ tests:
       - { series: 'reservation_api_oldest_expired_key_seconds', values: "9000x80" }
       - { series: 'reservation_api_oldest_webhook_event_seconds', values: "3700x80" }
       - { series: 'reservation_api_disabled_webhooks', values: "1x80" }
+      - { series: 'reservation_api_uncancelled_bookings', values: "1x80" }
       - { series: 'reservation_api_webhook_calls_total{result="delivered"}', values: "0+1x80" }
       - { series: 'reservation_api_webhook_calls_total{result="failed"}', values: "0+10x80" }
       - { series: 'reservation_api_database_clock_jump_seconds', values: "0x40 -600x40" }
@@ -134,6 +137,9 @@ tests:
       - eval_time: 15m
         alertname: ReservationOutcomesUnknown
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: A key has an unknown outcome for more than ten minutes } }]
+      - eval_time: 15m
+        alertname: ReservationOrderNotCancelled
+        exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: "A shop has cancelled an order, but its booking stands" } }]
       - eval_time: 15m
         alertname: ReservationWebhookFailing
         exp_alerts: [{ exp_labels: { severity: ticket }, exp_annotations: { summary: More than half of the calls to webhooks fail } }]

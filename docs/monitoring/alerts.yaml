@@ -90,6 +90,12 @@ groups:
         labels: { severity: ticket }
         annotations: { summary: A key has an unknown outcome for more than ten minutes }
 
+      - alert: ReservationOrderNotCancelled
+        expr: max(reservation_api_uncancelled_bookings) > 0
+        for: 1m
+        labels: { severity: ticket }
+        annotations: { summary: "A shop has cancelled an order, but its booking stands" }
+
       - alert: ReservationWebhookFailing
         expr: >
           sum(rate(reservation_api_webhook_calls_total{result="failed"}[5m]))

@@ -32,6 +32,15 @@ export const CAUSES = {
   ],
   cancellation_refused: ["the booking system refused the cancellation", "キャンセルを拒否されました"],
   refused_because: ["the booking system refused: “{value}”", "予約システムが拒否しました:「{value}」"],
+  not_dismissible: ["only a refused cancellation on the list can be dismissed", "一覧から外せるのは、拒否されたキャンセルだけです"],
+
+  // Something needs a person.
+  reason_not_stored: [
+    "no reason is stored: the cancellation was refused, or the booking came later",
+    "理由は記録されていません。キャンセルが拒否されたか、予約が後から入りました",
+  ],
+  no_result_yet: ["the cancellation has no result yet", "キャンセルの結果はまだ分かりません"],
+  cannot_find_out: ["the service cannot find out what happened", "このサービスでは結果を確認できません"],
 
   // The booking system says otherwise.
   booking_exists: ["the booking system does not confirm this: it has the booking {value}", "予約システムには予約 {value} があります"],

@@ -1,4 +1,5 @@
 // The console. Everything that comes from the server is shown as text, never as HTML.
+import { showAttention } from "./attention.js";
 import { explain, resultOf, stays } from "./causes.js";
 import { chartMetrics } from "./charts.js";
 import { READ_WITHIN_MS, showHealth } from "./health.js";
@@ -282,6 +283,7 @@ async function refresh() {
     $("main").hidden = false;
     showStates(summary ?? {});
     await Promise.all([
+      part(read("attention")).then((list) => showAttention(list, refresh)),
       part(readKeys(), () => { showUnread("keys", "none"); keepSelected([]); }),
       part(readDeliveries(), () => showUnread("deliveries", "no-deliveries")),
       $("detail").hidden || part(show($("name").textContent, true)),

@@ -16,6 +16,7 @@ const FILES: &[(&str, &str, &str)] = &[
     ("/reservations", HTML, include_str!("reservations.html")),
     ("/console.css", CSS, include_str!("console.css")),
     ("/console.js", SCRIPT, include_str!("console.js")),
+    ("/attention.js", SCRIPT, include_str!("attention.js")),
     ("/charts.js", SCRIPT, include_str!("charts.js")),
     ("/causes.js", SCRIPT, include_str!("causes.js")),
     ("/health.js", SCRIPT, include_str!("health.js")),

@@ -1,4 +1,5 @@
 // One reservation: its values, its history, and what an operator can do with it.
+import { explain } from "./causes.js";
 import { $, element } from "./page.js";
 import { when, word, WORDS } from "./reservation-texts.js";
 import { agreed, ask, say } from "./session.js";
@@ -28,6 +29,8 @@ import { agreed, ask, say } from "./session.js";
  * @property {string | null} text
  * @property {string | null} by
  * @property {string | null} key
+ * @property {import("./causes.js").Cause} [cause]
+ * @property {boolean} [booking_stands]
  */
 /** @typedef {{ account: string, reservation: Reservation }} Listed */
 /** @typedef {Listed & { version: number | null, history: Step[] }} Detail */
@@ -65,7 +68,8 @@ const linesOf = (values) =>
         .map((name) => `${word(name)}: ${valueOf(name, values[name])}`);
 
 /** @param {Step} step */
-function why({ reason, text }) {
+function why({ reason, text, cause }) {
+    if (cause) return explain(cause, text ?? "").replace(/^./, (first) => first.toUpperCase());
     return [reason && reason !== "other" && word(reason), text].filter(Boolean).join(": ");
 }
 
@@ -78,6 +82,7 @@ function historyItem(step) {
     const item = element("li", undefined, { className: look });
     // The title of a refresh says all that its reason does.
     const lines = [...linesOf(values ?? {}), result !== "refresh" && why(step)];
+    if (step.booking_stands) lines.push(word("bookingStands"));
     item.append(
         element("strong", title),
         ...lines.flatMap((line) => (line ? [element("div", line)] : [])),
@@ -94,7 +99,9 @@ function notice({ reservation: { status }, history }) {
     const refusal = history.find(({ what, result }) => what === "create" && result === "refused");
     if (refusal) return [word("is_rejected", { why: why(refusal) })];
     const open = history.find(({ result }) => ["pending", "released"].includes(result));
-    if (!open || (open.result === "released" && status !== "released")) return [];
+    if (!open || (open.result === "released" && status !== "released")) {
+        return history.some((step) => step.booking_stands) ? [word("is_not_cancelled")] : [];
+    }
     const text = word(open.what === "create" ? `is_${status}` : "is_changing");
     return [text, " ", element("a", word("showKey"), { href: `./#${open.key}` })];
 }

@@ -17,8 +17,8 @@ export const WORDS = {
         "見つかりません。氏名の一部でお試しください。拒否されたリクエストは、キーの期限までしか残りません。",
     ],
     closedIn: [
-        "The shop ({accounts}) has cancelled this order. It is closed, and will not be booked again.",
-        "ショップ（{accounts}）がこの注文をキャンセルしました。この注文で再び予約されることはありません。",
+        "The shop ({accounts}) has closed this order, so it will not be booked again. A reservation that is still confirmed is not cancelled.",
+        "ショップ（{accounts}）がこの注文を取り下げたため、再び予約されることはありません。「確定」のままの予約は、キャンセルされていません。",
     ],
     arrivals: ["Arrivals on {day}", "{day} の予約"],
     toArrivals: ["Show arrivals", "日別の予約を表示"],
@@ -92,7 +92,17 @@ export const WORDS = {
         "A change was requested; its outcome is erased",
         "変更のリクエスト（結果は消去済み）",
     ],
-    close_done: ["The shop cancelled the order", "ショップが注文をキャンセルしました"],
+    close_done: ["The shop asked to cancel the order", "ショップが注文のキャンセルを依頼しました"],
+    cancel_failed: ["The cancellation failed", "キャンセルできませんでした"],
+    bookingStands: ["The booking stands.", "予約は残っています。"],
+    is_not_cancelled: [
+        "A cancellation was asked for, but the booking stands. It is not cancelled.",
+        "キャンセルの依頼がありましたが、予約は残っています。キャンセルされていません。",
+    ],
+    operator_dismissed: [
+        "An operator took it off the list “Needs a person”",
+        "担当者が「担当者の対応が必要」の一覧から外しました",
+    ],
     cancel_done: ["Cancelled", "キャンセルしました"],
     cancel_refused: ["The cancellation was refused", "キャンセルが拒否されました"],
     cancel_released: ["The cancellation was not made", "キャンセルは行われませんでした"],
@@ -151,10 +161,6 @@ export const WORDS = {
     cancelIt: ["Cancel…", "キャンセル…"],
     askCancel: ["Cancel this reservation?", "この予約をキャンセルしますか？"],
     forGood: ["This cannot be undone.", "元に戻すことはできません。"],
-    noNames: [
-        "Write no name here: the audit is never erased.",
-        "監査記録は消去できません。氏名は書かないでください。",
-    ],
     hereOnly: ["Cancel here only", "ここだけでキャンセルする"],
     hereOnlyHelp: [
         "For a booking that you know is gone. Nothing is cancelled in the booking system.",

@@ -82,5 +82,18 @@ export const TEXTS = {
   rows: ["Rows", "行"], rowCounts: ["{ours} ours, {others} of other sales channels, {skipped} skipped", "このサービス {ours} 行、他の販売経路 {others} 行、読み取り不可 {skipped} 行"],
   period: ["Made from, to", "作成された期間"], skippedLine: ["Line {n} is skipped: {why}", "{n} 行目を読み取れません: {why}"], skippedObject: ["Booking {n} is skipped: {why}", "{n} 件目を読み取れません: {why}"],
   verdicts: ["What the list says about each key", "キーごとの判定"], bookedAs: ["booked as {id}", "予約あり: {id}"], notCancelled: ["not cancelled", "キャンセルされていない"],
+  needsPerson: ["Needs a person", "担当者の対応が必要"],
+  needsNobody: ["Nothing needs a person.", "担当者の対応が必要なものはありません。"],
+  needsMore: ["There are more. They follow when these are done.", "ほかにもあります。これらが片付くと表示されます。"],
+  needs_not_cancelled: ["The order is closed, but its booking stands.", "注文はキャンセルされましたが、予約が残っています。"],
+  needs_cancellation_failing: [
+    "The cancellation has not succeeded yet. The service keeps trying.",
+    "キャンセルがまだ完了していません。サービスが再試行を続けます。",
+  ],
+  needs_outcome_unknown: ["Check the booking system, and settle the key.", "予約システムで確認し、結果を登録してください。"],
+  dismiss: ["Dismiss…", "一覧から外す…"], dismissNow: ["Dismiss", "一覧から外す"], keepListed: ["Keep it on the list", "やめる"],
+  askDismiss: ["Take {order} off the list? Its booking stays, and may be charged.", "{order} を一覧から外しますか？ 予約は残るため、料金が発生する場合があります。"],
+  dismissed: ["It is off the list. The booking stands.", "一覧から外しました。予約は残っています。"],
+  noNames: ["Write no name here: the audit is never erased.", "監査記録は消去できません。氏名は書かないでください。"],
   unclearBecause: ["unclear: {why}", "不明: {why}"],
 };

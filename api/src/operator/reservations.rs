@@ -3,6 +3,7 @@
 use entity::tables::reservation::{Cursor, Selection};
 use entity::timestamp::Timestamp;
 use jobs::engine::representation::ReservationBody;
+use jobs::operator::attention::Attention;
 use jobs::operator::cancel::{NotDone, cancel};
 use jobs::operator::story::{Listed, Matches, Story, search_text};
 use poem::{Request, Result};
@@ -74,6 +75,23 @@ struct CancelBody {
 struct CancelledBody {
     /// `cancelled`, or `pending` if the outcome is not known yet and the release job goes on.
     state: String,
+    /// False after a dry run.
+    done: bool,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "Dismissal", deny_unknown_fields)]
+struct DismissBody {
+    /// For the audit.
+    reason: String,
+    /// Only check that it can be dismissed.
+    #[oai(default)]
+    dry_run: bool,
+}
+
+#[derive(Debug, Object)]
+#[oai(rename = "Dismissed")]
+struct DismissedBody {
     /// False after a dry run.
     done: bool,
 }
@@ -194,6 +212,35 @@ impl ReservationsApi {
         };
         let state = if is_cancelled { "cancelled" } else { "pending" };
         Ok(Json(CancelledBody { state: state.into(), done: true }))
+    }
+
+    /// List what needs a person
+    ///
+    /// The bookings that closed orders still have, and the unknown outcomes that only a person can
+    /// settle. An entry goes when its cause does.
+    #[oai(path = "/attention", method = "get", operation_id = "listAttention")]
+    async fn attention(&self, request: &Request) -> Result<Json<Attention>> {
+        let (service, _) = operator(request, &[])?;
+        let operator = service.operator.clone();
+        Ok(Json(service.storage(async move { operator.attention().await }).await?))
+    }
+
+    /// Dismiss a refused cancellation
+    ///
+    /// Takes it off the list of what needs a person, until its order is cancelled again. The booking
+    /// stands.
+    #[oai(path = "/reservations/:id/dismiss", method = "post", operation_id = "dismissRefusal")]
+    async fn dismiss(
+        &self,
+        request: &Request,
+        id: Path<String>,
+        body: Json<DismissBody>,
+    ) -> Result<Json<DismissedBody>> {
+        let (service, caller) = operator(request, &[])?;
+        let DismissBody { reason, dry_run } = body.0;
+        check_reason(&reason)?;
+        service.operator.dismiss(&id, reason, caller.name, dry_run).await.map_err(not_done)?;
+        Ok(Json(DismissedBody { done: !dry_run }))
     }
 }
 

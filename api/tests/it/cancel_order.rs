@@ -2,6 +2,7 @@
 
 use super::support::client::Request;
 use super::support::prelude::*;
+use super::support::receiver::{Receiver, Then};
 
 tests!(both [
     an_order_without_a_booking_is_closed_for_good,
@@ -149,8 +150,8 @@ async fn the_release_job_repeats_a_cancellation_until_it_is_refused(case: &Case)
     let (upstream, service) = case.start_service().await;
     let body = order(case);
     ensure(&service, &body).await.expect_created();
-    // The receiver is away, so the event stays in its table.
-    let create = ["webhook", "create", "--account", "local", "http://127.0.0.1:9/"];
+    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    let create = ["webhook", "create", "--account", "local", &receiver.url()];
     case.program("api").arguments(create).run().await.expect_success();
     upstream.on_change([vec![Status(401)], vec![Status(401)], vec![Status(409)]]);
     cancel(&service, &body).await.expect_problem(502, "booking-system-misconfigured");

@@ -16,17 +16,17 @@ tests!(both [
 ] sqlite [a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished]);
 
 /// Calls the operator API, and compares every response with its document.
-struct Desk<'a> {
+pub struct Desk<'a> {
     service: &'a Service,
     document: Value,
 }
 
 impl<'a> Desk<'a> {
-    async fn at(service: &'a Service) -> Self {
+    pub async fn at(service: &'a Service) -> Self {
         Self { service, document: service.get("/operator/openapi.json").unchecked().await.json() }
     }
 
-    async fn call(&self, template: &str, id: &str, body: Option<Value>) -> Reply {
+    pub async fn call(&self, template: &str, id: &str, body: Option<Value>) -> Reply {
         let target = format!("/operator/{}", template.replace("{id}", id));
         let (method, reply) = match body {
             Some(body) => ("post", self.service.request("POST", &target).json(&body)),
@@ -47,11 +47,11 @@ impl<'a> Desk<'a> {
         items.map(|item| item["reservation"].clone()).collect()
     }
 
-    async fn show(&self, id: &str) -> Value {
+    pub async fn show(&self, id: &str) -> Value {
         self.call("reservations/{id}", id, None).await.json()
     }
 
-    async fn history(&self, id: &str) -> Vec<String> {
+    pub async fn history(&self, id: &str) -> Vec<String> {
         let words = |step: &Value| format!("{} {}", step["what"], step["result"]).replace('"', "");
         self.show(id).await["history"].as_array().unwrap().iter().map(words).collect()
     }
@@ -152,12 +152,17 @@ async fn a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished(case:
         upstream.on_change([vec![Status(status)]]);
         assert_eq!(desk.refusal(&id, json!({})).await, cause);
     }
+    let asked = "operator cancel requested";
+    assert_eq!(desk.history(&id).await[1..], [asked, "cancel refused", asked, "cancel failed"]);
+    let last = desk.show(&id).await["history"][4].clone();
+    assert_eq!((&last["cause"]["value"], &last["booking_stands"]), (&json!("401"), &json!(true)));
     upstream.on_change([vec![Status(500)]]);
     assert_eq!(desk.cancel(&id, json!({})).await.json()["state"], "pending");
     for here_only in [false, true] {
         assert_eq!(desk.refusal(&id, json!({"here_only": here_only})).await, "reservation_busy");
     }
     assert_eq!(desk.history(&id).await.last().unwrap(), "cancel pending");
+    assert!(!desk.show(&id).await.to_string().contains("booking_stands"), "nobody knows yet");
     upstream.on_change([]);
     eventually("the release job cancels", async || {
         (desk.show(&id).await["reservation"]["status"] == "cancelled").then_some(())

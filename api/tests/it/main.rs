@@ -20,6 +20,7 @@ mod adapters;
 mod adopt;
 mod after_staff;
 mod answers;
+mod attention;
 mod backup;
 mod booking_responses;
 mod caller_gone;

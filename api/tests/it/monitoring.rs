@@ -100,7 +100,7 @@ async fn a_scrape_answers_while_the_database_is_away(case: &Case) {
 /// Runs Prometheus with the configuration and the rules that we ship. It changes labels when it
 /// scrapes.
 async fn prometheus_finds_what_the_rules_need(case: &Case) {
-    let (_, service) = case.start_service().await;
+    let (upstream, service) = case.start_service().await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let file = |name: &str| case.folder().join(name);
     std::fs::write(
@@ -110,6 +110,7 @@ async fn prometheus_finds_what_the_rules_need(case: &Case) {
     .unwrap();
     let configuration = read("monitoring/prometheus.yaml")
         .replace("15s", "1s")
+        .replace("\"127.0.0.1:9000\"", "")
         .replace("127.0.0.1:8000", &format!("127.0.0.1:{}", service.port()));
     std::fs::write(file("prometheus.yaml"), configuration).unwrap();
     let port = free_port();
@@ -138,6 +139,12 @@ async fn prometheus_finds_what_the_rules_need(case: &Case) {
     ] {
         eventually(query, async || finds(query).await).await;
     }
+    let order = json!({"client_reference": "order-1"});
+    service.post(&case.key(), &changed(&case.body(), order.clone())).await.expect_created();
+    upstream.on_change([vec![Status(409)]]);
+    assert_eq!(service.request("POST", "/reservations/cancel").json(&order).await.status, 422);
+    let stands = "ALERTS{alertname=\"ReservationOrderNotCancelled\", alertstate=\"firing\"}";
+    eventually("the alert about the booking fires", async || finds(stands).await).await;
     service.kill_9();
     let alert = format!(
         "ALERTS{{alertname=\"ReservationProcessDown\", alertstate=\"firing\", \

@@ -33,6 +33,8 @@ const ACCOUNT: &str = "INSERT INTO api_token VALUES (sha256('{a}'), '{a}', 'clie
       booking_id, client_reference, extras, created_at_ms, updated_at_ms)
         VALUES ('{a}-1', '{a}', 'confirmed', 'ROOM', 1, '花子', E'a\\n\\\\.\\n', 'b', 'order', \
           '{\"metadata\":{\"a\":\"\\n\"}}', 1, 1);
+    INSERT INTO failed_cancellation VALUES ('{a}-1', 0, 1, 'no_connection');
+    INSERT INTO standing_booking VALUES ('{a}-1', 1, 0, 1);
     INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVERRIDING SYSTEM \
       VALUE
         SELECT (SELECT coalesce(max(id), 0) FROM booking_reference) + n, '{a}-' || name, '{a}-1', \
@@ -87,6 +89,8 @@ async fn rows(case: &Case, schema: &str, account: &str) -> Vec<String> {
         "SELECT t::text AS name FROM {s}.api_token_use t WHERE token_sha256 = sha256('{a}')",
         "SELECT t::text AS name FROM {s}.idempotency_key t WHERE account = '{a}'",
         "SELECT t::text AS name FROM {s}.reservation t WHERE account = '{a}'",
+        "SELECT t::text AS name FROM {s}.failed_cancellation t WHERE reservation_id = '{a}-1'",
+        "SELECT t::text AS name FROM {s}.standing_booking t WHERE reservation_id = '{a}-1'",
         "SELECT reference AS name FROM {s}.booking_reference WHERE reservation_id = '{a}-1' \
          ORDER BY id",
         "SELECT (to_jsonb(t) - 'id')::text AS name FROM {s}.webhook t WHERE account = '{a}'",
@@ -134,7 +138,7 @@ async fn an_account_moves_whole_into_a_cell_that_is_in_use(case: &Case) {
         rows(case, "public", "staying").await,
         rows(case, "new", "resident").await,
     ];
-    assert_eq!(before[0].len(), 9);
+    assert_eq!(before[0].len(), 11);
     // The first run ends after the new cell has committed and before the old one has.
     let refuse = "CREATE FUNCTION refuse() RETURNS trigger \
          LANGUAGE plpgsql AS $$ BEGIN RAISE 'no commit'; END $$; CREATE CONSTRAINT TRIGGER refuse \

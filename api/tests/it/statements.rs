@@ -15,8 +15,8 @@ tests!(both [
 const JOURNAL: &str = "SELECT count(*) AS n FROM attempt_journal";
 
 /// Statements that `/metrics` itself sends. It reads the job runs, the number of unknown keys, the
-/// oldest event for a webhook, and the webhooks that are off.
-const METRICS: u64 = 4;
+/// oldest event for a webhook, the webhooks that are off, and the bookings of closed orders.
+const METRICS: u64 = 5;
 
 /// The number of statements since the process started. Each call adds [`METRICS`].
 pub(super) async fn statements(service: &Service) -> u64 {

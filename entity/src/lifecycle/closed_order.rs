@@ -32,7 +32,7 @@ impl OrderId {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrderCheck {
     pub order: OrderId,
-    closings: i64,
+    pub(crate) closings: i64,
 }
 
 impl OrderCheck {
@@ -90,7 +90,8 @@ statement!(UNSETTLED as Sql, {
 
 statement!(
     END_CHECKS = "end order checks",
-    "UPDATE closed_order SET next_check_at_ms = NULL WHERE digest = $1 AND closings = $2"
+    "UPDATE closed_order SET next_check_at_ms = NULL, reviewed_closings = CASE WHEN $3 = 1 \
+     THEN closings ELSE reviewed_closings END WHERE digest = $1 AND closings = $2"
 );
 
 // An order whose key may still book waits for that key, however long it takes, and costs no write
@@ -159,9 +160,15 @@ impl Keys {
     }
 
     /// The order can book nothing any more, and each of its bookings is cancelled, or the booking
-    /// system has refused that.
-    pub async fn end_order_checks(&self, check: &OrderCheck) -> Result<(), StoreError> {
-        let values = vec![check.order.digest().into(), check.closings.into()];
+    /// system has refused that. Unless the order `is_cancelled`, the cleanup job looks for bookings
+    /// that the check has not seen.
+    pub async fn end_order_checks(
+        &self,
+        check: &OrderCheck,
+        is_cancelled: bool,
+    ) -> Result<(), StoreError> {
+        let is_cancelled = i64::from(is_cancelled).into();
+        let values = vec![check.order.digest().into(), check.closings.into(), is_cancelled];
         self.db.execute(&END_CHECKS, values).await.map(drop)
     }
 }

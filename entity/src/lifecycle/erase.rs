@@ -8,6 +8,7 @@ use super::Keys;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{KeyDigest, StoredResponse};
+use crate::tables::failed_cancellation;
 use crate::tables::operator_action::{OperatorAction, Subject};
 use crate::tables::reservation::Details;
 
@@ -182,7 +183,8 @@ impl Keys {
             tx.rollback().await?;
             return Ok(erased);
         };
-        for (id, _) in &reservations {
+        for (id, account) in &reservations {
+            failed_cancellation::erase(&tx, account, id).await?;
             tx.execute(&ERASE_RESERVATION, vec![id.clone().into(), ERASED_NAME.into()]).await?;
         }
         // A refused request has a key but no reservation.

@@ -72,6 +72,13 @@ statement!(BACKLOG as Sql, {
     )
 });
 
+statement!(
+    UNDECIDABLE = "list undecidable keys",
+    "SELECT {} FROM idempotency_key WHERE state = 'outcome_unknown' AND next_look_at_ms IS NULL \
+     ORDER BY created_at_ms LIMIT $1",
+    *COLUMNS
+);
+
 // Every replay and every poll sends one of these, so their text is built only once.
 statement!(FIND = "find", "SELECT {} FROM idempotency_key WHERE digest = $1", *COLUMNS);
 statement!(FIND_MANY as BatchSql<1>, {
@@ -217,6 +224,12 @@ impl Keys {
         let may_scan = matches!(filter.state, None | Some(KeyState::Completed))
             && (filter.account.is_some() || filter.older_than_ms.is_some());
         if may_scan { self.db.in_turn(read).await } else { read.await }
+    }
+
+    /// Lists the unknown keys that the release job has left to an operator, oldest first.
+    #[doc(hidden)]
+    pub async fn undecidable(&self, limit: u32) -> Result<Vec<Record>, StoreError> {
+        Ok(Record::read_all(&self.db.read(&UNDECIDABLE, vec![i64::from(limit).into()]).await?))
     }
 
     /// Counts the keys that are not settled, and measures how long the oldest ones wait. The

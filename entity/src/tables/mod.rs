@@ -6,6 +6,8 @@ pub mod attempt_journal;
 pub mod booking_reference;
 pub mod booking_system;
 pub mod daily_count;
+#[doc(hidden)]
+pub mod failed_cancellation;
 pub mod idempotency_key;
 pub mod job_run;
 pub mod operator_action;
@@ -13,4 +15,6 @@ pub mod reservation;
 mod reservation_list;
 #[doc(hidden)]
 pub mod reservation_past;
+#[doc(hidden)]
+pub mod standing_booking;
 pub mod webhook;

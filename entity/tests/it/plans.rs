@@ -9,7 +9,7 @@ use entity::key::KeyState;
 use entity::lifecycle::{Effect, KeyFilter, OrderId, Precondition, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Filter, Reservation, Selection, Status};
-use entity::tables::{attempt_journal, booking_reference};
+use entity::tables::{attempt_journal, booking_reference, standing_booking};
 use entity::timestamp::Timestamp;
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement};
 
@@ -193,6 +193,29 @@ async fn the_checks_of_closed_orders_read_only_their_batch() {
     drop(fresh);
     let read = counted(&url, READ).await;
     assert!(read < 100, "{read} entries of indexes");
+}
+
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_list_for_a_person_reads_no_finished_order() {
+    const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes WHERE relname \
+         IN ('closed_order', 'reservation')) + (SELECT sum(seq_tup_read) FROM pg_stat_user_tables \
+         WHERE relname IN ('closed_order', 'reservation')))::bigint";
+    let url = Fresh::postgres_database().await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    let many = "INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, \
+         reviewed_closings) SELECT sha256(i::text::bytea), 'local', i, i, (i < 2500)::int \
+         FROM generate_series(1, 5000) AS i; INSERT INTO reservation (id, account, status, \
+         item_code, quantity, reserved_by, booking_id, created_at_ms, updated_at_ms, \
+         client_reference) SELECT i, 'local', CASE WHEN i = 2501 THEN 'confirmed' \
+         ELSE 'cancelled' END, 'ROOM', 1, 'taro', i, 1, 1, i FROM generate_series(1, 5000) AS i";
+    fresh.raw.execute_unprepared(many).await.unwrap();
+    assert_eq!(standing_booking::review(&fresh.db, 8).await.unwrap(), 8);
+    assert_eq!(standing_booking::count(&fresh.db).await.unwrap(), 1);
+    assert_eq!(standing_booking::list(&fresh.db, 50).await.unwrap()[0].reservation_id, "2501");
+    drop(fresh);
+    let read = counted(&url, READ).await;
+    assert!(read < 100, "{read} rows");
 }
 
 /// With ten million keys, one scan takes seconds.

@@ -77,7 +77,7 @@ INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_
 
 -- entity::lifecycle::closed_order::END_CHECKS
 UPDATE closed_order
-  SET next_check_at_ms = NULL
+  SET next_check_at_ms = NULL, reviewed_closings = CASE WHEN $3 = 1 THEN closings ELSE reviewed_closings END
   WHERE digest = $1
   AND closings = $2;
 
@@ -369,6 +369,11 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND reference COLLATE "C" < $2
   AND reservation_id = $3;
 
+-- entity::lifecycle::read::UNDECIDABLE
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND next_look_at_ms IS NULL ORDER BY created_at_ms LIMIT $1;
+
 -- entity::lifecycle::refresh::CANCEL
 UPDATE reservation
   SET status = 'cancelled', version = version + 1, updated_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
@@ -614,6 +619,32 @@ INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVE
   AND attempt = $3
   AND state = 'released' FOR UPDATE;
 
+-- entity::tables::failed_cancellation::ERASE
+UPDATE failed_cancellation
+  SET detail = NULL
+  WHERE reservation_id = $1
+  AND cause = 'cancellation_refused';
+
+-- entity::tables::failed_cancellation::ERASE_KEY
+DELETE FROM idempotency_key
+  WHERE digest = $1
+  AND answer_status = 422;
+
+-- entity::tables::failed_cancellation::NOTE
+INSERT INTO failed_cancellation (reservation_id, after_action_ms, at_ms, cause, detail)
+  SELECT id, coalesce((SELECT max(at_ms) FROM operator_action
+  WHERE reference = $1), 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2, CASE WHEN $2 = 'cancellation_refused'
+  AND reserved_by = '(erased)' THEN NULL ELSE $3 END FROM (SELECT id, reserved_by FROM reservation
+  WHERE id COLLATE "C" = $1
+  AND status = 'confirmed' FOR UPDATE) AS reservation
+  WHERE true
+  ON CONFLICT (reservation_id, after_action_ms) DO UPDATE
+  SET at_ms = excluded.at_ms, cause = excluded.cause, detail = excluded.detail;
+
+-- entity::tables::failed_cancellation::READ
+SELECT at_ms, cause, detail FROM failed_cancellation
+  WHERE reservation_id = $1 ORDER BY at_ms;
+
 -- entity::tables::job_run::SUCCEEDED
 INSERT INTO job_run (job, last_success_ms, worker) VALUES ($1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $2)
   ON CONFLICT (job) DO UPDATE
@@ -632,6 +663,68 @@ SELECT id FROM reservation
 SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
   WHERE reference COLLATE "C" = $1), 0) FROM reservation
   WHERE id COLLATE "C" = $1;
+
+-- entity::tables::standing_booking::COUNT
+SELECT count(*) FROM standing_booking
+  WHERE listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = 'confirmed';
+
+-- entity::tables::standing_booking::DELETE_CANCELLED
+WITH gone AS MATERIALIZED (SELECT reservation_id FROM standing_booking
+  WHERE listed_at_ms IS NOT NULL
+  AND (SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = 'cancelled' LIMIT $1 FOR UPDATE SKIP LOCKED) DELETE FROM standing_booking
+  WHERE reservation_id IN (SELECT reservation_id FROM gone);
+
+-- entity::tables::standing_booking::DISMISS
+UPDATE standing_booking
+  SET listed_at_ms = NULL
+  WHERE reservation_id = $1
+  AND is_refused = 1
+  AND listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = 'confirmed';
+
+-- entity::tables::standing_booking::LIST
+SELECT reservation_id, listed_at_ms, is_refused, (SELECT account FROM reservation
+  WHERE id COLLATE "C" = reservation_id) AS account, (SELECT client_reference FROM reservation
+  WHERE id COLLATE "C" = reservation_id) AS client_reference, (SELECT item_code FROM reservation
+  WHERE id COLLATE "C" = reservation_id) AS item_code, (SELECT cause FROM failed_cancellation AS failed
+  WHERE failed.reservation_id = standing_booking.reservation_id ORDER BY at_ms DESC LIMIT 1) AS cause, (SELECT detail FROM failed_cancellation AS failed
+  WHERE failed.reservation_id = standing_booking.reservation_id ORDER BY at_ms DESC LIMIT 1) AS detail FROM standing_booking
+  WHERE listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (SELECT status FROM reservation
+  WHERE id COLLATE "C" = reservation_id) = 'confirmed' ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1;
+
+-- entity::tables::standing_booking::NOTE
+INSERT INTO standing_booking (reservation_id, closings, is_refused, listed_at_ms) VALUES ($1, $2, $3, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4)
+  ON CONFLICT (reservation_id) DO UPDATE
+  SET closings = excluded.closings, is_refused = excluded.is_refused, listed_at_ms = CASE WHEN standing_booking.listed_at_ms < excluded.listed_at_ms THEN standing_booking.listed_at_ms WHEN standing_booking.listed_at_ms IS NOT NULL OR standing_booking.closings < excluded.closings THEN excluded.listed_at_ms END
+  WHERE standing_booking.closings <= excluded.closings;
+
+-- entity::tables::standing_booking::NOTE_ORDER
+INSERT INTO standing_booking (reservation_id, closings, is_refused, listed_at_ms)
+  SELECT id, $3, 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint FROM reservation
+  WHERE reservation.account COLLATE "C" = $1
+  AND reservation.client_reference COLLATE "C" = $2
+  AND reservation.client_reference <> ''
+  AND status = 'confirmed'
+  ON CONFLICT (reservation_id) DO UPDATE
+  SET closings = excluded.closings, is_refused = excluded.is_refused, listed_at_ms = CASE WHEN standing_booking.listed_at_ms < excluded.listed_at_ms THEN standing_booking.listed_at_ms WHEN standing_booking.listed_at_ms IS NOT NULL OR standing_booking.closings < excluded.closings THEN excluded.listed_at_ms END
+  WHERE standing_booking.closings <= excluded.closings;
+
+-- entity::tables::standing_booking::REVIEW
+WITH due AS MATERIALIZED (SELECT digest FROM closed_order
+  WHERE next_check_at_ms IS NULL
+  AND reviewed_closings < closings ORDER BY closed_at_ms LIMIT $1 FOR UPDATE SKIP LOCKED) UPDATE closed_order
+  SET reviewed_closings = closings
+  WHERE digest IN (SELECT digest FROM due)
+  RETURNING account, client_reference, closings, (SELECT id FROM reservation
+  WHERE reservation.account COLLATE "C" = closed_order.account
+  AND reservation.client_reference COLLATE "C" = closed_order.client_reference
+  AND reservation.client_reference <> ''
+  AND status = 'confirmed' LIMIT 1);
 
 -- entity::tables::webhook::delivery::ANSWERED
 WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[]) AS item) UPDATE webhook_event
@@ -665,3 +758,36 @@ WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webho
   SET next_attempt_at_ms = until_ms FROM behind
   WHERE id = event_id
   AND until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2;
+
+-- entity::tables::webhook::delivery::RESUME
+WITH batch(done_id, its_webhook, its_reservation, its_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::text[], $4::text[]) AS item) UPDATE webhook_event
+  SET next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE id IN (SELECT coalesce((SELECT id FROM webhook_event
+  WHERE webhook_id = its_webhook
+  AND client_reference IS NOT NULL
+  AND client_reference COLLATE "C" = its_order
+  AND id > done_id
+  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1), (SELECT id FROM webhook_event
+  WHERE webhook_id = its_webhook
+  AND reservation_id IS NOT NULL
+  AND reservation_id COLLATE "C" = its_reservation
+  AND id > done_id
+  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1)) FROM batch)
+  AND attempts = 0
+  AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
+-- for one row
+WITH batch(done_id, its_webhook, its_reservation, its_order) AS NOT MATERIALIZED (SELECT $1::bigint, $2::bigint, $3::text, $4::text) UPDATE webhook_event
+  SET next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE id IN (SELECT coalesce((SELECT id FROM webhook_event
+  WHERE webhook_id = its_webhook
+  AND client_reference IS NOT NULL
+  AND client_reference COLLATE "C" = its_order
+  AND id > done_id
+  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1), (SELECT id FROM webhook_event
+  WHERE webhook_id = its_webhook
+  AND reservation_id IS NOT NULL
+  AND reservation_id COLLATE "C" = its_reservation
+  AND id > done_id
+  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1)) FROM set_config('lock_timeout', '1s', true), batch)
+  AND attempts = 0
+  AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;

@@ -8,6 +8,7 @@ use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
 use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, Precondition, Transition,
 };
+use entity::tables::failed_cancellation::{self, Failure, REFUSED};
 use entity::tables::reservation::Reservation;
 use serde::Deserialize;
 use tokio::time::timeout;
@@ -15,7 +16,7 @@ use uuid::Uuid;
 
 use super::representation;
 use super::settle::policy::Trigger;
-use super::settle::{Outcome, Promise, Settler};
+use super::settle::{Ended, Outcome, Promise, Settler};
 use crate::booking::adapter::Fault;
 use crate::booking::{Reason, Refusal};
 use crate::gate::{Lane, Priority};
@@ -32,6 +33,39 @@ pub enum Cancelled {
     Busy,
     /// The outcome is not known yet. The release job goes on.
     Pending,
+}
+
+impl Cancelled {
+    pub(super) fn of(Ended { outcome, unclaimed_for, .. }: &Ended) -> Self {
+        match outcome {
+            Outcome::Completed(_) => Self::Done,
+            Outcome::CancellationRefused(refusal) => Self::Refused(refusal.clone()),
+            Outcome::Unclaimed(why) => {
+                Self::NotSent(unclaimed_for.clone().unwrap_or_else(|| (*why).into()))
+            }
+            Outcome::Released | Outcome::Pending | Outcome::LeaseLost => Self::Pending,
+        }
+    }
+
+    /// `None` unless the booking certainly stands.
+    pub(crate) fn failure(&self) -> Option<Failure> {
+        let (cause, detail) = match self {
+            Self::Done | Self::Pending => return None,
+            Self::Refused(refusal) => {
+                (REFUSED, refusal.reason_text.clone().or_else(|| refusal.detail.clone()))
+            }
+            Self::Busy => ("reservation_busy", None),
+            Self::NotSent(Fault::NoConnection(_)) => ("no_connection", None),
+            Self::NotSent(Fault::Busy { .. } | Fault::NoTurn { .. }) => {
+                ("booking_system_busy", None)
+            }
+            Self::NotSent(Fault::NotAccepted { status }) => {
+                ("call_not_accepted", Some(status.to_string()))
+            }
+            Self::NotSent(why) => ("other", Some(why.to_string())),
+        };
+        Some(Failure { cause: cause.into(), detail })
+    }
 }
 
 /// The key under which a reservation is cancelled, whoever asks for it. `DELETE` is idempotent by
@@ -115,7 +149,7 @@ impl Settler {
         let mut ticket = self.gate().line_up(lane, Priority::Settling);
         if timeout(self.settings().answer_within, ticket.wait()).await != Ok(true) {
             let retry_after_s = self.gate().retry_after_s();
-            return Ok(Cancelled::NotSent(Fault::NoTurn { retry_after_s }));
+            return Ok(self.noted(id, Cancelled::NotSent(Fault::NoTurn { retry_after_s })).await);
         }
         let CancelKey { digest, body, fingerprints } = CancelKey::of(account, id);
         let key = Arc::new(NewKey {
@@ -136,21 +170,27 @@ impl Settler {
             ClaimResult::Leased(leased) => leased,
             ClaimResult::Completed { response, .. } => {
                 let refusal = refusal_in(response.status, &response.body);
-                return Ok(refusal.map_or(Cancelled::Done, Cancelled::Refused));
+                return Ok(self
+                    .noted(id, refusal.map_or(Cancelled::Done, Cancelled::Refused))
+                    .await);
             }
-            ClaimResult::PreconditionFailed => return Ok(Cancelled::Busy),
+            ClaimResult::PreconditionFailed => return Ok(self.noted(id, Cancelled::Busy).await),
             _ => return Ok(Cancelled::Pending),
         };
         let ended = self
             .run_claim(leased, sent_at, Trigger::Request, Some(ticket), Promise::default())
             .await;
-        Ok(match ended.outcome {
-            Outcome::Completed(_) => Cancelled::Done,
-            Outcome::CancellationRefused(refusal) => Cancelled::Refused(refusal),
-            Outcome::Unclaimed(why) => {
-                Cancelled::NotSent(ended.unclaimed_for.unwrap_or(why.into()))
-            }
-            Outcome::Released | Outcome::Pending | Outcome::LeaseLost => Cancelled::Pending,
-        })
+        Ok(Cancelled::of(&ended))
+    }
+
+    /// Returns the `end` of a cancellation, once a failure is in the history of its reservation. A
+    /// crash just before loses the note, and nothing else.
+    pub(super) async fn noted(&self, id: &str, end: Cancelled) -> Cancelled {
+        if let Some(failure) = end.failure()
+            && let Err(error) = failed_cancellation::note(self.keys().db(), id, failure).await
+        {
+            tracing::warn!(%error, reservation = id, "cannot note why a cancellation failed");
+        }
+        end
     }
 }

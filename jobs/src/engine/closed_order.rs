@@ -6,14 +6,19 @@
 use entity::database::StoreError;
 use entity::lifecycle::{OrderCheck, OrderId};
 use entity::tables::reservation::{self, Reservation};
+use entity::tables::standing_booking;
 use futures_util::future::join_all;
 
 use super::cancel::Cancelled;
 use super::settle::{SHORT_PAUSE, Settler};
+use crate::booking::adapter::Fault;
 use crate::gate::{Kind, Lane};
 
 /// The cancellations of one order that are under way at once.
 const AT_ONCE: usize = 32;
+
+/// A person is told of a cancellation that has not succeeded for this long, although it goes on.
+const PATIENCE_MS: i64 = 60_000;
 
 /// What a closed order still has.
 #[derive(Debug)]
@@ -72,7 +77,8 @@ impl Settler {
         Ok(LeftOfOrder { confirmed, may_book })
     }
 
-    /// Stores the result of a check.
+    /// Stores the result of a check. The bookings that it has left are noted first, so no check
+    /// ends without a trace.
     ///
     /// # Errors
     /// [`StoreError`]: the release job checks the order once more.
@@ -82,8 +88,26 @@ impl Settler {
         left: &LeftOfOrder,
         bookings: &[Progress],
     ) -> Result<(), StoreError> {
+        let db = self.keys().db();
+        for (Reservation { id, .. }, progress) in left.confirmed.iter().zip(bookings) {
+            match progress {
+                Progress::Cancelled => {}
+                Progress::GoesOn => {
+                    standing_booking::note(db, check, id, false, PATIENCE_MS).await?
+                }
+                Progress::Refused => {
+                    tracing::warn!(
+                        reservation = id,
+                        "the booking system refused to cancel a closed order, so its booking \
+                         stands; see `reservation-ctl attention list`"
+                    );
+                    standing_booking::note(db, check, id, true, 0).await?;
+                }
+            }
+        }
         match Progress::of_order(bookings, left.may_book) {
-            Progress::Cancelled | Progress::Refused => self.keys().end_order_checks(check).await,
+            Progress::Cancelled => self.keys().end_order_checks(check, true).await,
+            Progress::Refused => self.keys().end_order_checks(check, false).await,
             Progress::GoesOn => Ok(()),
         }
     }
@@ -99,6 +123,8 @@ impl Settler {
     async fn cancel_unless_paused(&self, booked: &Reservation) -> Result<Progress, StoreError> {
         let lane = Lane::new(&booked.account, &booked.details.item_code, Kind::Send);
         if self.gate().item_held_for(lane) > SHORT_PAUSE {
+            let retry_after_s = self.gate().retry_after_s();
+            self.noted(&booked.id, Cancelled::NotSent(Fault::NoTurn { retry_after_s })).await;
             return Ok(Progress::GoesOn);
         }
         Ok(match self.cancel(booked).await? {

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use entity::database::StoreError;
+use entity::tables::failed_cancellation::{Failure, REFUSED};
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
 
@@ -34,9 +35,13 @@ pub enum NotDone {
 impl NotDone {
     #[must_use]
     pub fn busy() -> Self {
-        let text = "the reservation is not settled yet, or a change or a cancellation of it is not";
-        Cause::new("reservation_busy", text).into()
+        busy().into()
     }
+}
+
+fn busy() -> Cause {
+    let text = "the reservation is not settled yet, or a change or a cancellation of it is not";
+    Cause::new("reservation_busy", text)
 }
 
 impl Operator {
@@ -134,28 +139,30 @@ pub async fn cancel(
 ) -> Result<bool, NotDone> {
     let action = OperatorAction { said: REQUESTED.into(), reason, operator };
     operator_action::announce(settler.keys().db(), seen, &action).await?;
-    let cause = match settler.cancel(seen).await? {
-        Cancelled::Done => return Ok(true),
-        Cancelled::Pending => return Ok(false),
-        Cancelled::Busy => return Err(NotDone::busy()),
-        Cancelled::Refused(refusal) => {
-            let text = "the booking system refused the cancellation";
-            match refusal.reason_text.or(refusal.detail) {
-                Some(why) => Cause::about("refused_because", &why, format!("{text}: {why}")),
-                None => Cause::new("cancellation_refused", text),
-            }
-        }
-        Cancelled::NotSent(Fault::NoConnection(_)) => {
+    let end = settler.cancel(seen).await?;
+    end.failure().map_or(Ok(end == Cancelled::Done), |failure| Err(cause_of(&failure).into()))
+}
+
+/// Says why a cancellation failed.
+pub(super) fn cause_of(Failure { cause, detail }: &Failure) -> Cause {
+    let refused = "the booking system refused the cancellation";
+    match (cause.as_str(), detail) {
+        (REFUSED, Some(why)) => Cause::about("refused_because", why, format!("{refused}: {why}")),
+        (REFUSED, None) => Cause::new(REFUSED, refused),
+        ("reservation_busy", _) => busy(),
+        ("no_connection", _) => {
             Cause::new("no_connection", "there was no connection to the booking system")
         }
-        Cancelled::NotSent(Fault::Busy { .. } | Fault::NoTurn { .. }) => {
+        ("booking_system_busy", _) => {
             Cause::new("booking_system_busy", "the booking system was too busy")
         }
-        Cancelled::NotSent(Fault::NotAccepted { status }) => {
+        ("call_not_accepted", Some(status)) => {
             let text = format!("the booking system did not accept our call (status {status})");
-            Cause::about("call_not_accepted", &status, text)
+            Cause::about("call_not_accepted", status, text)
         }
-        Cancelled::NotSent(why) => Cause::new("other", format!("nothing was cancelled: {why}")),
-    };
-    Err(cause.into())
+        (cause, why) => {
+            let why = why.as_deref().unwrap_or(cause);
+            Cause::new("other", format!("nothing was cancelled: {why}"))
+        }
+    }
 }

@@ -1,6 +1,8 @@
 //! What an operator can do with a key: find it, look at its history, and settle it by hand if
 //! nobody else can.
 
+#[doc(hidden)]
+pub mod attention;
 mod booking_check;
 pub mod booking_list;
 pub mod bookings;

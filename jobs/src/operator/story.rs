@@ -6,6 +6,7 @@ use chrono::{DateTime, Utc};
 use entity::database::StoreError;
 use entity::key::{Operation, Record, State};
 use entity::lifecycle::OrderId;
+use entity::tables::failed_cancellation::{self, Failure, REFUSED};
 use entity::tables::operator_action;
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::timestamp::Timestamp;
@@ -14,9 +15,9 @@ use poem_openapi::types::Any;
 use serde_json::{Map, Value};
 use uuid::Uuid;
 
-use super::cancel::CANCELLED_HERE;
+use super::cancel::{CANCELLED_HERE, cause_of};
 use super::refresh::{FOLLOWED, REFRESHED};
-use super::{Operator, OperatorError};
+use super::{Cause, Operator, OperatorError};
 use crate::engine::representation::ReservationBody;
 
 /// A search returns at most this many reservations.
@@ -63,7 +64,7 @@ pub struct Step {
     pub at: DateTime<Utc>,
     /// `create`, `change`, `cancel`, `close` (its order) or `operator`.
     pub what: String,
-    /// `done`, `refused`, `pending`, `released` or `erased`; for an operator, what the audit
+    /// `done`, `refused`, `failed`, `pending`, `released` or `erased`; for an operator, what the audit
     /// says.
     pub result: String,
     /// The quantity, times and note that it asked for or took over, as far as they are stored.
@@ -77,6 +78,28 @@ pub struct Step {
     pub by: Option<String>,
     /// The reference of its key, while that is stored.
     pub key: Option<String>,
+    /// Why a cancellation failed or was refused; `text` says it in English.
+    #[oai(skip_serializing_if_is_none)]
+    pub cause: Option<FailureCause>,
+    /// True on the last closing or cancellation, if the reservation is still confirmed and no
+    /// cancellation is under way.
+    #[oai(skip_serializing_if_is_none)]
+    pub booking_stands: Option<bool>,
+}
+
+/// What the sentence beside it says, for programs.
+#[derive(Debug, Object)]
+pub struct FailureCause {
+    /// Such as `no_connection`. Show the sentence for a code that you do not know.
+    pub code: String,
+    /// The part of the sentence that varies, such as the words of a refusal.
+    pub value: Option<String>,
+}
+
+impl From<&Cause> for FailureCause {
+    fn from(cause: &Cause) -> Self {
+        Self { code: cause.code.into(), value: cause.value.clone() }
+    }
 }
 
 impl From<&Reservation> for Listed {
@@ -157,10 +180,23 @@ impl Operator {
                 ..Step::default()
             }));
         }
-        let later = keys.iter().filter(|key| key.operation != Operation::Create);
+        let failures = failed_cancellation::of(db, &id).await?;
+        history.extend(failures.iter().map(Step::of_failure));
+        // The key of a refused cancellation stays until the cleanup job comes.
+        let is_noted = |key: &Record| {
+            key.operation == Operation::Cancel
+                && key.is_expired()
+                && failures.iter().any(|(at_ms, _)| *at_ms >= key.created_at_ms)
+        };
+        let later = keys.iter().filter(|key| key.operation != Operation::Create && !is_noted(key));
         history.extend(later.map(Step::of_key));
+        let is_confirmed = reservation.as_ref().is_some_and(|one| one.status == Status::Confirmed);
         history.extend(reservation.and_then(|reservation| untold(&reservation, &history)));
         history.sort_by_key(|step| step.at);
+        if is_confirmed && !history.iter().any(|it| it.what == "cancel" && it.result == "pending") {
+            let last = history.iter_mut().rfind(|step| ["close", "cancel"].contains(&&*step.what));
+            last.into_iter().for_each(|step| step.booking_stands = Some(true));
+        }
         history.insert(0, Step { at: now.reservation.created_at, what: "create".into(), ..first });
         Ok(Some(Story { now, history }))
     }
@@ -200,6 +236,18 @@ fn untold(reservation: &Reservation, history: &[Step]) -> Option<Step> {
 }
 
 impl Step {
+    fn of_failure((at_ms, failure): &(i64, Failure)) -> Self {
+        let cause = cause_of(failure);
+        Self {
+            at: Timestamp::from_millis(*at_ms).into(),
+            what: "cancel".into(),
+            result: if failure.cause == REFUSED { "refused" } else { "failed" }.into(),
+            cause: Some((&cause).into()),
+            text: Some(cause.text),
+            ..Self::default()
+        }
+    }
+
     fn of_key(key: &Record) -> Self {
         let mut refusal = Value::Null;
         let result = match &key.state {
@@ -229,8 +277,8 @@ impl Step {
             values: (!values.is_empty()).then(|| Any(values.into())),
             reason: member("reason"),
             text: member("reason_text").or_else(own_words),
-            by: None,
             key: Some(key.reference.clone()),
+            ..Self::default()
         }
     }
 }

@@ -8,7 +8,7 @@ use entity::database::StoreError;
 use entity::key::Operation;
 use entity::lifecycle::{Backlog, Keys};
 use entity::tables::job_run::{self, LastSuccess};
-use entity::tables::webhook;
+use entity::tables::{standing_booking, webhook};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -148,6 +148,7 @@ struct Reading {
     runs: Vec<LastSuccess>,
     oldest_event_ms: Option<i64>,
     disabled_webhooks: usize,
+    standing_bookings: i64,
     /// How far the database's clock has moved against the steady clock of this process, since the
     /// first reading.
     clock_jump_ms: i64,
@@ -203,6 +204,7 @@ impl Exposition {
                 runs,
                 oldest_event_ms,
                 disabled_webhooks,
+                standing_bookings: standing_booking::count(keys.db()).await?,
                 clock_jump_ms: 0,
             })
         });
@@ -332,7 +334,14 @@ impl Exposition {
         let last = self.last.lock().unwrap_or_else(PoisonError::into_inner).clone();
         let Some((
             read_at,
-            Reading { backlog, runs, oldest_event_ms, disabled_webhooks, clock_jump_ms },
+            Reading {
+                backlog,
+                runs,
+                oldest_event_ms,
+                disabled_webhooks,
+                standing_bookings,
+                clock_jump_ms,
+            },
         )) = last
         else {
             return;
@@ -396,6 +405,11 @@ impl Exposition {
             "disabled_webhooks",
             "Webhooks that are switched off, because they answered 410",
             disabled,
+        );
+        registry.register(
+            "uncancelled_bookings",
+            "Bookings of closed orders that stand, and need a person",
+            gauge(standing_bookings),
         );
         let ages = Family::<[(&'static str, String); 2], Gauge>::default();
         for run in runs {

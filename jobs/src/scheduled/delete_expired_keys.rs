@@ -1,5 +1,5 @@
 //! The cleanup job: deletes expired keys in bounded batches with pauses, until none is left or the
-//! time is up.
+//! time is up. At the same pace, it looks for bookings that finished orders have left.
 
 use std::time::Duration;
 
@@ -7,6 +7,7 @@ use entity::database::StoreError;
 use entity::lifecycle::Keys;
 use entity::tables::attempt_journal;
 use entity::tables::booking_reference;
+use entity::tables::standing_booking;
 use entity::tables::webhook;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -72,6 +73,9 @@ impl DeleteExpiredKeys {
         .await?;
         self.in_batches(rows, || webhook::delete_old(db, KEEP_EVENTS_MS, rows), began, stop)
             .await?;
+        self.in_batches(rows, || standing_booking::delete_cancelled(db, rows), began, stop).await?;
+        let review = || standing_booking::review(db, self.batch);
+        self.in_batches(self.batch, review, began, stop).await?;
         Ok(deleted)
     }
 

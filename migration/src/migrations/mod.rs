@@ -32,10 +32,15 @@ mod m20261226_000035_index_events_of_orders;
 mod m20261226_000036_index_starts;
 mod m20261226_000040_add_changed_members;
 mod m20261226_000044_count_events_of_refreshes;
+mod m20261226_000045_create_failed_cancellation;
+mod m20261226_000046_index_orders_to_review;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
-pub(crate) const LATE_INDEXES: &[LateIndex] =
-    &[m20261226_000035_index_events_of_orders::INDEX, m20261226_000036_index_starts::INDEX];
+pub(crate) const LATE_INDEXES: &[LateIndex] = &[
+    m20261226_000035_index_events_of_orders::INDEX,
+    m20261226_000036_index_starts::INDEX,
+    m20261226_000046_index_orders_to_review::INDEX,
+];
 
 /// Oldest first.
 pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
@@ -68,5 +73,7 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261226_000036_index_starts::Migration),
         Box::new(m20261226_000040_add_changed_members::Migration),
         Box::new(m20261226_000044_count_events_of_refreshes::Migration),
+        Box::new(m20261226_000045_create_failed_cancellation::Migration),
+        Box::new(m20261226_000046_index_orders_to_review::Migration),
     ]
 }

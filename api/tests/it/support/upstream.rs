@@ -31,6 +31,8 @@ pub enum Step {
     /// Responds with the booking. Of the members that a PATCH can change, it shows only these.
     Showing(Value),
     Status(u16),
+    /// Responds with this status and these words.
+    Refuse(u16, &'static str),
     /// Responds with this status and `Retry-After`.
     Busy(u16, &'static str),
     /// Responds with this status and an HTML page, like a gateway.

@@ -72,6 +72,9 @@ pub(super) async fn play(
             Step::Status(status) => {
                 return send_json(wire, status, &json!({"error": "scripted"}), &[]).await;
             }
+            Step::Refuse(status, words) => {
+                return send_json(wire, status, &json!({"message": words}), &[]).await;
+            }
             Step::Busy(status, after) => {
                 return send_json(
                     wire,

@@ -35,6 +35,7 @@ use tracing::field::Empty;
 
 use crate::booking::adapter::{Adapter, Fault};
 use crate::booking::{NoEffect, Reason, Refusal};
+use crate::engine::cancel::Cancelled;
 use crate::engine::representation;
 use crate::gate::{Gate, Priority, Ticket};
 use crate::process::boot_clock::BootInstant;
@@ -197,7 +198,12 @@ impl Settler {
         let outcome = work.instrument(span.clone()).await;
         span.record("outcome", outcome.name());
         attempt.end(&outcome);
-        Ended { outcome, unclaimed_for: attempt.unclaimed_for.take() }
+        let ended = Ended { outcome, unclaimed_for: attempt.unclaimed_for.take() };
+        if attempt.record.operation == Operation::Cancel {
+            // On the heap, so that the future of a booking does not grow by it.
+            Box::pin(self.noted(&attempt.record.reservation_id, Cancelled::of(&ended))).await;
+        }
+        ended
     }
 
     /// The process stops in `time_left`. Requests with a 202 are served as long as a call can end

@@ -8,6 +8,7 @@ use migration::command::MigrationCommand;
 use program::StopSignal;
 use program::terminal::{print_error, show};
 
+use super::attention::{self, AttentionCommand};
 use super::booking::{self, BookingCommand};
 use super::bookings::{self, BookingsCommand};
 use super::database::{self, DatabaseCommand};
@@ -59,6 +60,9 @@ pub enum Command {
     /// Find, show and cancel reservations
     #[command(subcommand)]
     Reservations(ReservationsCommand),
+    /// List what needs a person, and dismiss a refused cancellation
+    #[command(subcommand)]
+    Attention(AttentionCommand),
 }
 
 #[derive(Debug, Subcommand)]
@@ -132,6 +136,10 @@ impl Command {
                 let run = async |operator: &Operator| {
                     reservations::run(operator, command, settings).await
                 };
+                settings.as_operator(stop, run).await?
+            }
+            Self::Attention(command) => {
+                let run = async |operator: &Operator| attention::run(operator, command).await;
                 settings.as_operator(stop, run).await?
             }
             Self::Person(command) => {

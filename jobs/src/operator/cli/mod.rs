@@ -1,6 +1,7 @@
 //! The operator's commands. They work while the service runs. [`Command`] lists them, and each
 //! group has a file.
 
+mod attention;
 pub mod booking;
 pub mod bookings;
 mod command;

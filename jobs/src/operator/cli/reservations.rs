@@ -202,7 +202,8 @@ fn show(Story { now: Listed { account, reservation: one, .. }, history }: &Story
         let values = step.values.as_ref().map(|values| values.0.to_string());
         let by = step.by.as_ref().map(|by| format!("by {by}"));
         let key = step.key.as_ref().filter(|_| step.result == "pending");
-        let more = [values, step.reason.clone(), step.text.clone(), by];
+        let stands = step.booking_stands.map(|_| "the booking stands".to_owned());
+        let more = [values, step.reason.clone(), step.text.clone(), stands, by];
         let more = more.into_iter().flatten().chain(key.map(|key| format!("key {key}")));
         let more = more.collect::<Vec<_>>().join("; ");
         vec![time(step.at), step.what.clone(), step.result.clone(), more]
@@ -214,12 +215,12 @@ fn plain(value: &Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), Into::into)
 }
 
-fn time(at: DateTime<Utc>) -> String {
+pub(super) fn time(at: DateTime<Utc>) -> String {
     at.to_rfc3339_opts(SecondsFormat::Secs, true)
 }
 
 /// Aligns the cells. What a guest wrote must not act on the terminal.
-fn columns(mut rows: Vec<Vec<String>>) -> String {
+pub(super) fn columns(mut rows: Vec<Vec<String>>) -> String {
     rows.iter_mut().flatten().for_each(|cell| *cell = printable(cell).into_owned());
     let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
     let widths: Vec<_> = (0..rows.first().map_or(0, Vec::len)).filter_map(width).collect();

@@ -1,0 +1,75 @@
+// The list "Needs a person": what the service cannot finish by itself.
+import { explain } from "./causes.js";
+import { $, element, fill, language, ROOT, t, time } from "./page.js";
+import { agreed, ask, say } from "./session.js";
+
+/**
+ * @typedef {object} Entry
+ * @property {string} kind
+ * @property {string} since
+ * @property {string} account
+ * @property {string} reservation_id
+ * @property {string | null} client_reference
+ * @property {string | null} item_code
+ * @property {string | null} key
+ * @property {string} text
+ * @property {import("./causes.js").Cause} cause
+ */
+/** @typedef {{ items: Entry[], more: boolean }} Attention */
+
+/** What the list shows. It is drawn only when that changes, so a link or a button keeps the focus. */
+let drawn = "";
+
+/** @param {Entry} entry */
+const nameOf = (entry) => entry.client_reference ?? entry.reservation_id;
+
+/** @type {(entry: Entry, changed: () => unknown) => Promise<void>} */
+async function dismiss(entry, changed) {
+    const form = /** @type {HTMLFormElement} */ ($("dismissal"));
+    form.reset();
+    $("dismiss-question").textContent = fill("askDismiss", { order: nameOf(entry) });
+    if (!(await agreed("dismiss"))) return;
+    try {
+        await ask(`reservations/${entry.reservation_id}/dismiss`, { reason: form.reason.value });
+        await changed();
+        say(t("dismissed"), true);
+    } catch (error) {
+        say(/** @type {Error} */ (error).message);
+    }
+}
+
+/** @type {(entry: Entry, changed: () => unknown) => HTMLElement} */
+function item(entry, changed) {
+    const href = entry.key ? `#${entry.key}` : `${ROOT}/console/reservations#${entry.reservation_id}`;
+    const why = explain(entry.cause, entry.text);
+    const text = element("div");
+    text.append(
+        element("a", nameOf(entry), { href }),
+        element("strong", t(`needs_${entry.kind}`)),
+        element("div", why[0].toUpperCase() + why.slice(1)),
+        element("small", [entry.item_code, entry.account, time(entry.since)].filter(Boolean).join(" · ")),
+    );
+    const row = element("li");
+    row.append(text);
+    if (entry.kind === "not_cancelled") {
+        const onclick = () => dismiss(entry, changed);
+        row.append(element("button", t("dismiss"), { type: "button", onclick }));
+    }
+    return row;
+}
+
+/**
+ * Without a list, it says that none could be read.
+ * @type {(list: Attention | undefined, changed: () => unknown) => void}
+ */
+export function showAttention(list, changed) {
+    const state = language + JSON.stringify(list);
+    if (state === drawn) return;
+    drawn = state;
+    const items = list?.items ?? [];
+    $("attention").replaceChildren(...items.map((entry) => item(entry, changed)));
+    $("attention-note").hidden = items.length > 0 && !list?.more;
+    $("attention-note").textContent = t(list ? (list.more ? "needsMore" : "needsNobody") : "listNotRead");
+}
+
+$("keep-listed").addEventListener("click", () => /** @type {HTMLDialogElement} */ ($("dismiss")).close());

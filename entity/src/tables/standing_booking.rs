@@ -1,0 +1,199 @@
+//! The table `standing_booking`: the bookings that closed orders still have.
+//!
+//! A row counts only while its reservation is confirmed. So an entry goes in the commit that cancels
+//! the reservation, whoever makes it, and the cleanup job deletes the row later.
+
+use sea_orm::QueryResult;
+
+use super::failed_cancellation::Failure;
+use super::operator_action::{OperatorAction, Subject};
+use super::reservation::Reservation;
+use crate::database::sql::{Sql, statement};
+use crate::database::{Database, StoreError};
+use crate::lifecycle::OrderCheck;
+
+/// A booking on the list for a person.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Listed {
+    pub reservation_id: String,
+    pub account: String,
+    pub client_reference: Option<String>,
+    pub item_code: String,
+    pub listed_at_ms: i64,
+    /// Asking the booking system again would not help.
+    pub is_refused: bool,
+    pub last_failure: Option<Failure>,
+}
+
+impl Listed {
+    fn read(row: &QueryResult) -> Result<Self, StoreError> {
+        let (cause, detail): (Option<String>, _) =
+            (row.try_get("", "cause")?, row.try_get("", "detail")?);
+        Ok(Self {
+            reservation_id: row.try_get("", "reservation_id")?,
+            account: row.try_get("", "account")?,
+            client_reference: row.try_get("", "client_reference")?,
+            item_code: row.try_get("", "item_code")?,
+            listed_at_ms: row.try_get("", "listed_at_ms")?,
+            is_refused: row.try_get::<i64>("", "is_refused")? == 1,
+            last_failure: cause.map(|cause| Failure { cause, detail }),
+        })
+    }
+}
+
+/// A column of the row's reservation. With a join, PostgreSQL might begin with the reservations.
+fn its(column: &str) -> String {
+    format!("(SELECT {column} FROM reservation WHERE id{{by_bytes}} = reservation_id)")
+}
+
+fn is_listed() -> String {
+    format!("listed_at_ms <= {{now}} AND {} = 'confirmed'", its("status"))
+}
+
+/// A row keeps the earlier time. A dismissed one comes back only if its order is closed again.
+const OR_UPDATE: &str = "ON CONFLICT (reservation_id) DO UPDATE SET closings = excluded.closings, \
+     is_refused = excluded.is_refused, listed_at_ms = CASE \
+     WHEN standing_booking.listed_at_ms < excluded.listed_at_ms THEN standing_booking.listed_at_ms \
+     WHEN standing_booking.listed_at_ms IS NOT NULL \
+     OR standing_booking.closings < excluded.closings THEN excluded.listed_at_ms END \
+     WHERE standing_booking.closings <= excluded.closings";
+const INSERT: &str =
+    "INSERT INTO standing_booking (reservation_id, closings, is_refused, listed_at_ms)";
+
+statement!(
+    NOTE = "note standing booking",
+    "{INSERT} VALUES ($1, $2, $3, {{now}} + $4) {OR_UPDATE}"
+);
+
+/// The confirmed reservations of an order, as the end of a `SELECT`.
+fn of_order(account: &str, number: &str) -> String {
+    format!(
+        "FROM reservation WHERE reservation.account{{by_bytes}} = {account} \
+         AND reservation.client_reference{{by_bytes}} = {number} \
+         AND reservation.client_reference <> '' AND status = 'confirmed'"
+    )
+}
+
+// MATERIALIZED: as in `lifecycle/lease.rs`.
+statement!(
+    REVIEW = "review closed orders",
+    "WITH due AS MATERIALIZED (SELECT digest FROM closed_order WHERE next_check_at_ms IS NULL \
+     AND reviewed_closings < closings ORDER BY closed_at_ms LIMIT $1 {{skip_locked}}) \
+     UPDATE closed_order SET reviewed_closings = closings WHERE digest IN (SELECT digest FROM due) \
+     RETURNING account, client_reference, closings, (SELECT id {} LIMIT 1)",
+    of_order("closed_order.account", "closed_order.client_reference")
+);
+statement!(
+    NOTE_ORDER = "note standing bookings",
+    "{INSERT} SELECT id, $3, 1, {{now}} {} {OR_UPDATE}",
+    of_order("$1", "$2")
+);
+
+statement!(LIST as Sql, {
+    let of_reservation = ["account", "client_reference", "item_code"]
+        .map(|column| format!("{} AS {column}", its(column)));
+    let of_failure = ["cause", "detail"].map(|column| {
+        format!(
+            "(SELECT {column} FROM failed_cancellation AS failed WHERE failed.reservation_id = \
+             standing_booking.reservation_id ORDER BY at_ms DESC LIMIT 1) AS {column}"
+        )
+    });
+    let template = format!(
+        "SELECT reservation_id, listed_at_ms, is_refused, {}, {} FROM standing_booking WHERE {} \
+         ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1",
+        of_reservation.join(", "),
+        of_failure.join(", "),
+        is_listed()
+    );
+    Sql::new("list standing bookings", &template)
+});
+
+statement!(
+    COUNT = "count standing bookings",
+    "SELECT count(*) FROM standing_booking WHERE {}",
+    is_listed()
+);
+
+statement!(
+    DISMISS = "dismiss standing booking",
+    "UPDATE standing_booking SET listed_at_ms = NULL WHERE reservation_id = $1 AND is_refused = 1 \
+     AND {}",
+    is_listed()
+);
+
+statement!(
+    DELETE_CANCELLED = "delete standing bookings",
+    "WITH gone AS MATERIALIZED (SELECT reservation_id FROM standing_booking \
+     WHERE listed_at_ms IS NOT NULL AND {} = 'cancelled' LIMIT $1 {{skip_locked}}) \
+     DELETE FROM standing_booking WHERE reservation_id IN (SELECT reservation_id FROM gone)",
+    its("status")
+);
+
+fn at_most(limit: u64) -> sea_orm::Value {
+    i64::try_from(limit).unwrap_or(i64::MAX).into()
+}
+
+/// Notes that a check has left this reservation of its order. It is listed in `list_in_ms`.
+pub async fn note(
+    db: &Database,
+    check: &OrderCheck,
+    reservation_id: &str,
+    is_refused: bool,
+    list_in_ms: i64,
+) -> Result<(), StoreError> {
+    let (closings, is_refused) = (check.closings.into(), i64::from(is_refused).into());
+    let values = vec![reservation_id.into(), closings, is_refused, list_in_ms.into()];
+    db.execute(&NOTE, values).await.map(drop)
+}
+
+/// Lists the bookings of at most `limit` orders whose checks have ended without saying that nothing
+/// is left, and returns the number of these orders. Release 0.5.0 ends every check so. No check
+/// begins again.
+pub async fn review(db: &Database, limit: u64) -> Result<u64, StoreError> {
+    let tx = db.begin().await?;
+    let orders = tx.query(&REVIEW, vec![at_most(limit)]).await?;
+    for order in &orders {
+        let (account, number, closings, booked): (String, String, i64, Option<String>) =
+            order.try_get_many_by_index()?;
+        if booked.is_some() {
+            tx.execute(&NOTE_ORDER, vec![account.into(), number.into(), closings.into()]).await?;
+        }
+    }
+    tx.commit().await?;
+    Ok(orders.len() as u64)
+}
+
+/// The refused ones first, then the oldest.
+pub async fn list(db: &Database, limit: u64) -> Result<Vec<Listed>, StoreError> {
+    db.read(&LIST, vec![at_most(limit)]).await?.iter().map(Listed::read).collect()
+}
+
+pub async fn count(db: &Database) -> Result<i64, StoreError> {
+    let row = db.read(&COUNT, Vec::new()).await?.pop();
+    Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())
+}
+
+/// Takes a refused cancellation off the list, and writes the audit in the same commit. Returns false
+/// if the list has none for this reservation. Without an `action` it only checks that.
+pub async fn dismiss(
+    db: &Database,
+    reservation: &Reservation,
+    action: Option<&OperatorAction>,
+) -> Result<bool, StoreError> {
+    let (reference, account) = (&reservation.id, &reservation.account);
+    let tx = db.begin().await?;
+    let is_listed = tx.execute(&DISMISS, vec![reference.clone().into()]).await? > 0;
+    match action.filter(|_| is_listed) {
+        Some(action) => {
+            action.write(&tx, Subject { reference, account, attempt: 0 }).await?;
+            tx.commit().await?;
+        }
+        None => tx.rollback().await?,
+    }
+    Ok(is_listed)
+}
+
+/// Deletes at most `limit` rows whose reservations are cancelled, and returns their number.
+pub async fn delete_cancelled(db: &Database, limit: u64) -> Result<u64, StoreError> {
+    db.execute(&DELETE_CANCELLED, vec![at_most(limit)]).await
+}

@@ -1,0 +1,54 @@
+//! `reservation-ctl attention`
+
+use std::error::Error;
+
+use clap::Subcommand;
+use program::terminal::print_error;
+
+use super::reservations::{columns, time};
+use super::{Action, operator_name};
+use crate::operator::Operator;
+use crate::operator::attention::{Attention, Entry};
+
+#[derive(Debug, Subcommand)]
+pub enum AttentionCommand {
+    /// List the bookings that closed orders still have, and the keys that only a person can settle
+    List,
+    /// Take a refused cancellation off the list; its booking stands
+    Dismiss {
+        /// Id of the reservation
+        id: String,
+        #[command(flatten)]
+        action: Action,
+    },
+}
+
+/// Runs the command and returns its text for standard output.
+pub(super) async fn run(
+    operator: &Operator,
+    command: &AttentionCommand,
+) -> Result<String, Box<dyn Error>> {
+    match command {
+        AttentionCommand::List => {
+            let Attention { items, more } = operator.attention().await?;
+            if more {
+                print_error("there are more; they follow when these are done");
+            }
+            Ok(if items.is_empty() { "nothing needs a person\n".into() } else { table(items) })
+        }
+        AttentionCommand::Dismiss { id, action } => {
+            operator.dismiss(id, action.reason.clone(), operator_name(), action.dry_run).await?;
+            Ok(format!("the entry {}; the booking stands\n", action.would("is dismissed")))
+        }
+    }
+}
+
+fn table(items: Vec<Entry>) -> String {
+    let head = ["SINCE", "KIND", "ID", "ACCOUNT", "ORDER", "WHY"].map(String::from).to_vec();
+    let row = |entry: Entry| {
+        let id = entry.key.unwrap_or(entry.reservation_id);
+        let order = entry.client_reference.unwrap_or_else(|| "-".into());
+        vec![time(entry.since), entry.kind, id, entry.account, order, entry.text]
+    };
+    columns([head].into_iter().chain(items.into_iter().map(row)).collect())
+}
