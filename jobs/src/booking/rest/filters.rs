@@ -155,7 +155,9 @@ fn time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Error> 
         .ok_or_else(|| failure_on("`time` got no time", value))?;
     let (mut at, zone) = (at.to_utc(), zone(zone_name)?);
     let day = zone.local(at).date_naive();
-    if day.year() > 9999 || zone.start_of(day).is_none_or(|start| start.year() < 0) {
+    let is_beyond = day.year() > 9999 || zone.start_of(day).is_none_or(|start| start.year() < 0);
+    // Seconds since 1970 have no year, and are the same in every zone.
+    if is_beyond && !format.contains("%s") {
         remarks::unfit(
             "The booking system takes local times, and this one is not between its years 0001 and \
              9999.",

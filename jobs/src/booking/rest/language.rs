@@ -251,6 +251,7 @@ mod language_tests {
             ("2031-10-26T01:30:00Z", "%F", false),
             ("9999-12-31T22:59:00Z", "%F %R", false),
             ("9999-12-31T23:00:00Z", "%F", true),
+            ("9999-12-31T23:59:59Z", "%s", false),
             ("0000-01-01T12:00:00Z", "%F", true),
         ] {
             let (_, remarks) = remarks::collect(|| {
@@ -282,6 +283,7 @@ mod language_tests {
             ("'9999-12-31 23:59' | read_time('%F %R', 'Europe/Berlin')", "9999-12-31T22:59:00Z"),
             ("'9999-12-31 23:59' | read_time('%F %R', 'America/Lima')", "9999-12-31T23:59:00Z"),
             ("'9999-12-31T23:30:00Z' | time('%F %R', 'Europe/Berlin')", "9999-12-31 23:59"),
+            ("'9999-12-31T23:59:59Z' | time('%s', 'Europe/Berlin')", "253402300799"),
             ("1940666400 | read_time('%s', 'Asia/Tokyo')", "2031-07-01T10:00:00Z"),
             (
                 "'2031-07-01 12:00 +0200' | read_time('%F %R %z', 'Asia/Tokyo')",
