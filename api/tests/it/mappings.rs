@@ -812,5 +812,9 @@ async fn the_check_tries_a_name_in_ascii_after_a_refusal(case: &Case) {
     ];
     let exit = check(case, &server, &edits).await;
     assert!(exit.expect_success().stdout.contains("booked only a name in ASCII"), "{exit:?}");
+    // This rule calls a booking a refusal.
+    let rule = r#"{ status = 201, when = "= 'ö' in text", is = "refused" }, { status = 201,"#;
+    let exit = check(case, &server, &[("{ status = 201,", rule)]).await;
+    assert!(exit.stderr.contains("a refusal, but the lookup does not confirm that"), "{exit:?}");
     assert!(server.rows().await.is_empty());
 }

@@ -51,6 +51,10 @@ pub(crate) async fn run(
                     in_ascii.details.reserved_by = ASCII_GUEST.into();
                     second.details.reserved_by = ASCII_GUEST.into();
                     check.book_once(in_ascii).await?;
+                    // The search has shown a later booking, so it would show this one too.
+                    if settings.capabilities.lookup && !has_ended(&check.look_up(first).await) {
+                        return Err(format!("{why}, but the lookup does not confirm that"));
+                    }
                     needs_ascii = true;
                 }
                 result => result?,
