@@ -323,7 +323,12 @@ async fn a_later_change_of_the_quantity_is_found(case: &Case) {
         (&booking.reference, &booking.booking_id, case.folder().join("bookings.csv"));
     let changed =
         format!("changed  {reference}  {id}  quantity 5  here 2\n1 compared, 1 need attention\n");
-    for (quantity, expected) in [(2, "1 compared, 0 need attention\n"), (5, &changed)] {
+    let same = "1 compared, 0 need attention\n";
+    let skipped = format!(
+        "skipped the quantity in line 2, and 0 more: write `2.000` as a whole number, in digits \
+         alone\n{same}"
+    );
+    for (quantity, expected) in [("2", same), ("5", &changed), ("", same), ("2.000", &skipped)] {
         std::fs::write(
             &file,
             format!("reference,booking_id,quantity\n{reference},{id},{quantity}\n"),

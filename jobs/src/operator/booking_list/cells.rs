@@ -98,3 +98,10 @@ pub(super) fn is_real_id(field: &str) -> bool {
     let is_json = field.starts_with("{\"") || field.starts_with('[');
     is_booking_id(field) && !NO_ID.contains(&&*plain(field)) && !is_formula_error && !is_json
 }
+
+/// Spreadsheets also write 7 as `7.0` or `7,00`. But `7,000` and `7.000` may be seven thousand.
+pub(super) fn whole_number(cell: &str) -> Option<i32> {
+    let (whole, fraction) = cell.split_once(['.', ',']).unwrap_or((cell, ""));
+    let is_whole = fraction.len() != 3 && fraction.bytes().all(|digit| digit == b'0');
+    whole.parse().ok().filter(|_| is_whole)
+}

@@ -98,13 +98,11 @@ pub(super) enum Row<'a> {
     Ours {
         booking: Listed,
         standing: Standing<'a>,
-        quantity: Option<i32>,
+        /// Empty if the list has no such column.
+        quantity: &'a str,
     },
     /// A booking of another sales channel.
-    Other {
-        reference: String,
-        booking_id: String,
-    },
+    Other { reference: String, booking_id: String },
 }
 
 /// Where the columns are that count.
@@ -274,11 +272,10 @@ impl Columns {
                 let cancelled = said.iter().find(|said| **said == Standing::Cancelled);
                 let standing =
                     cancelled.or_else(|| said.iter().find(|said| **said != Standing::Confirmed));
-                let quantity = self.quantity.and_then(|at| whole_number(cell(at)));
                 Ok(Row::Ours {
                     booking: Listed { reference, booking_id },
                     standing: *standing.unwrap_or(&Standing::Confirmed),
-                    quantity,
+                    quantity: self.quantity.map_or("", cell),
                 })
             }
         }
@@ -307,10 +304,4 @@ impl Columns {
             _ => Standing::Unclear(cell),
         }
     }
-}
-
-/// Spreadsheets also write 7 as `7.0` or `7,00`.
-fn whole_number(cell: &str) -> Option<i32> {
-    let (whole, fraction) = cell.split_once(['.', ',']).unwrap_or((cell, ""));
-    whole.parse().ok().filter(|_| fraction.bytes().all(|digit| digit == b'0'))
 }

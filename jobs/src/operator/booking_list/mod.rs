@@ -117,6 +117,8 @@ pub struct Export {
     pub forgotten: Vec<Listed>,
     /// The quantities, by reference. A booking with several rows has none.
     pub quantities: BTreeMap<String, i32>,
+    /// The quantities that cannot be read, of bookings that are not cancelled.
+    pub(crate) unread_quantities: Vec<(Place, String)>,
 }
 
 impl Export {
@@ -188,7 +190,11 @@ pub fn examine_with(
                 if standing != Standing::Cancelled {
                     not_cancelled.insert(reference.clone());
                 }
-                match (listed.insert(reference.clone()), quantity) {
+                let number = cells::whole_number(quantity);
+                if number.is_none() && !quantity.is_empty() && standing != Standing::Cancelled {
+                    export.unread_quantities.push((*place, quantity.to_owned()));
+                }
+                match (listed.insert(reference.clone()), number) {
                     (true, Some(quantity)) => export.quantities.insert(reference.clone(), quantity),
                     _ => export.quantities.remove(reference),
                 };

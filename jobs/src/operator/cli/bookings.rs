@@ -36,7 +36,7 @@ pub async fn run(
     operator: &Operator,
     BookingsCommand::Compare { file, format, complete }: &BookingsCommand,
 ) -> Result<String, Box<dyn Error>> {
-    let Export { list, skipped, unread, quantities, forgotten, .. } =
+    let Export { list, skipped, unread, quantities, unread_quantities, forgotten, .. } =
         read_list(operator, file.as_deref(), format, *complete).await?;
     // "Nothing is missing" must not mean "nothing was read". A total below the list hides no
     // booking.
@@ -49,6 +49,15 @@ pub async fn run(
     let (mut text, mut differences) = (String::new(), 0);
     for (place, flaw) in &skipped {
         let _ = writeln!(text, "skipped {place}: {flaw}");
+    }
+    if let Some((place, cell)) = unread_quantities.first() {
+        let _ = writeln!(
+            text,
+            "skipped the quantity in {place}, and {} more: write `{}` as a whole number, in digits \
+             alone",
+            unread_quantities.len() - 1,
+            printable(cell)
+        );
     }
     let mut line = |what: &str, reference: &str, booking_id: &str, more: &str| {
         let _ = writeln!(
