@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 tests!(both [
     the_desk_sees_current_values_and_history_at_any_age,
+    the_history_outlives_the_keys_and_never_guesses,
     an_operator_cancels_once_with_an_audit_row_and_an_event,
     only_a_booking_that_is_gone_is_cancelled_here_only,
     the_desk_learns_that_an_order_is_closed,
@@ -107,7 +108,7 @@ async fn the_desk_sees_current_values_and_history_at_any_age(case: &Case) {
 
     case.database.execute("DELETE FROM idempotency_key").await;
     assert_eq!(desk.search("+81 90 1234 5678").await, found[1..]);
-    assert_eq!(desk.history(&id).await, ["create done", "cancel done"]);
+    assert_eq!(desk.history(&id).await, ["create done", "change done", "cancel done"]);
     let day = "reservations?starts_from=2031-05-02T00:00:00Z&starts_before=2031-05-03T00:00:00Z";
     assert_eq!(desk.call(day, "", None).await.json()["items"][0]["reservation"], found[1]);
     for id in [rejected, "nonsense"] {
@@ -118,6 +119,66 @@ async fn the_desk_sees_current_values_and_history_at_any_age(case: &Case) {
         reply.expect_problem(400, "request-invalid");
     }
     assert!(!service.log().contains("muller"));
+}
+
+async fn the_history_outlives_the_keys_and_never_guesses(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let desk = Desk::at(&service).await;
+    let (second, ninth) = ("2031-05-02T06:00:00Z", "2031-05-09T06:00:00Z");
+    let book = async || service.post(&case.key(), &guest(case, "Anna")).await.id();
+    let change = async |id: &str, body: Value| {
+        assert_eq!(service.patch(id, &case.key(), "*", &body).await.status, 200);
+    };
+    let values = async |id: &str| {
+        let shown = desk.show(id).await;
+        let steps = shown["history"].as_array().unwrap().iter();
+        let values: Vec<_> = steps.map(|step| step["values"].clone()).collect();
+        (json!(values), shown["values_missing"] == true)
+    };
+    let forget = async || case.database.execute("DELETE FROM idempotency_key").await;
+    // An earlier release changes a reservation and keeps no version.
+    let as_earlier_release = async |id: &str| {
+        let cut = format!("UPDATE reservation SET earlier_versions = NULL WHERE id = '{id}'");
+        case.database.execute(&cut).await;
+    };
+    let booked = json!({"quantity": 1, "starts_at": second});
+
+    let created = service.post(&case.key(), &guest(case, "Anna")).await;
+    let id = created.id();
+    change(&id, json!({"starts_at": ninth, "note": "for Anna"})).await;
+    let moved = json!({"booking_id": created.json()["booking_id"], "reference": id, "quantity": 4});
+    upstream.on_lookup([vec![Packed("identity", Arc::new(moved.to_string().into_bytes()))]]);
+    let follow = Some(json!({"follow_changes": true}));
+    assert_eq!(
+        desk.call("reservations/{id}/refresh", &id, follow).await.json()["result"],
+        "changed"
+    );
+    upstream.on_lookup([]);
+    change(&id, json!({"starts_at": null})).await;
+    let erase = ["person", "erase", "--reservation", &id, "--reason", "asked"];
+    case.jobs(&upstream).arguments(erase).run().await.expect_success();
+    service.delete(&id).await.expect_no_content();
+    let all =
+        json!([booked, {"starts_at": ninth}, {"quantity": 4}, {"starts_at": null}, null, null]);
+    assert_eq!(values(&id).await, (all.clone(), false));
+    forget().await;
+    assert_eq!(values(&id).await, (all, false));
+    assert_eq!(case.database.rows_with("Anna").await, 0);
+
+    let (cancelled, old) = (book().await, book().await);
+    service.delete(&cancelled).await.expect_no_content();
+    as_earlier_release(&cancelled).await;
+    change(&old, json!({"quantity": 2})).await;
+    as_earlier_release(&old).await;
+    change(&old, json!({"quantity": 3})).await;
+    assert_eq!(values(&old).await, (json!([booked, {"quantity": 2}, {"quantity": 3}]), false));
+    forget().await;
+    assert_eq!(values(&cancelled).await, (json!([booked, null]), false));
+    let known = json!([null, {"quantity": 2, "starts_at": second}, {"quantity": 3}]);
+    assert_eq!(values(&old).await, (known, true));
+    service.delete(&old).await.expect_no_content();
+    as_earlier_release(&old).await;
+    assert_eq!(values(&old).await, (json!([null, null]), true));
 }
 
 async fn an_operator_cancels_once_with_an_audit_row_and_an_event(case: &Case) {

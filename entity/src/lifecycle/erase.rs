@@ -11,6 +11,7 @@ use crate::key::{KeyDigest, StoredResponse};
 use crate::tables::failed_cancellation;
 use crate::tables::operator_action::{OperatorAction, Subject};
 use crate::tables::reservation::Details;
+use crate::tables::reservation_versions::KEEP_VERSION;
 
 /// Whose data to erase.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -57,8 +58,9 @@ statement!(KEYS as Sql, {
 // none: `ensure` would take it for a change.
 statement!(
     ERASE_RESERVATION = "erase reservation",
-    "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1 \
-     WHERE id{{by_bytes}} = $1 AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL)"
+    "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1, \
+     {KEEP_VERSION} WHERE id{{by_bytes}} = $1 \
+     AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL)"
 );
 statement!(
     ERASE_KEY = "erase key",

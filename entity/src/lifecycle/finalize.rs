@@ -16,6 +16,7 @@ use crate::tables::operator_action::OperatorAction;
 use crate::tables::reservation::Details;
 use crate::tables::reservation::{self, FIELDS, Reservation, Status};
 use crate::tables::reservation_past::NOTE_CHANGE;
+use crate::tables::reservation_versions::KEEP_VERSION;
 
 /// What the response says about the reservation.
 #[derive(Debug, Clone, PartialEq)]
@@ -228,14 +229,14 @@ impl Keys {
 statement!(
     CHANGE = WRITE_RESERVATION,
     "UPDATE reservation SET quantity = $2, starts_at_us = $3, ends_at_us = $4, \
-     note = $5, version = $6, updated_at_ms = $7, booking_id = $9, {NOTE_CHANGE}, \
+     note = $5, version = $6, updated_at_ms = $7, booking_id = $9, {NOTE_CHANGE}, {KEEP_VERSION}, \
      busy_until_ms = {{now}} + $8 WHERE id{{by_bytes}} = $1 AND version = $6 - 1 \
      AND status = 'confirmed'"
 );
 statement!(
     CANCEL = WRITE_RESERVATION,
-    "UPDATE reservation SET status = 'cancelled', version = version + 1, updated_at_ms = $2 \
-     WHERE id{{by_bytes}} = $1 AND status = 'confirmed'"
+    "UPDATE reservation SET status = 'cancelled', version = version + 1, updated_at_ms = $2, \
+     {KEEP_VERSION} WHERE id{{by_bytes}} = $1 AND status = 'confirmed'"
 );
 statement!(
     DELAY = WRITE_RESERVATION,

@@ -9,13 +9,14 @@ use crate::database::sql::{Sql, statement};
 use crate::key::Operation;
 use crate::tables::operator_action::{OperatorAction, Subject};
 use crate::tables::reservation::Reservation;
+use crate::tables::reservation_versions::KEEP_VERSION;
 use crate::tables::webhook;
 use crate::timestamp::Timestamp;
 
 fn follow(values: &str) -> String {
     format!(
-        "UPDATE reservation SET {values}, version = version + 1, updated_at_ms = {{now}} \
-         WHERE id{{by_bytes}} = $1 AND version = $2 AND status = 'confirmed' \
+        "UPDATE reservation SET {values}, version = version + 1, updated_at_ms = {{now}}, \
+         {KEEP_VERSION} WHERE id{{by_bytes}} = $1 AND version = $2 AND status = 'confirmed' \
          AND (busy_until_ms IS NULL OR busy_until_ms <= {{now}})"
     )
 }

@@ -16,5 +16,7 @@ mod reservation_list;
 #[doc(hidden)]
 pub mod reservation_past;
 #[doc(hidden)]
+pub mod reservation_versions;
+#[doc(hidden)]
 pub mod standing_booking;
 pub mod webhook;

@@ -17,6 +17,7 @@ pub mod refresh;
 mod resolve;
 #[doc(hidden)]
 pub mod story;
+mod versions;
 mod words;
 
 use std::sync::Arc;

@@ -9,6 +9,7 @@ use entity::lifecycle::OrderId;
 use entity::tables::failed_cancellation::{self, Failure, REFUSED};
 use entity::tables::operator_action;
 use entity::tables::reservation::{self, Reservation, Status};
+use entity::tables::reservation_versions;
 use entity::timestamp::Timestamp;
 use poem_openapi::Object;
 use poem_openapi::types::Any;
@@ -17,7 +18,7 @@ use uuid::Uuid;
 
 use super::cancel::{CANCELLED_HERE, cause_of};
 use super::refresh::{FOLLOWED, REFRESHED};
-use super::{Cause, Operator, OperatorError};
+use super::{Cause, Operator, OperatorError, versions};
 use crate::engine::representation::ReservationBody;
 
 /// A search returns at most this many reservations.
@@ -52,9 +53,12 @@ pub struct Matches {
 pub struct Story {
     #[oai(flatten)]
     pub now: Listed,
-    /// Oldest first. Of the requests whose keys have expired, only the creation and the last one
-    /// are known.
+    /// Oldest first. Once the key of a request has expired, only its quantity and its times are
+    /// known, and only if it took effect.
     pub history: Vec<Step>,
+    /// Present if the values of some version were not kept, such as by a release before 0.6.0.
+    #[oai(skip_serializing_if_is_none)]
+    pub values_missing: Option<bool>,
 }
 
 /// A request for a reservation, or what an operator did.
@@ -191,6 +195,12 @@ impl Operator {
         let later = keys.iter().filter(|key| key.operation != Operation::Create && !is_noted(key));
         history.extend(later.map(Step::of_key));
         let is_confirmed = reservation.as_ref().is_some_and(|one| one.status == Status::Confirmed);
+        let mut values_missing = None;
+        if let Some(reservation) = &reservation {
+            let kept = reservation_versions::of(db, reservation).await?;
+            let lacks_some = versions::complete(reservation, &kept, &mut first, &mut history);
+            values_missing = lacks_some.then_some(true);
+        }
         history.extend(reservation.and_then(|reservation| untold(&reservation, &history)));
         history.sort_by_key(|step| step.at);
         if is_confirmed && !history.iter().any(|it| it.what == "cancel" && it.result == "pending") {
@@ -198,7 +208,7 @@ impl Operator {
             last.into_iter().for_each(|step| step.booking_stands = Some(true));
         }
         history.insert(0, Step { at: now.reservation.created_at, what: "create".into(), ..first });
-        Ok(Some(Story { now, history }))
+        Ok(Some(Story { now, history, values_missing }))
     }
 
     async fn actions(&self, reference: &str) -> Result<Vec<Step>, StoreError> {

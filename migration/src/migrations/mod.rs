@@ -34,6 +34,7 @@ mod m20261226_000040_add_changed_members;
 mod m20261226_000044_count_events_of_refreshes;
 mod m20261226_000045_create_failed_cancellation;
 mod m20261226_000046_index_orders_to_review;
+mod m20261226_000048_add_earlier_versions;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
@@ -75,5 +76,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261226_000044_count_events_of_refreshes::Migration),
         Box::new(m20261226_000045_create_failed_cancellation::Migration),
         Box::new(m20261226_000046_index_orders_to_review::Migration),
+        Box::new(m20261226_000048_add_earlier_versions::Migration),
     ]
 }

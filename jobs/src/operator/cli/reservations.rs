@@ -178,7 +178,9 @@ fn table(items: &[Listed]) -> String {
     columns([head.map(String::from).to_vec()].into_iter().chain(items.iter().map(row)).collect())
 }
 
-fn show(Story { now: Listed { account, reservation: one, .. }, history }: &Story) -> String {
+fn show(
+    Story { now: Listed { account, reservation: one, .. }, history, values_missing }: &Story,
+) -> String {
     let contact = one.contact.as_ref();
     let facts = [
         ("id", json!(one.id)),
@@ -208,7 +210,8 @@ fn show(Story { now: Listed { account, reservation: one, .. }, history }: &Story
         let more = more.collect::<Vec<_>>().join("; ");
         vec![time(step.at), step.what.clone(), step.result.clone(), more]
     });
-    format!("{}\n{}", columns(facts.collect()), columns(steps.collect()))
+    let missing = values_missing.map_or("", |_| "\nsome earlier values were not kept\n");
+    format!("{}\n{}{missing}", columns(facts.collect()), columns(steps.collect()))
 }
 
 fn plain(value: &Value) -> String {
