@@ -1,10 +1,12 @@
 /** Plays a day at a support desk, on the console's page for reservations. */
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
+import { readFile } from "node:fs/promises";
 import { createServer } from "node:http";
 import { after, afterEach, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
-import { startService, TOKEN } from "./service.mjs";
+import { freePort, startService, TOKEN } from "./service.mjs";
 
 const DESK = {
     locale: "en-GB",
@@ -45,14 +47,14 @@ const book = (reserved_by, more) =>
 const read = (id) => call("GET", `${service.url}/reservations/${id}`);
 const asStaff = (method, id, body) => call(method, `${service.bookingUrl}/bookings/${id}`, body);
 
-async function open(options, link = "") {
+async function open(options, link = "", { url, operatorToken } = service) {
     const page = await (await browser.newContext(options)).newPage();
     page.setDefaultTimeout(30_000);
     const [problems, addresses] = [[], []];
     page.on("pageerror", (error) => problems.push(error.message));
     page.on("request", (request) => addresses.push(request.url()));
-    await page.goto(`${service.url}/console/reservations${link}`);
-    await page.locator("#login input").fill(service.operatorToken);
+    await page.goto(`${url}/console/reservations${link}`);
+    await page.locator("#login input").fill(operatorToken);
     await page.keyboard.press("Enter");
     await page.locator("#main").waitFor();
     return { page, problems, addresses };
@@ -85,7 +87,7 @@ test("by a name alone, the desk finds a reservation, says what happened, and can
 
     const { page, problems, addresses } = await open(DESK);
     await search(page, "muller");
-    await page.getByText("Matches: 3").waitFor();
+    await page.getByText("3 matches").waitFor();
     await page.locator("#found tr", { hasText: "order-1041" }).click();
     await page.locator("#notice", { hasText: "This was not booked. Sold out" }).waitFor();
     assert.equal(await page.locator("#actions").isVisible(), false);
@@ -100,6 +102,8 @@ test("by a name alone, the desk finds a reservation, says what happened, and can
     if (process.env.SCREENSHOTS) {
         await page.screenshot({ path: `${process.env.SCREENSHOTS}/console-reservation.png` });
     }
+    await page.getByRole("button", { name: "Show the ticket" }).click();
+    await page.locator("#answer dt", { hasText: "ticket" }).first().waitFor();
     await page.getByRole("button", { name: "Ask the booking system" }).click();
     await page.getByText("has this booking, with these values").waitFor();
 
@@ -120,6 +124,7 @@ test("by a name alone, the desk finds a reservation, says what happened, and can
         "An operator asked for the cancellation",
         "Cancelled",
     ]);
+    assert.match(await page.locator("#history").textContent(), /ops \(token \w+\)/);
     assert.equal((await asStaff("GET", id)).status, "cancelled");
     assert.deepEqual(
         [...addresses, page.url()].filter((url) => /muller/i.test(url)),
@@ -139,7 +144,7 @@ test("a day is that of the browser's time zone, also if it has 25 hours", async 
         await book(name, { item_code, starts_at: `2031-10-${time}:00Z` });
     const { page, problems } = await open(DESK);
     await page.getByLabel("Day", { exact: true }).fill("2031-10-26");
-    await page.getByText("ROOM-101 · acme reservations: 2, quantity: 4").waitFor();
+    await page.getByText("ROOM-101 · acme 2 reservations, quantity 4").waitFor();
     const names = () => page.locator("#found button").allTextContents();
     assert.deepEqual(await names(), ["sailor", "first", "last"]);
     await page.getByLabel("Item").fill("ROOM-101");
@@ -203,7 +208,7 @@ test("on a phone and in Japanese, what a guest wrote stays text and fits", async
         [],
     );
     await page.getByRole("button", { name: "English" }).click();
-    await page.getByText("Matches: 1").waitFor();
+    await page.getByText("1 match").waitFor();
     await page.getByRole("link", { name: "Keys" }).click();
     await page.getByText("Keys that need attention").waitFor();
     assert.deepEqual(problems, []);
@@ -267,5 +272,144 @@ test("a refused cancellation needs a person, and its history says that the booki
     } finally {
         await own.stop();
         refuses.close();
+    }
+});
+
+test("an empty day shows the latest reservations, and an empty filter says so", async () => {
+    await book("Without a start");
+    await book("Sailor", { item_code: "BOAT", starts_at: "2032-01-10T09:00:00Z" });
+    const { page, problems } = await open(DESK);
+    await page.getByRole("heading", { name: "Latest reservations" }).waitFor();
+    await page.locator("#found").getByText("Without a start").waitFor();
+    await page.getByLabel("Day", { exact: true }).fill("2032-01-10");
+    await page.getByLabel("Item").fill("boat");
+    await page.keyboard.press("Enter");
+    await page.getByText("fits the filter “boat”").waitFor();
+    assert.equal(await page.locator('#items [value="BOAT"]').count(), 1);
+    await page.getByRole("button", { name: "Clear the filter" }).click();
+    await page.locator("#list-note", { hasText: "1 reservation, quantity 2" }).waitFor();
+    await search(page, "nobody at all");
+    await page.getByText("can be found for 24 hours").waitFor();
+    assert.deepEqual(problems, []);
+});
+
+test("the list keeps its place, and Back and Reload show what was shown", async () => {
+    const starts_at = "2032-02-03T09:00:00Z";
+    for (let n = 10; n < 50; n += 1) await book(`Guest ${n}`, { starts_at });
+    await Promise.all(["Fritz Kurz", "Kari Nordmann"].map((name) => book(name)));
+    for (const options of [{ ...PHONE, locale: "en-GB" }, DESK]) {
+        const { page, problems, addresses } = await open(options);
+        await page.getByLabel("Day", { exact: true }).fill("2032-02-03");
+        await page.getByRole("heading", { name: "3 Feb 2032" }).waitFor();
+        const row = page.locator("#found tr", { hasText: "Guest 40" });
+        await row.evaluate((it) => it.scrollIntoView({ block: "center" }));
+        const { y } = await row.boundingBox();
+        const isInPlace = ([it, top]) => Math.abs(it.getBoundingClientRect().top - top) < 2;
+        await row.click();
+        await page.locator("#name:focus", { hasText: "Guest 40" }).waitFor();
+        const name = await page.locator("#name").boundingBox();
+        assert.ok(name.y >= 0 && name.y < options.viewport.height, `the name is at ${name.y}`);
+        await page.getByRole("button", { name: "Close" }).click();
+        await row.locator("button:focus").waitFor();
+        await page.waitForFunction(isInPlace, [await row.elementHandle(), y]);
+        await page.reload();
+        await page.getByRole("heading", { name: "3 Feb 2032" }).waitFor();
+
+        for (const guest of ["Fritz Kurz", "Kari Nordmann"]) {
+            await search(page, guest);
+            await page.locator("#name:visible", { hasText: guest }).waitFor();
+        }
+        const shows = async (guest) => {
+            await page.locator("#name:visible", { hasText: guest }).waitFor();
+            await page.locator("#found tr", { hasText: guest }).waitFor({ state: "attached" });
+            assert.equal(await page.getByRole("searchbox").inputValue(), guest);
+        };
+        await page.reload();
+        await shows("Kari Nordmann");
+        await page.goBack();
+        await page.goBack();
+        await shows("Fritz Kurz");
+        await page.getByRole("link", { name: "Keys" }).click();
+        await page.getByText("Keys that need attention").waitFor();
+        await page.goBack();
+        await shows("Fritz Kurz");
+        assert.deepEqual([...addresses.filter((url) => /fritz|kari/i.test(url)), ...problems], []);
+    }
+});
+
+test("a day is saved for a spreadsheet, in which no guest's text is a formula", async () => {
+    const starts_at = "2032-03-04T09:00:00Z";
+    const contact = { phone: "09012345678" };
+    await book("髙橋 花子", { starts_at, contact, note: 'a "quiet" room,\nplease' });
+    await book("=1+1", { starts_at, client_reference: "0017", note: "x;@SUM(A1)" });
+    for (const [locale, separator] of [
+        ["en-GB", ","],
+        ["de-DE", ";"],
+    ]) {
+        const { page } = await open({ ...DESK, locale });
+        await page.getByLabel("Day", { exact: true }).fill("2032-03-04");
+        await page.getByRole("heading", { name: "4 Mar 2032" }).waitFor();
+        const saved = page.waitForEvent("download");
+        await page.getByRole("button", { name: "Save as CSV" }).click();
+        const lines = (await readFile(await (await saved).path(), "utf8")).split("\r\n");
+        const begins = (line, ...cells) => {
+            const start = `"2032-03-04 10:00"${separator}""${separator}"ROOM-101"${separator}"2"`;
+            const expected = [start, ...cells.map((cell) => `"${cell}"`)].join(separator);
+            assert.equal(line.slice(0, expected.length), expected);
+        };
+        assert.ok(lines.length === 4 && lines[0].startsWith('\ufeff"Start"'), lines[0]);
+        begins(lines[1], "髙橋 花子", "", "'09012345678", 'a ""quiet"" room,\nplease');
+        begins(lines[2], "'=1+1", "", "", "x;'@SUM(A1)", "'0017");
+    }
+});
+
+test("a revoked token says that the action was not done, and a clerk can sign out", async () => {
+    const { id } = await book("Revoked");
+    const operatorToken = service.run("token", "create", "--account", "kim", "--role", "operator");
+    const { page } = await open(DESK, `#${id}`, { ...service, operatorToken });
+    await page.getByRole("button", { name: "Cancel…" }).click();
+    await page.getByLabel("Reason, for the audit").fill("called");
+    const fingerprint = createHash("sha256").update(operatorToken).digest("hex").slice(0, 8);
+    service.run("token", "revoke", fingerprint);
+    const headers = { Authorization: `Bearer ${operatorToken}` };
+    while ((await fetch(`${service.url}/operator/summary`, { headers })).ok) {
+        await page.waitForTimeout(200);
+    }
+    await page.locator("#yes").click();
+    await page.getByText("Your action was not done").waitFor();
+    await page.locator("#login input").fill(service.operatorToken);
+    await page.keyboard.press("Enter");
+    await page.locator("#status:visible", { hasText: "confirmed" }).waitFor();
+
+    await page.getByRole("button", { name: "Sign out" }).click();
+    await page.getByText("Sign in with an operator token").waitFor();
+    assert.doesNotMatch(await page.content(), /Revoked/);
+});
+
+test("an outage is explained, and an open outcome says who must act", async () => {
+    const port = await freePort();
+    const settings = { BOOKING_IDEMPOTENT: "false", BOOKING_LOOKUP: "false" };
+    const blind = await startService({ BOOKING_URL: `http://127.0.0.1:${port}`, ...settings });
+    const broken = createServer((_, response) => response.writeHead(500).end());
+    const order = (reserved_by, client_reference) => {
+        const body = { item_code: "ROOM-101", quantity: 1, reserved_by, client_reference };
+        return call("POST", `${blind.url}/reservations/ensure`, body);
+    };
+    try {
+        await order("Ito", "order-1");
+        await new Promise((resolve) => broken.listen(port, "127.0.0.1", resolve));
+        while ((await order("Sato", "order-2")).code === "booking-system-unavailable");
+        const { page, problems } = await open(DESK, "", blind);
+        await page.getByText("1 request with an open outcome is not listed").waitFor();
+        await search(page, "Sato");
+        await page.locator("#notice", { hasText: "must look in the booking system" }).waitFor();
+        await search(page, "order-1");
+        await page.getByText("it was not booked: there was no connection").waitFor();
+        await page.locator("#closed").getByRole("link", { name: "Show the request" }).click();
+        await page.locator("#history", { hasText: "no connection" }).waitFor();
+        assert.deepEqual(problems, []);
+    } finally {
+        broken.close();
+        await blind.stop();
     }
 });

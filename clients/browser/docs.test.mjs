@@ -164,6 +164,33 @@ test("an order is booked once, shows its ticket and is cancelled, on every visit
   }
 });
 
+test("the cancellation follows the order that was booked last, unless its number was typed", async () => {
+  const service = await startService();
+  try {
+    const { page, faults } = await open(`${service.url}/docs`);
+    await authorize(page);
+    await tryItOut(page, ENSURE);
+    const book = async (client_reference) => {
+      await setBody(page, { client_reference }, ENSURE);
+      assert.equal((await execute(page, ENSURE)).status, 201);
+    };
+    const cancel = async () => (await execute(page, CANCEL)).request.postDataJSON().client_reference;
+    await book("my-order-1");
+    await tryItOut(page, CANCEL);
+    assert.equal(await cancel(), "my-order-1");
+    await book('my "order" 2');
+    assert.equal(await cancel(), 'my "order" 2');
+    assert.match((await execute(page, ENSURE)).text, /"cancelled"/);
+    await setBody(page, { client_reference: "typed" }, CANCEL);
+    await book("my-order-3");
+    assert.equal(await cancel(), "typed");
+    assert.deepEqual(faults, []);
+    await page.close();
+  } finally {
+    await service.stop();
+  }
+});
+
 test("the first screen shows the operations, and their errors are folded", async () => {
   const service = await startService();
   try {

@@ -124,6 +124,7 @@ export function explain(cause, sentence) {
 export function explainProblem({ cause, code, detail }) {
   if (code === "storage-unavailable") return t("databaseAway");
   if (code === "reservation-busy") cause ??= { code: "reservation_busy" };
+  if (code === "booking-system-misconfigured") return t("notSetUp");
   if (code?.startsWith("booking-system-")) return t("notAsked");
   const why = explain(cause, detail);
   return why === detail ? detail : fill("notDone", { why: why[0].toUpperCase() + why.slice(1) });

@@ -1,7 +1,7 @@
 // One reservation: its values, its history, and what an operator can do with it.
 import { explain } from "./causes.js";
 import { $, element } from "./page.js";
-import { when, word, WORDS } from "./reservation-texts.js";
+import { keptFor, when, word, WORDS } from "./reservation-texts.js";
 import { agreed, ask, say } from "./session.js";
 
 /**
@@ -28,12 +28,13 @@ import { agreed, ask, say } from "./session.js";
  * @property {string | null} reason
  * @property {string | null} text
  * @property {string | null} by
+ * @property {string} [by_account]
  * @property {string | null} key
  * @property {import("./causes.js").Cause} [cause]
  * @property {boolean} [booking_stands]
  */
 /** @typedef {{ account: string, reservation: Reservation }} Listed */
-/** @typedef {Listed & { version: number | null, history: Step[] }} Detail */
+/** @typedef {Listed & { version: number | null, history: Step[], values_missing?: true }} Detail */
 /** @typedef {{ result: string, differences: string[], there?: Reservation }} Answer */
 
 /** An open outcome is read again after this time. */
@@ -45,6 +46,10 @@ let wanted = "";
 let shown;
 /** @type {Answer | undefined} What the booking system said about it. */
 let answer;
+/** @type {{ details?: Record<string, unknown> } | undefined} Its booking, with the ticket. */
+let booking;
+/** @type {boolean | undefined} Whether only a person can settle its open request. */
+let needsPerson;
 /** @type {() => void} Tells the list that the reservation has changed. */
 let changed = () => {};
 let timer = 0;
@@ -75,7 +80,7 @@ function why({ reason, text, cause }) {
 
 /** @param {Step} step */
 function historyItem(step) {
-    const { at, what, result, values, by } = step;
+    const { at, what, result, values, by, by_account } = step;
     const name = `${what}_${result}`;
     const title = Object.hasOwn(WORDS, name) ? word(name) : word("operatorSaid", { said: result });
     const look = what === "operator" || ["cancel_done", "close_done"].includes(name) ? "" : result;
@@ -86,7 +91,7 @@ function historyItem(step) {
     item.append(
         element("strong", title),
         ...lines.flatMap((line) => (line ? [element("div", line)] : [])),
-        element("small", [when(at), by].filter(Boolean).join(" · ")),
+        element("small", [when(at), by_account ? `${by_account} (${by})` : by].filter(Boolean).join(" · ")),
     );
     return item;
 }
@@ -95,14 +100,17 @@ function historyItem(step) {
  * What the desk must know before it reads the values.
  * @param {Detail} detail
  */
-function notice({ reservation: { status }, history }) {
+function notice({ reservation: { status, client_reference }, history }) {
     const refusal = history.find(({ what, result }) => what === "create" && result === "refused");
     if (refusal) return [word("is_rejected", { why: why(refusal) })];
     const open = history.find(({ result }) => ["pending", "released"].includes(result));
     if (!open || (open.result === "released" && status !== "released")) {
         return history.some((step) => step.booking_stands) ? [word("is_not_cancelled")] : [];
     }
-    const text = word(open.what === "create" ? `is_${status}` : "is_changing");
+    const texts = [open.what === "create" ? `is_${status}` : "is_changing"];
+    if (needsPerson !== undefined) texts.push(needsPerson ? "personActs" : "serviceActs");
+    if (status === "pending" && client_reference) texts.push("shopCancels");
+    const text = texts.map((name) => word(name)).join(" ");
     return [text, " ", element("a", word("showKey"), { href: `./#${open.key}` })];
 }
 
@@ -124,6 +132,41 @@ function answerLines({ result, differences, there }, here) {
     return [says, ...changes, follow];
 }
 
+/**
+ * A value that somebody will paste elsewhere.
+ * @param {string} text
+ */
+function copyable(text) {
+    const value = element("dd");
+    value.append(element("span", text, { className: "copied" }));
+    // A page without TLS has no clipboard.
+    if (!navigator.clipboard) return value;
+    const copy = element("button", word("copy"), { type: "button", className: "link" });
+    copy.onclick = () =>
+        navigator.clipboard.writeText(text).then(() => (copy.textContent = word("copied")));
+    value.append(copy);
+    return value;
+}
+
+/**
+ * Each text of a ticket under its path, because each booking system has its own members.
+ * @type {(value: unknown, path?: string[]) => HTMLElement[]}
+ */
+function ticketParts(value, path = []) {
+    if (value == null) return [];
+    if (typeof value !== "object") return [element("dt", path.join(" · ")), copyable(`${value}`)];
+    return Object.entries(value).flatMap(([name, part]) =>
+        ticketParts(part, [...path, Array.isArray(value) ? `${Number(name) + 1}` : name]),
+    );
+}
+
+/** @param {Record<string, unknown>} [details] */
+function ticketLines(details) {
+    const list = element("dl");
+    list.append(...ticketParts(details));
+    return list.firstChild ? [element("p", word("ticket")), list] : [element("p", word("noTicket"))];
+}
+
 export function drawDetail() {
     $("detail").hidden = !shown;
     if (!shown) return;
@@ -134,18 +177,28 @@ export function drawDetail() {
     const { item_code, quantity, starts_at, ends_at, note, client_reference, booking_id, id } = one;
     const { email, phone } = one.contact ?? {};
     const ours = { item_code, quantity, starts_at, ends_at, note, email, phone };
-    const facts = [
-        ...Object.entries({ ...ours, client_reference, account, booking_id, id })
-            .filter(([, value]) => value)
-            .map(([name, value]) => [word(name), valueOf(name, value)]),
-        ...Object.entries(one.metadata ?? {}),
-    ];
+    const facts = Object.entries({ ...ours, client_reference, account, booking_id, id });
     $("facts").replaceChildren(
-        ...facts.flatMap(([dt, dd]) => [element("dt", dt), element("dd", dd)]),
+        ...facts
+            .filter(([, value]) => value)
+            .flatMap(([name, value]) => [
+                element("dt", word(name)),
+                name.endsWith("id") ? copyable(`${value}`) : element("dd", valueOf(name, value)),
+            ]),
+    );
+    const pairs = Object.entries(one.metadata ?? {});
+    $("from-shop").hidden = pairs.length === 0;
+    $("metadata").replaceChildren(
+        ...pairs.flatMap(([dt, dd]) => [element("dt", dt), element("dd", dd)]),
     );
     $("actions").hidden = one.status !== "confirmed" || history.some(isOpen);
-    $("answer").replaceChildren(...(answer ? answerLines(answer, one) : []));
+    $("answer").replaceChildren(
+        ...(answer ? answerLines(answer, one) : []),
+        ...(booking ? ticketLines(booking.details) : []),
+    );
     $("history").replaceChildren(...history.map(historyItem));
+    const missing = shown.values_missing ? `${word("valuesMissing")} ` : "";
+    $("history-note").textContent = missing + word("historyNote", { time: keptFor() });
 }
 
 /** @param {Step} step */
@@ -159,7 +212,10 @@ async function read() {
     const detail = await reading.catch((error) => {
         if (id === wanted) say(error.message);
     });
+    const open = detail?.history.find(isOpen);
+    const { key } = (open && (await ask(`keys/${open.key}`).catch(() => undefined))) ?? {};
     if (id !== wanted) return;
+    needsPerson = key ? key.state === "outcome_unknown" && !key.next_at : undefined;
     /** @param {Detail} [one] */
     const state = (one) => `${one?.version} ${one?.reservation.status}`;
     if (detail && shown?.reservation.id === id && state(detail) !== state(shown)) changed();
@@ -175,26 +231,27 @@ async function read() {
  */
 export async function showDetail(id, onChange) {
     // No button may act on the reservation that was open before.
-    [wanted, answer, changed] = [id, undefined, onChange];
+    [wanted, answer, booking, changed] = [id, undefined, undefined, onChange];
     /** @type {HTMLDialogElement} */ ($("confirm")).close();
     $("detail").inert = true;
     if (id) say("");
     await read();
     if (id !== wanted) return;
     $("detail").inert = false;
-    if (shown) $("name").focus();
+    $("detail").scrollTop = 0;
+    if (shown) $("name").focus({ preventScroll: true });
 }
 
 /**
  * Sends an action for the open reservation, and reads it again, whatever the outcome.
- * @type {(action: string, body: object, done: (result: any) => void) => Promise<void>}
+ * @type {(action: string, body: object | undefined, done: (result: any) => void) => Promise<void>}
  */
 async function act(action, body, done) {
     const id = wanted;
     const buttons = $("detail").querySelectorAll("#actions button, #answer button");
     for (const button of buttons) button.setAttribute("disabled", "");
     say("");
-    answer = undefined;
+    [answer, booking] = [undefined, undefined];
     try {
         const result = await ask(`reservations/${encodeURIComponent(id)}/${action}`, body);
         if (id === wanted) done(result);
@@ -203,6 +260,10 @@ async function act(action, body, done) {
     }
     await read();
     for (const button of buttons) button.removeAttribute("disabled");
+    // A button that was disabled or is gone has lost the focus.
+    if (id === wanted && document.activeElement === document.body) {
+        $("name").focus({ preventScroll: true });
+    }
 }
 
 /** @param {boolean} follow_changes */
@@ -222,7 +283,7 @@ async function cancel() {
     await act("cancel", body, ({ state }) => say(word(`now_${state}`), state === "cancelled"));
 }
 
+$("ticket").addEventListener("click", () => act("booking", undefined, (it) => (booking = it)));
 $("ask").addEventListener("click", () => refresh(false));
 $("cancel").addEventListener("click", cancel);
 $("keep").addEventListener("click", () => /** @type {HTMLDialogElement} */ ($("confirm")).close());
-$("close").addEventListener("click", () => (location.hash = ""));

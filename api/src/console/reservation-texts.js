@@ -1,5 +1,5 @@
 // The texts of the page for reservations, each in English and in Japanese.
-import { fill, language } from "./page.js";
+import { fill, language, ROOT } from "./page.js";
 import { TEXTS } from "./texts.js";
 
 /** @type {Record<string, string[]>} */
@@ -7,15 +7,21 @@ export const WORDS = {
     ...TEXTS,
     guest: ["Name, e-mail, phone, order number or id", "氏名、メール、電話番号、注文番号、ID"],
     searching: ["Searching…", "検索しています…"],
-    matches: ["Matches: {n}", "検索結果: {n} 件"],
+    matches: ["{n} matches", "検索結果: {n} 件"],
+    matches_one: ["1 match", "検索結果: 1 件"],
     moreMatches: [
         "There are more. Add a first name, or search for the order number.",
         "ほかにもあります。名前を追加するか、注文番号で検索してください。",
     ],
     nobody: [
-        "Nothing was found. Try a part of the name. A refused request is only kept with its key.",
-        "見つかりません。氏名の一部でお試しください。拒否されたリクエストは、キーの期限までしか残りません。",
+        "Nothing was found. Try a part of the name, the phone number or the order number. A refused request can be found for {time}.",
+        "見つかりません。氏名の一部、電話番号、注文番号でお試しください。拒否されたリクエストを検索できるのは{time}です。",
     ],
+    unsent: [
+        "The shop sent this order on {at}, but it was not booked: {why}. The shop can send it again.",
+        "この注文は {at} にショップから届きましたが、予約されていません（{why}）。ショップから再送できます。",
+    ],
+    aWhile: ["a limited time", "一定の期間"],
     closedIn: [
         "The shop ({accounts}) has closed this order, so it will not be booked again. A reservation that is still confirmed is not cancelled.",
         "ショップ（{accounts}）がこの注文を取り下げたため、再び予約されることはありません。「確定」のままの予約は、キャンセルされていません。",
@@ -26,11 +32,29 @@ export const WORDS = {
         "No confirmed reservation starts on this day.",
         "この日に始まる確定済みの予約はありません。",
     ],
+    noFit: [
+        "No arrival of this day fits the filter “{filter}”. It must be exact, also in upper and lower case.",
+        "この日の予約に、絞り込み「{filter}」に合うものはありません。大文字と小文字も区別されます。",
+    ],
+    noFilter: ["Clear the filter", "絞り込みを解除"],
+    latest: ["Latest reservations", "最近の予約"],
+    openRequests: [
+        "{n} requests with an open outcome are not listed. They may be for this day.",
+        "結果待ちのリクエスト {n} 件は表示していません。この日の分が含まれる可能性があります。",
+    ],
+    openRequests_one: [
+        "1 request with an open outcome is not listed. It may be for this day.",
+        "結果待ちのリクエスト 1 件は表示していません。この日の分の可能性があります。",
+    ],
+    showOpen: ["Show open requests", "結果待ちの一覧を表示"],
+    saveCsv: ["Save as CSV", "CSV で保存"],
+    today: ["Today", "今日"],
     moreArrivals: [
         "These are only the first {n}. Choose an item or an account.",
         "最初の {n} 件だけを表示しています。商品かアカウントで絞り込んでください。",
     ],
-    total: ["reservations: {n}, quantity: {quantity}", "{n} 件、数量 {quantity}"],
+    total: ["{n} reservations, quantity {quantity}", "{n} 件、数量 {quantity}"],
+    total_one: ["1 reservation, quantity {quantity}", "1 件、数量 {quantity}"],
     day: ["Day", "日付"],
     dayBefore: ["Day before", "前の日"],
     dayAfter: ["Day after", "次の日"],
@@ -54,6 +78,9 @@ export const WORDS = {
     phone: ["Phone", "電話番号"],
     booking_id: ["Booking id", "予約システムの ID"],
     empty: ["none", "なし"],
+    fromShop: ["From the shop", "ショップからの情報"],
+    copy: ["Copy", "コピー"],
+    copied: ["Copied", "コピーしました"],
 
     rejected: ["refused", "拒否"],
     pending: ["outcome open", "結果待ち"],
@@ -71,7 +98,19 @@ export const WORDS = {
         "A change or a cancellation is not settled yet. These are the values before it.",
         "変更またはキャンセルが未確定です。表示しているのは、その前の内容です。",
     ],
-    showKey: ["Show the key", "キーを表示"],
+    serviceActs: [
+        "The service finds out by itself, usually within minutes. This page then shows the result.",
+        "サービスが自動で確認します。通常は数分で、結果がこのページに表示されます。",
+    ],
+    personActs: [
+        "The service cannot find out by itself. You or your administrator must look in the booking system, and record the result under “Show the request”.",
+        "サービスでは確認できません。担当者か管理者が予約システムで確認し、「リクエストを表示」から結果を登録してください。",
+    ],
+    shopCancels: [
+        "If the guest no longer wants it, the shop can cancel the order now.",
+        "お客様が予約を希望しない場合は、ショップから今すぐ注文をキャンセルできます。",
+    ],
+    showKey: ["Show the request", "リクエストを表示"],
     sold_out: ["Sold out", "売り切れ"],
     not_available: ["Not available", "予約できない商品または日時"],
     too_many: ["The quantity is too large", "数量が多すぎます"],
@@ -120,7 +159,7 @@ export const WORDS = {
     ],
     "operator_cancelled here": [
         "An operator cancelled it here only",
-        "担当者がここだけでキャンセルしました",
+        "担当者がこのシステムの記録だけをキャンセルしました",
     ],
     operator_refresh: [
         "Found cancelled in the booking system",
@@ -131,8 +170,12 @@ export const WORDS = {
     operator_adopted: ["Adopted from the booking system", "予約システムから引き継ぎました"],
     operatorSaid: ["An operator recorded: {said}", "担当者の記録: {said}"],
     historyNote: [
-        "Once their keys have expired, earlier changes are no longer shown.",
-        "キーの期限が切れた変更は表示されません。",
+        "Refused changes and earlier notes are shown for {time}.",
+        "拒否された変更と以前のメモを表示するのは{time}です。",
+    ],
+    valuesMissing: [
+        "Some earlier values were not kept, so changes may be missing here.",
+        "以前の内容の一部は記録されていません。表示されていない変更がある可能性があります。",
     ],
 
     // What the booking system says.
@@ -150,18 +193,27 @@ export const WORDS = {
     ],
     says_not_found: [
         "The booking system does not find it. Check there before you cancel it here only.",
-        "予約システムで見つかりません。ここだけでキャンセルする前に、予約システムで確認してください。",
+        "予約システムで見つかりません。このシステムの記録だけをキャンセルする前に、予約システムで確認してください。",
     ],
     says_changed: [
         "The reservation now has the values of the booking system.",
         "予約システムの内容を取り込みました。",
+    ],
+    showTicket: ["Show the ticket", "チケットを表示"],
+    ticket: [
+        "Give this only to the guest: it may be all that is needed to get in.",
+        "これだけで入場できる場合があります。ご本人にのみお伝えください。",
+    ],
+    noTicket: [
+        "The booking system shows no ticket for this booking.",
+        "予約システムに、この予約のチケットはありません。",
     ],
     follow: ["Take over these values", "この内容を取り込む"],
 
     cancelIt: ["Cancel…", "キャンセル…"],
     askCancel: ["Cancel this reservation?", "この予約をキャンセルしますか？"],
     forGood: ["This cannot be undone.", "元に戻すことはできません。"],
-    hereOnly: ["Cancel here only", "ここだけでキャンセルする"],
+    hereOnly: ["Cancel here only", "このシステムの記録だけをキャンセル"],
     hereOnlyHelp: [
         "For a booking that you know is gone. Nothing is cancelled in the booking system.",
         "予約システムに予約がないと確認できた場合に使います。予約システムでは何もキャンセルしません。",
@@ -177,6 +229,29 @@ export const WORDS = {
 
 /** @type {(name: string, values?: Record<string, string | number>) => string} */
 export const word = (name, values = {}) => fill(name, values, WORDS);
+
+/**
+ * A text about `n` things. Its form for one thing has a name that ends with `_one`.
+ * @type {(name: string, n: number, values?: Record<string, number>) => string}
+ */
+export const counted = (name, n, values) => word(n === 1 ? `${name}_one` : name, { n, ...values });
+
+let retentionMs = 0;
+
+/** Asks how long the service keeps requests. A gateway may not let this pass. */
+export async function readRetention() {
+    const read = fetch(`${ROOT}/idempotency-policy`).then((response) => response.json());
+    retentionMs = (await read.catch(() => undefined))?.retention_ms ?? 0;
+}
+
+/** That time in words, such as "24 hours". */
+export function keptFor() {
+    const units = Object.entries({ day: 86_400_000, hour: 3_600_000, minute: 60_000, second: 1000 });
+    const [unit, ms] = units.find(([, ms]) => retentionMs >= 2 * ms) ?? [];
+    if (!ms) return word("aWhile");
+    const count = Math.floor(retentionMs / ms);
+    return count.toLocaleString(language, { style: "unit", unit, unitDisplay: "long" });
+}
 
 /**
  * A time as a person says it, in the time zone of this computer.

@@ -1,206 +1,159 @@
 // The page for reservations: a search, and the arrivals of a day. What a guest wrote is shown as
 // text, and a searched name is never part of an address.
+//
+// The address names the open reservation, so a colleague can get a link. The state of the history
+// entry has the search or the day, so *Back* and *Reload* show them again.
 import { $, element } from "./page.js";
-import { badge, drawDetail, showDetail } from "./reservation-detail.js";
-import { CLOCK, DAY, when, word, WORDS } from "./reservation-texts.js";
+import { saveCsv } from "./reservation-csv.js";
+import { drawDetail, showDetail } from "./reservation-detail.js";
+import { drawList, markOpenRow, rowOf } from "./reservation-list.js";
+import { readRetention, word, WORDS } from "./reservation-texts.js";
 import { ask, query, say, showSignedIn, start } from "./session.js";
 
-/** @typedef {import("./reservation-detail.js").Listed} Listed */
-/** @typedef {{ items: Listed[], more: boolean, day?: Date, closed_in?: string[] }} List */
+/** @typedef {import("./reservation-list.js").List} List */
+/**
+ * What the list shows: the matches of `text`, or without one the arrivals of `day`.
+ * @typedef {{ text: string, day: string, item_code: string, account: string }} View
+ */
 
 /** A browser shows so many rows without a pause. */
 const MOST_ARRIVALS = 2000;
+const LATEST = 20;
 
 /** @type {(form: string, name: string) => HTMLInputElement} */
 const field = (form, name) => /** @type {HTMLFormElement} */ ($(form))[name];
+/** @param {Date} day */
+const dateOf = (day) => day.toLocaleDateString("sv-SE");
 
-/** The text of the search whose matches are shown. Without one, the arrivals are. */
-let searched = "";
+/** @type {View} */
+let view = history.state?.view ?? { text: "", day: dateOf(new Date()), item_code: "", account: "" };
 /** @type {List | undefined} */
 let list;
-/** Counts the readings, so that a slow one cannot replace a later one. */
-let readings = 0;
+/** Ends the reading under way, so that the server stops it and it cannot replace a later one. */
+let reading = new AbortController();
+/** The row that was opened last, and where it stood in the window. */
+let place = { id: "", top: 0 };
 
 /**
  * The midnight that begins the chosen day, or a later one. A day need not have 24 hours.
  * @param {number} daysLater
  */
 function midnight(daysLater) {
-    const day = new Date(`${field("day", "day").value}T12:00`);
+    const day = new Date(`${view.day}T12:00`);
     day.setDate(day.getDate() + daysLater);
     day.setHours(0);
     return day;
 }
 
-/** @param {Date} day */
-function choose(day) {
-    field("day", "day").value = day.toLocaleDateString("sv-SE");
-}
-
-/** @returns {Promise<List>} */
-async function readArrivals() {
-    const day = midnight(0);
-    const filter = {
-        starts_from: day.toISOString(),
-        starts_before: midnight(1).toISOString(),
-        item_code: field("day", "item_code").value.trim(),
-        account: field("day", "account").value.trim(),
-        status: "confirmed",
-        limit: 500,
-    };
+/** @type {(most: number, signal?: AbortSignal) => Promise<List>} */
+async function readArrivals(most, signal) {
+    const [day, { item_code, account }] = [midnight(0), view];
+    const period = { starts_from: day.toISOString(), starts_before: midnight(1).toISOString() };
+    const filter = { ...period, item_code, account, status: "confirmed", limit: 500 };
     const items = [];
     let cursor = "";
     do {
-        const page = await ask(`reservations?${query({ ...filter, cursor })}`);
+        const page = await ask(`reservations?${query({ ...filter, cursor })}`, undefined, signal);
         items.push(...page.items);
         cursor = page.next_cursor ?? "";
-    } while (cursor && items.length < MOST_ARRIVALS);
-    return { items, more: cursor !== "", day };
+    } while (cursor && items.length < most);
+    return { items, more: cursor !== "", day, filters: [item_code, account].filter(Boolean) };
 }
 
-/** Returns the list unless a later reading has begun. */
-async function readList() {
-    const reading = (readings += 1);
-    $("list").ariaBusy = "true";
-    if (searched) $("list-title").textContent = word("searching");
-    const read = searched ? ask("search", { text: searched }) : readArrivals();
-    /** @type {List | undefined} */
-    const found = await read.catch((error) => {
-        if (reading === readings) say(error.message);
-    });
-    if (reading !== readings) return undefined;
-    if ($("login").hidden) showSignedIn(true);
-    $("list").ariaBusy = "false";
-    list = found;
-    drawList();
-    return list;
-}
-
-/** @type {(listed: Listed, column: string) => (Node | string)[]} */
-function cell({ account, reservation: one }, column) {
-    /** @param {string | null | undefined} text */
-    const small = (text) => (text ? [element("small", text)] : []);
-    switch (column) {
-        case "reserved_by":
-            return [
-                element("button", one.reserved_by, { type: "button" }),
-                ...small(one.client_reference),
-            ];
-        case "starts_at":
-            if (list?.day) return [when(one.starts_at ?? "", CLOCK)];
-            return [one.starts_at ? when(one.starts_at) : "", ...small(one.item_code)];
-        case "contact":
-            return [one.contact?.email ?? "", ...small(one.contact?.phone)];
-        case "status":
-            return [badge(one.status)];
-        case "account":
-            return [account];
-        case "note":
-            return [one.note ?? ""];
-        default:
-            return [`${one.quantity}`];
-    }
-}
-
-/** A narrow list leaves out the columns that are marked `roomy`. */
-const MATCHES = [
-    "reserved_by",
-    "starts_at",
-    "quantity roomy",
-    "contact roomy",
-    "account roomy",
-    "status",
-];
-const ARRIVALS = ["starts_at", "reserved_by", "quantity", "contact roomy", "note roomy"];
-
-/** @type {(items: Listed[], columns: string[]) => HTMLElement} */
-function rows(items, columns) {
-    const body = element("tbody");
-    for (const listed of items) {
-        const { id } = listed.reservation;
-        const row = body.appendChild(
-            element("tr", undefined, { onclick: () => (location.hash = id) }),
-        );
-        row.dataset.id = id;
-        for (const className of columns) {
-            const content = cell(listed, className.split(" ")[0]);
-            row.appendChild(element("td", undefined, { className })).append(...content);
-        }
-    }
-    return body;
+/** @type {(signal: AbortSignal) => Promise<List>} */
+async function readDay(signal) {
+    const [day, summary] = await Promise.all([
+        readArrivals(MOST_ARRIVALS, signal),
+        ask("summary", undefined, signal),
+    ]);
+    const isBlank = day.items.length === 0 && !day.filters?.length;
+    const latest = isBlank && (await ask(`reservations?limit=${LATEST}`, undefined, signal));
+    return { ...day, latest: latest?.items, open: summary.lapsed + summary.outcome_unknown };
 }
 
 /**
- * A part of the table for each item of each account, under its sums.
- * @param {Listed[]} items
+ * A filter must be exact, so its field offers the values that were seen.
+ * @type {(id: string, values: string[]) => void}
  */
-function byItem(items) {
-    /** @type {Map<string, Listed[]>} */
-    const groups = new Map();
-    for (const listed of items) {
-        const name = `${listed.reservation.item_code} · ${listed.account}`;
-        groups.set(name, [...(groups.get(name) ?? []), listed]);
-    }
-    return [...groups]
-        .sort(([one], [other]) => one.localeCompare(other))
-        .map(([name, group]) => {
-            const quantity = group.reduce((sum, { reservation }) => sum + reservation.quantity, 0);
-            const [body, head] = [rows(group, ARRIVALS), element("tr")];
-            const title = element("th", name, { colSpan: ARRIVALS.length, scope: "rowgroup" });
-            if (!list?.more)
-                title.append(" ", element("small", word("total", { n: group.length, quantity })));
-            head.append(title);
-            body.prepend(head);
-            return body;
-        });
+function offer(id, values) {
+    const known = [...$(id).querySelectorAll("option")].map(({ value }) => value);
+    const all = [...new Set([...known, ...values])].sort();
+    $(id).replaceChildren(...all.map((value) => element("option", undefined, { value })));
 }
 
-function drawList() {
-    const { items = [], more = false, day, closed_in = [] } = list ?? {};
-    const n = items.length;
-    $("day").hidden = searched !== "";
-    $("to-arrivals").hidden = searched === "";
-    const title = day ? word("arrivals", { day: when(day, DAY) }) : word("matches", { n });
-    $("list-title").textContent = list ? title : word("listNotRead");
-    const [none, cut] = day ? ["noArrivals", "moreArrivals"] : ["nobody", "moreMatches"];
-    const accounts = closed_in.join(", ");
-    $("closed").textContent = accounts && word("closedIn", { accounts });
-    const needsNote = list && (more || (n === 0 && !accounts));
-    $("list-note").textContent = needsNote ? word(more ? cut : none, { n }) : "";
-    $("zone").textContent = word("zone", {
-        zone: Intl.DateTimeFormat().resolvedOptions().timeZone,
+/** Returns false if a later reading has begun. */
+async function readList() {
+    reading.abort();
+    const { signal } = (reading = new AbortController());
+    const { text } = view;
+    $("list").ariaBusy = "true";
+    if (text) $("list-title").textContent = word("searching");
+    const read = text ? ask("search", { text }, signal) : readDay(signal);
+    /** @type {List | undefined} */
+    const found = await read.catch((error) => {
+        if (!signal.aborted) say(error.message);
     });
-
-    const head = element("thead");
-    const heading = (/** @type {string} */ className) =>
-        element("th", word(className.split(" ")[0]), { className });
-    head.appendChild(element("tr")).append(...(day ? ARRIVALS : MATCHES).map(heading));
-    $("found").hidden = n === 0;
-    $("found").replaceChildren(head, ...(day ? byItem(items) : [rows(items, MATCHES)]));
-    markOpenRow();
+    if (signal.aborted) return false;
+    if ($("login").hidden) showSignedIn(true);
+    $("list").ariaBusy = "false";
+    $("day").hidden = text !== "";
+    $("to-arrivals").hidden = text === "";
+    list = found;
+    drawList(list);
+    const seen = [...(list?.items ?? []), ...(list?.latest ?? [])];
+    offer("items", seen.map(({ reservation }) => reservation.item_code));
+    offer("accounts", seen.map(({ account }) => account));
+    return true;
 }
 
-function markOpenRow() {
-    for (const row of $("found").querySelectorAll("tr")) {
-        row.ariaCurrent = `${location.hash === `#${row.dataset.id}`}`;
+function fillFields() {
+    field("search", "text").value = view.text;
+    for (const name of /** @type {const} */ (["day", "item_code", "account"])) {
+        // Setting a date anew would end the typing in its field.
+        if (field("day", name).value !== view[name]) field("day", name).value = view[name];
     }
 }
 
-/** The address names the open reservation, so a colleague can get a link, and *Back* works. */
-function openLink() {
+/** The list gets narrower or hidden beside a reservation, and its row must stay where it was. */
+async function openLink() {
+    const id = location.hash.slice(1);
     markOpenRow();
-    showDetail(location.hash.slice(1), readList);
+    await showDetail(id, readList);
+    if (id !== location.hash.slice(1)) return;
+    if (id && id !== place.id) place = { id, top: innerHeight / 2 };
+    const row = rowOf(place.id);
+    if (row?.offsetParent) scrollBy(0, row.getBoundingClientRect().top - place.top);
+    else if (id) scrollTo(0, 0);
+    if (!id) row?.querySelector("button")?.focus({ preventScroll: true });
 }
 
-/** @param {string} text */
-async function search(text) {
-    const isToken = text.startsWith("rsv_");
-    searched = isToken ? "" : text;
-    field("search", "text").value = searched;
+/** @param {string} id Of the reservation to open, or nothing. */
+function go(id) {
+    history.pushState({ view }, "", id ? `#${id}` : location.pathname);
+    return openLink();
+}
+
+/** @param {string} typed */
+async function search(typed) {
+    const isToken = typed.startsWith("rsv_");
+    [view, place] = [
+        { ...view, text: isToken ? "" : typed },
+        { id: "", top: 0 },
+    ];
+    fillFields();
     say(isToken ? word("tokenInSearch") : "");
-    if (location.hash) location.hash = "";
-    const found = await readList();
-    if (searched && found?.items.length === 1) location.hash = found.items[0].reservation.id;
+    go("");
+    const [only, other] = ((await readList()) && view.text && list?.items) || [];
+    if (only && !other) go(only.reservation.id);
+}
+
+/** @param {Partial<View>} change */
+function filter(change) {
+    view = { ...view, ...change };
+    history.replaceState({ view }, "");
+    fillFields();
+    say("");
+    readList();
 }
 
 $("search").addEventListener("submit", (event) => {
@@ -208,26 +161,62 @@ $("search").addEventListener("submit", (event) => {
     search(field("search", "text").value.trim());
 });
 $("to-arrivals").addEventListener("click", () => search(""));
+$("day").addEventListener("change", () => {
+    const [day, item_code, account] = ["day", "item_code", "account"].map((name) =>
+        field("day", name).value.trim(),
+    );
+    if (field("day", "day").validity.valid) filter({ day, item_code, account });
+});
+$("day-before").addEventListener("click", () => filter({ day: dateOf(midnight(-1)) }));
+$("day-after").addEventListener("click", () => filter({ day: dateOf(midnight(1)) }));
+$("today").addEventListener("click", () => filter({ day: dateOf(new Date()) }));
+$("no-filter").addEventListener("click", () => filter({ item_code: "", account: "" }));
+$("save").addEventListener("click", () => {
+    const name = `arrivals-${view.day}.csv`;
+    // The file has every arrival, also those that the page leaves out.
+    readArrivals(Infinity).then(
+        ({ items }) => saveCsv(items, name),
+        (error) => say(error.message),
+    );
+});
+$("found").addEventListener("click", ({ target }) => {
+    const row = /** @type {HTMLElement} */ (target).closest("tr");
+    if (!row?.dataset.id) return;
+    place = { id: row.dataset.id, top: row.getBoundingClientRect().top };
+    go(place.id);
+});
+$("close").addEventListener("click", () => {
+    const row = rowOf(place.id);
+    if (row?.offsetParent) place.top = row.getBoundingClientRect().top;
+    go("");
+});
 
-function readChosenDay() {
+// An entry without a state comes from a link or from the address bar, and keeps the list.
+addEventListener("popstate", async ({ state }) => {
+    const before = JSON.stringify(view);
+    view = state?.view ?? view;
+    history.replaceState({ ...state, view }, "");
+    fillFields();
     say("");
-    if (field("day", "day").validity.valid) readList();
-}
-$("day").addEventListener("change", readChosenDay);
-for (const button of $("day").querySelectorAll("button")) {
-    button.addEventListener("click", () => {
-        choose(field("day", "day").validity.valid ? midnight(Number(button.value)) : new Date());
-        readChosenDay();
-    });
-}
-addEventListener("hashchange", openLink);
+    const isAnother = JSON.stringify(view) !== before;
+    await Promise.all([openLink(), isAnother && readList()]);
+});
+
+// The browser would scroll before the rows are read.
+history.scrollRestoration = "manual";
+addEventListener("scrollend", () => history.replaceState({ view, scrollY }, ""));
 
 async function begin() {
+    const top = history.state?.scrollY ?? 0;
+    history.replaceState({ view }, "");
+    fillFields();
     say("");
-    await readList();
-    field("search", "text").focus();
-    openLink();
+    await Promise.all([readList(), readRetention()]);
+    if (!$("login").hidden) return;
+    drawList(list);
+    field("search", "text").focus({ preventScroll: true });
+    scrollTo(0, top);
+    if (location.hash) openLink();
 }
-choose(new Date());
-start(WORDS, { signedIn: begin, translated: () => [say(""), drawList(), drawDetail()] });
+start(WORDS, { signedIn: begin, translated: () => [say(""), drawList(list), drawDetail()] });
 begin();

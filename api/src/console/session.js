@@ -1,8 +1,10 @@
 // What both pages of the console do: sign in, call the operator API, report, and ask first.
 import { explainProblem } from "./causes.js";
-import { $, language, ROOT, save, saved, switchLanguage, t } from "./page.js";
+import { $, element, language, ROOT, save, saved, switchLanguage, t } from "./page.js";
 
 let token = saved("token");
+/** An action met an invalid token. The readings after it must not hide that. */
+let hasLostAction = false;
 
 /** @type {(text: string, good?: boolean) => void} */
 export function say(text, good = false) {
@@ -18,6 +20,7 @@ export function showSignedIn(yes) {
     $("login").hidden = yes;
     $("main").hidden = !yes;
     $("search").hidden = !yes;
+    $("sign-out").hidden = !yes || !token;
 }
 
 /**
@@ -35,6 +38,10 @@ export async function ask(path, body, signal) {
     if (response.ok && answer) return answer;
     if ([401, 403].includes(response.status)) showSignedIn(false);
     if (response.status === 401 && !token) throw new Error(t("signInFirst"));
+    if (response.status === 401) {
+        hasLostAction ||= Boolean(body) && path !== "search";
+        throw new Error(t(hasLostAction ? "actionLost" : "tokenInvalid"));
+    }
     const missing = path.startsWith("deliveries") ? "noEvent" : "notFound";
     if (response.status === 404) throw new Error(t(missing));
     throw new Error(answer?.detail ? explainProblem(answer) : `${t("away")} (${response.status})`);
@@ -84,12 +91,26 @@ function translate(texts) {
  * @param {{ signedIn: () => void, translated: () => void }} then
  */
 export function start(texts, { signedIn, translated }) {
+    const signOut = element("button", undefined, { id: "sign-out", type: "button", hidden: true });
+    signOut.dataset.text = "signOut";
+    signOut.addEventListener("click", () => {
+        save("token", "");
+        // Only a new page has nothing left of what was shown.
+        history.replaceState(null, "", location.pathname);
+        location.reload();
+    });
+    $("language").after(signOut);
+    // *Back* may bring a page from the browser's cache, with the token of before.
+    addEventListener("pageshow", ({ persisted }) => {
+        if (persisted && token !== saved("token")) location.reload();
+    });
     translate(texts);
     const login = /** @type {HTMLFormElement} */ ($("login"));
     login.addEventListener("submit", (event) => {
         event.preventDefault();
         token = `${new FormData(login).get("token")}`.trim();
         save("token", token);
+        hasLostAction = false;
         login.hidden = true;
         login.reset();
         signedIn();

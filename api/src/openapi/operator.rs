@@ -17,7 +17,7 @@ pub fn complete(mut document: Value) -> Value {
     schemas["Problem"]["properties"]["cause"] = json!({"$ref": "#/components/schemas/Cause"});
     for operation in operations(&mut document) {
         let mut own = vec![(403, "`forbidden`: the token has another role"), (404, "`not-found`")];
-        if operation["operationId"] == "refreshReservation" {
+        if matches!(operation["operationId"].as_str(), Some("refreshReservation" | "getBooking")) {
             own.extend([
                 (409, "`reservation-busy`"),
                 (502, "`booking-system-misconfigured`"),

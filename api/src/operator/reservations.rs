@@ -15,6 +15,7 @@ use super::{LIST_LIMIT, check_reason, operator, problem, refused};
 use crate::openapi::parameters::Query;
 use crate::problem::{Code, Problem};
 use crate::reservations::StatusFilter;
+use crate::reservations::booking::{self, BookingBody};
 use crate::reservations::read::{self, ClientReference, ItemCode, LIST_PARAMETERS};
 use crate::reservations::refresh::{self, RefreshResult};
 use crate::storage::storage_problem;
@@ -155,6 +156,16 @@ impl ReservationsApi {
         let (service, _) = operator(request, &[])?;
         let story = service.operator.story(&id).await.map_err(problem)?;
         Ok(Json(story.ok_or_else(|| not_done(NotDone::NotFound))?))
+    }
+
+    /// Get the booking of a reservation, with its ticket
+    ///
+    /// As a caller's request for it. Nothing is stored or changed.
+    #[oai(path = "/reservations/:id/booking", method = "get", operation_id = "getBooking")]
+    async fn booking(&self, request: &Request, id: Path<String>) -> Result<BookingBody> {
+        let (service, _) = operator(request, &[])?;
+        let seen = service.operator.booked(&id).await.map_err(not_done)?;
+        Ok(booking::of(&service, &seen).await?)
     }
 
     /// Ask the booking system about a reservation

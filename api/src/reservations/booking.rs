@@ -117,12 +117,20 @@ pub(super) async fn get(
         }
         Found::KeyOnly(_) => return Err(reservation_busy(None)),
     };
+    of(&service, &reservation).await
+}
+
+/// Asks the booking system, for the caller or for an operator.
+pub(crate) async fn of(
+    service: &Service,
+    reservation: &Reservation,
+) -> Result<BookingBody, Problem> {
     if !service.settler.settings().capabilities.lookup {
         return Err(misconfigured("The booking system answers no lookups, so it cannot be asked."));
     }
-    let past = past_if_search_lags(&service, &reservation).await?;
-    let body = ask(&service, &reservation, past).await.map_err(|why| {
-        tracing::warn!(reservation = id, %why, "cannot read the booking");
+    let past = past_if_search_lags(service, reservation).await?;
+    let body = ask(service, reservation, past).await.map_err(|why| {
+        tracing::warn!(reservation = reservation.id, %why, "cannot read the booking");
         unanswered(&why, why.for_caller())
     })?;
     if serde_json::to_vec(&body.details).map_or(true, |json| json.len() > DETAILS_LIMIT) {

@@ -1,6 +1,6 @@
 //! The operations on reservations: create, ensure, change, cancel, refresh, read and list.
 
-mod booking;
+pub(crate) mod booking;
 mod change;
 mod create;
 pub mod fields;

@@ -13,6 +13,7 @@ tests!(both [
     an_operator_cancels_once_with_an_audit_row_and_an_event,
     only_a_booking_that_is_gone_is_cancelled_here_only,
     the_desk_learns_that_an_order_is_closed,
+    the_desk_learns_that_an_order_met_an_outage,
     the_commands_list_show_and_cancel,
 ] sqlite [a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished]);
 
@@ -278,6 +279,25 @@ async fn the_desk_learns_that_an_order_is_closed(case: &Case) {
     assert_eq!(desk.history(&id).await, ["create done", "close done", "cancel done"]);
 }
 
+async fn the_desk_learns_that_an_order_met_an_outage(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let desk = Desk::at(&service).await;
+    let body = changed(&case.body(), json!({"client_reference": "order-7"}));
+    let search = async || desk.call("search", "", Some(json!({"text": "order-7"}))).await.json();
+    assert!(search().await["unsent"].is_null());
+    upstream.on_post(&body, [vec![Status(401)], vec![Answer]]);
+    assert_eq!(service.post(&case.key(), &body).await.status, 502);
+    let unsent = eventually("the journal has it", async || search().await.get("unsent").cloned());
+    assert_eq!(unsent.await["code"], "call_not_accepted");
+    let shown = case.jobs(&upstream).arguments(["reservations", "show", "order-7"]).run().await;
+    assert!(shown.expect_refusal().stderr.contains("nothing was booked"), "{shown:?}");
+
+    let booked = service.post(&case.key(), &body).await;
+    assert!(search().await["unsent"].is_null());
+    let booking = desk.call("reservations/{id}/booking", &booked.id(), None).await;
+    assert_eq!(booking.json()["booking_id"], booked.json()["booking_id"]);
+}
+
 async fn the_commands_list_show_and_cancel(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let run = async |words: &str| -> Exit {
@@ -288,7 +308,22 @@ async fn the_commands_list_show_and_cancel(case: &Case) {
     };
     let out = async |words: &str| run(words).await.expect_success().stdout.clone();
     let first = service.post(&case.key(), &guest(case, "Jörg \u{1b}[2J")).await.id();
-    let second = service.post(&case.key(), &guest(case, "Anna")).await.id();
+    let order = changed(&guest(case, "Anna \u{9b}"), json!({"client_reference": "order-1"}));
+    let second = service.post(&case.key(), &order).await.id();
+    let desk = Desk::at(&service).await;
+    let as_json = async |words: &str| {
+        let text = out(&format!("{words} --json")).await;
+        assert!(!text.trim_end().contains(char::is_control), "{text:?}");
+        serde_json::from_str::<Value>(&text).unwrap()
+    };
+    assert_eq!(as_json("show order-1").await, desk.show(&second).await);
+    let page = desk.call("reservations?limit=1", "", None).await.json();
+    assert_eq!(as_json("list --limit 1").await, page);
+    assert_eq!(as_json("list --search anna").await["items"], page["items"]);
+    assert_eq!(as_json("list --starts-from 2031-05-04").await["items"], json!([]));
+    let again = changed(&case.body(), json!({"client_reference": "order-1"}));
+    service.post(&case.key(), &again).await.expect_created();
+    assert!(run("show order-1").await.expect_refusal().stderr.contains(&second));
 
     let found = out("list --search jorg").await;
     assert!(found.contains(&first) && !found.contains(&second) && !found.contains('\u{1b}'));

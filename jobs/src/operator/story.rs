@@ -4,12 +4,12 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
-use entity::key::{Operation, Record, State};
+use entity::key::{KeyDigest, Operation, Record, State};
 use entity::lifecycle::OrderId;
 use entity::tables::failed_cancellation::{self, Failure, REFUSED};
-use entity::tables::operator_action;
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::reservation_versions;
+use entity::tables::{api_token, attempt_journal, operator_action};
 use entity::timestamp::Timestamp;
 use poem_openapi::Object;
 use poem_openapi::types::Any;
@@ -45,6 +45,24 @@ pub struct Matches {
     pub more: bool,
     /// The accounts that have cancelled the order with this number, which closes it for good.
     pub closed_in: Vec<String>,
+    /// Present if nothing was found, but an order with this number was sent.
+    #[oai(skip_serializing_if_is_none)]
+    pub unsent: Option<Unsent>,
+}
+
+/// The last request for an order had no effect, so it left no reservation.
+#[derive(Debug, Object)]
+#[oai(rename = "UnsentOrder")]
+pub struct Unsent {
+    /// The history of its key has this reference.
+    pub reference: String,
+    pub at: DateTime<Utc>,
+    /// In a sentence.
+    pub why: String,
+    /// The same for programs, such as `no_connection`.
+    pub code: String,
+    /// The part of the sentence that varies.
+    pub value: Option<String>,
 }
 
 /// A reservation and its history.
@@ -80,6 +98,9 @@ pub struct Step {
     pub text: Option<String>,
     /// The operator.
     pub by: Option<String>,
+    /// The account of the operator's token.
+    #[oai(skip_serializing_if_is_none)]
+    pub by_account: Option<String>,
     /// The reference of its key, while that is stored.
     pub key: Option<String>,
     /// Why a cancellation failed or was refused; `text` says it in English.
@@ -148,7 +169,28 @@ impl Operator {
             }
         }
         let closed_in = entity::search::closed_in(self.keys.db(), text).await?;
-        Ok(Matches { items, more: ids.len() > MATCHES, closed_in })
+        let unsent = if items.is_empty() { self.unsent(text).await? } else { None };
+        Ok(Matches { items, more: ids.len() > MATCHES, closed_in, unsent })
+    }
+
+    /// Only the journal remembers such an order, under a digest of its account and its number.
+    async fn unsent(&self, number: &str) -> Result<Option<Unsent>, StoreError> {
+        let tokens = api_token::all(self.keys.db()).await?;
+        let accounts = tokens.iter().map(|token| &*token.account).chain(["local"]);
+        let digests: BTreeSet<_> =
+            accounts.map(|account| KeyDigest::of_unsent_order(account, number)).collect();
+        let digests = Vec::from_iter(digests);
+        let Some(reference) = attempt_journal::find(self.keys.db(), None, &digests).await? else {
+            return Ok(None);
+        };
+        let history = self.history(&reference).await?;
+        Ok(history.why_nothing_was_done().zip(history.journal.last()).map(|(cause, last)| Unsent {
+            reference,
+            at: Timestamp::from_millis(last.at_ms).into(),
+            why: cause.text,
+            code: cause.code.into(),
+            value: cause.value,
+        }))
     }
 
     /// `None` if there is no such reservation, not even in a key.
@@ -202,6 +244,14 @@ impl Operator {
             values_missing = lacks_some.then_some(true);
         }
         history.extend(reservation.and_then(|reservation| untold(&reservation, &history)));
+        if history.iter().any(|step| step.by.is_some()) {
+            for token in api_token::all(db).await? {
+                let name = Some(format!("token {}", token.fingerprint()));
+                for step in history.iter_mut().filter(|step| step.by == name) {
+                    step.by_account = Some(token.account.clone());
+                }
+            }
+        }
         history.sort_by_key(|step| step.at);
         if is_confirmed && !history.iter().any(|it| it.what == "cancel" && it.result == "pending") {
             let last = history.iter_mut().rfind(|step| ["close", "cancel"].contains(&&*step.what));

@@ -19,7 +19,9 @@ pub mod webhooks;
 use std::io::Read as _;
 use std::path::Path;
 
+use chrono::{Local, NaiveDate};
 use entity::tables::operator_action::OperatorAction;
+use entity::timestamp::Timestamp;
 
 pub use command::{Command, Settings, uses_setting};
 
@@ -54,6 +56,19 @@ fn booking_id(text: &str) -> Result<String, String> {
     } else {
         Err("an id has 1 to 255 characters, is not blank and has no control characters".into())
     }
+}
+
+/// A date alone is the beginning of that day in the time zone of this machine.
+fn time_or_date(text: &str) -> Result<Timestamp, &'static str> {
+    // chrono would read `26-12-01` as a day in the year 26.
+    let date = text.parse::<NaiveDate>().ok().filter(|date| date.to_string() == text);
+    // Where summer time begins at midnight, that day begins at one.
+    let first = |hour| date?.and_hms_opt(hour, 0, 0)?.and_local_timezone(Local).earliest();
+    (first(0).or_else(|| first(1)))
+        .map_or_else(|| Timestamp::parse(text), |at| Timestamp::from_micros(at.timestamp_micros()))
+        .map_err(
+            |_| "must be a date such as 2031-05-01, or a time such as 2031-05-01T00:00:00+09:00",
+        )
 }
 
 /// Reads a list of bookings; `-` or no file is standard input.

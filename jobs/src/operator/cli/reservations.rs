@@ -8,16 +8,17 @@ use chrono::{DateTime, SecondsFormat, Utc};
 use clap::Subcommand;
 use entity::tables::reservation::{self, Cursor, Selection, Status};
 use entity::timestamp::Timestamp;
+use poem_openapi::types::ToJSON;
 use program::terminal::{print_error, printable};
 use serde_json::{Value, json};
 use tokio_util::task::TaskTracker;
 
-use super::{Action, Settings, operator_name};
+use super::{Action, Settings, operator_name, time_or_date};
 use crate::config::{self, account};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::Journal;
-use crate::operator::cancel::{NotDone, cancel};
-use crate::operator::story::{Listed, Matches, Story, search_text};
+use crate::operator::cancel::cancel;
+use crate::operator::story::{Listed, Matches, Story, Unsent, search_text};
 use crate::operator::{Operator, OperatorError};
 use crate::process::telemetry::worker_id;
 
@@ -31,11 +32,17 @@ pub enum ReservationsCommand {
         search: Option<String>,
         #[command(flatten)]
         filters: Filters,
+        /// Print JSON, as the operator API does
+        #[arg(long)]
+        json: bool,
     },
     /// Show a reservation as it is now, and its history
     Show {
-        /// Id of the reservation
+        /// Id of the reservation, or its order number
         id: String,
+        /// Print JSON, as the operator API does
+        #[arg(long)]
+        json: bool,
     },
     /// Cancel a reservation, in the booking system and here
     Cancel {
@@ -51,11 +58,12 @@ pub enum ReservationsCommand {
 
 #[derive(Debug, clap::Args)]
 pub struct Filters {
-    /// Only those that start at this time or later, such as 2031-05-01T00:00:00+09:00
-    #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
+    /// Only those that start at this time or later, such as 2031-05-01T00:00:00+09:00, or 2031-05-01
+    /// for midnight on this machine
+    #[arg(long, value_name = "TIME", value_parser = time_or_date)]
     starts_from: Option<Timestamp>,
     /// Only those that start before this time
-    #[arg(long, value_name = "TIME", value_parser = Timestamp::parse)]
+    #[arg(long, value_name = "TIME", value_parser = time_or_date)]
     starts_before: Option<Timestamp>,
     /// Only those of this item
     #[arg(long)]
@@ -85,19 +93,30 @@ pub(super) async fn run(
     settings: Settings<'_>,
 ) -> Result<String, Box<dyn Error>> {
     match command {
-        ReservationsCommand::List { search: Some(text), .. } => {
-            let Matches { items, more, closed_in } = operator.search(text).await?;
+        ReservationsCommand::List { search: Some(text), json, .. } => {
+            let matches = operator.search(text).await?;
+            if *json {
+                return Ok(json_line(&matches));
+            }
+            let Matches { items, more, closed_in, unsent } = matches;
             for account in closed_in {
                 print_error(format_args!("the account {account} has closed this order for good"));
+            }
+            if let Some(unsent) = unsent {
+                print_error(why_unsent(&unsent));
             }
             if more {
                 print_error("more reservations match; add a first name, or use the order number");
             }
             Ok(table(&items))
         }
-        ReservationsCommand::List { filters, .. } => list(operator, filters).await,
-        ReservationsCommand::Show { id } => {
-            Ok(show(&operator.story(id).await?.ok_or(NotDone::NotFound)?))
+        ReservationsCommand::List { filters, json, .. } => list(operator, filters, *json).await,
+        ReservationsCommand::Show { id, json } => {
+            let story = match operator.story(id).await? {
+                Some(story) => story,
+                None => of_order(operator, id).await?,
+            };
+            Ok(if *json { json_line(&story) } else { show(&story) })
         }
         ReservationsCommand::Cancel { id, here_only, action } => {
             let seen = operator.cancellable(id, None, *here_only).await?;
@@ -123,6 +142,39 @@ pub(super) async fn run(
     }
 }
 
+async fn of_order(operator: &Operator, number: &str) -> Result<Story, Box<dyn Error>> {
+    const NONE: &str = "there is no reservation with this id or order number";
+    let number = search_text(number).map_err(|_| NONE)?;
+    let Matches { items, unsent, .. } = operator.search(&number).await?;
+    let found = items.into_iter().map(|listed| listed.reservation);
+    let found =
+        found.filter(|one| one.client_reference.as_deref().map(str::trim) == Some(&*number));
+    match &found.map(|one| one.id).collect::<Vec<_>>()[..] {
+        [] => Err(unsent.as_ref().map_or_else(|| NONE.into(), why_unsent).into()),
+        [id] => Ok(operator.story(id).await?.ok_or(NONE)?),
+        ids => {
+            Err(format!("several have this order number; show one of {}", ids.join(", ")).into())
+        }
+    }
+}
+
+fn why_unsent(Unsent { at, why, .. }: &Unsent) -> String {
+    format!("this order was last sent at {}, and {why}", time(*at))
+}
+
+/// JSON escapes only the control characters of ASCII, and others act on a terminal too.
+fn json_line(value: &impl ToJSON) -> String {
+    let mut line = String::new();
+    for c in value.to_json_string().chars() {
+        let _ = if c.is_control() {
+            write!(line, "\\u{:04x}", u32::from(c))
+        } else {
+            line.write_char(c)
+        };
+    }
+    line + "\n"
+}
+
 /// A worker takes its turns itself, so it needs the booking system without the operator's gate.
 fn worker(
     operator: &Operator,
@@ -140,7 +192,11 @@ fn worker(
     Ok((settler, journal))
 }
 
-async fn list(operator: &Operator, filters: &Filters) -> Result<String, Box<dyn Error>> {
+async fn list(
+    operator: &Operator,
+    filters: &Filters,
+    json: bool,
+) -> Result<String, Box<dyn Error>> {
     let selection = Selection {
         account: filters.account.clone(),
         status: filters.status,
@@ -155,13 +211,21 @@ async fn list(operator: &Operator, filters: &Filters) -> Result<String, Box<dyn 
     }
     let (page, next) =
         reservation::select(operator.keys.db(), selection, filters.limit.into()).await?;
+    let items: Vec<_> = page.iter().map(Listed::from).collect();
+    if json {
+        let next_cursor = next.as_ref().map(Cursor::to_string);
+        return Ok(json_line(&json!({"items": items.to_json(), "next_cursor": next_cursor})));
+    }
     if let Some(next) = next {
         print_error(format_args!("there are more: add --cursor {next}"));
     }
-    Ok(table(&page.iter().map(Listed::from).collect::<Vec<_>>()))
+    Ok(table(&items))
 }
 
 fn table(items: &[Listed]) -> String {
+    if items.is_empty() {
+        print_error("no reservation matches");
+    }
     let head = ["ID", "STATUS", "START", "QUANTITY", "ITEM", "ACCOUNT", "ORDER", "GUEST"];
     let row = |Listed { account, reservation: one, .. }: &Listed| {
         vec![
@@ -203,6 +267,7 @@ fn show(
     let steps = history.iter().map(|step| {
         let values = step.values.as_ref().map(|values| values.0.to_string());
         let by = step.by.as_ref().map(|by| format!("by {by}"));
+        let by = by.map(|by| step.by_account.iter().fold(by, |by, of| format!("{by} of {of}")));
         let key = step.key.as_ref().filter(|_| step.result == "pending");
         let stands = step.booking_stands.map(|_| "the booking stands".to_owned());
         let more = [values, step.reason.clone(), step.text.clone(), stands, by];
