@@ -35,6 +35,7 @@ mod desk;
 mod documents;
 mod draining;
 mod ensure;
+mod erase_ended;
 mod expired;
 mod extras;
 mod failover;

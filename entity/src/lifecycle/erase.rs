@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use sea_orm::{DbErr, QueryResult};
 
 use super::Keys;
-use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
+use crate::database::{StoreError, Transaction};
 use crate::key::{KeyDigest, StoredResponse};
 use crate::tables::failed_cancellation;
 use crate::tables::operator_action::{OperatorAction, Subject};
@@ -57,7 +57,7 @@ statement!(KEYS as Sql, {
 // The new version makes a change fail that was claimed with the old name. A repeated erasure makes
 // none: `ensure` would take it for a change.
 statement!(
-    ERASE_RESERVATION = "erase reservation",
+    pub(super) ERASE_RESERVATION = "erase reservation",
     "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1, \
      {KEEP_VERSION} WHERE id{{by_bytes}} = $1 \
      AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL)"
@@ -74,18 +74,18 @@ statement!(
      AND next_look_at_ms IS NULL"
 );
 
-struct Found {
+pub(super) struct Found {
     digest: KeyDigest,
-    reservation_id: String,
+    pub(super) reservation_id: String,
     account: String,
     is_completed: bool,
-    is_settled: bool,
+    pub(super) is_settled: bool,
     request: Vec<u8>,
     change_to: Option<Vec<u8>>,
 }
 
 impl Found {
-    fn read(row: &QueryResult) -> Result<Self, DbErr> {
+    pub(super) fn read(row: &QueryResult) -> Result<Self, DbErr> {
         let (digest, state): (Vec<u8>, String) =
             (row.try_get("", "digest")?, row.try_get("", "state")?);
         let next_look: Option<i64> = row.try_get("", "next_look_at_ms")?;
@@ -99,6 +99,26 @@ impl Found {
             request: row.try_get("", "request")?,
             change_to: row.try_get("", "change_to")?,
         })
+    }
+
+    /// The key must be settled, and locked since it was read.
+    pub(super) async fn erase(
+        &self,
+        tx: &Transaction<'_>,
+        response: &StoredResponse,
+    ) -> Result<u64, StoreError> {
+        if !self.is_completed {
+            return tx.execute(&DELETE_KEY, vec![self.digest.into()]).await;
+        }
+        let values = vec![
+            self.digest.into(),
+            without_person(&self.request).into(),
+            self.change_to.as_deref().map(without_person).into(),
+            i64::from(response.status).into(),
+            response.content_type.clone().into(),
+            response.body.clone().into(),
+        ];
+        tx.execute(&ERASE_KEY, values).await
     }
 
     /// The statement also finds the request of another person whose `metadata` has a `reserved_by`.
@@ -197,19 +217,7 @@ impl Keys {
             action.write(&tx, Subject { reference: id, account, attempt: 0 }).await?;
         }
         for key in &keys {
-            if !key.is_completed {
-                tx.execute(&DELETE_KEY, vec![key.digest.into()]).await?;
-                continue;
-            }
-            let values = vec![
-                key.digest.into(),
-                without_person(&key.request).into(),
-                key.change_to.as_deref().map(without_person).into(),
-                i64::from(response.status).into(),
-                response.content_type.clone().into(),
-                response.body.clone().into(),
-            ];
-            tx.execute(&ERASE_KEY, values).await?;
+            key.erase(&tx, response).await?;
         }
         tx.commit().await?;
         Ok(erased)

@@ -10,6 +10,7 @@ mod adopt;
 mod claim;
 mod closed_order;
 mod erase;
+mod erase_ended;
 mod expire;
 mod final_check;
 mod finalize;
@@ -34,6 +35,8 @@ pub use claim::{ClaimMode, ClaimResult};
 #[doc(hidden)]
 pub use closed_order::{OrderCheck, OrderId};
 pub use erase::{ERASED_NAME, Erased, Person};
+#[doc(hidden)]
+pub use erase_ended::ErasedEnded;
 pub use finalize::Effect;
 #[doc(hidden)]
 pub use meaning::Meaning;

@@ -77,12 +77,23 @@ impl OperatorAction {
         tx: &Transaction<'_>,
         subject: impl Into<Subject<'a>>,
     ) -> Result<(), StoreError> {
-        let Subject { reference, account, attempt } = subject.into();
-        let texts = [&self.said, &self.reason, &self.operator].map(|text| text.as_str().into());
-        let mut values =
-            vec![ties().next().into(), reference.into(), account.into(), attempt.into()];
-        values.extend(texts);
-        tx.execute(&WRITE, values).await.map(|_| ())
+        self.write_each(tx, &[subject.into()]).await
+    }
+
+    /// The rows of one millisecond get consecutive ids. Random ones would meet in a long run.
+    pub(crate) async fn write_each(
+        &self,
+        tx: &Transaction<'_>,
+        subjects: &[Subject<'_>],
+    ) -> Result<(), StoreError> {
+        let first = ties().next().unwrap_or_default();
+        for (&Subject { reference, account, attempt }, tie) in subjects.iter().zip(first..) {
+            let mut values: Vec<Value> =
+                vec![(tie % 1_000_000).into(), reference.into(), account.into(), attempt.into()];
+            values.extend([&self.said, &self.reason, &self.operator].map(|it| it.as_str().into()));
+            tx.execute(&WRITE, values).await?;
+        }
+        Ok(())
     }
 }
 

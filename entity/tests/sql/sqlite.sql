@@ -130,7 +130,7 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::erase::ERASE_RESERVATION
 UPDATE reservation
-  SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1
+  SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
   WHERE id = $1
   AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL);
 
@@ -141,6 +141,46 @@ SELECT digest, state, request, change_to, reservation_id, account, next_look_at_
 -- entity::lifecycle::erase::RESERVATIONS
 SELECT id, account FROM reservation
   WHERE id = $1 OR reserved_by = $2;
+
+-- entity::lifecycle::erase_ended::KEYS
+SELECT reference, digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
+  WHERE reference >= $1
+  AND reference < $2
+  AND coalesce(answer_status, 0) NOT IN (204, 410)
+  AND (SELECT coalesce(ends_at_us, starts_at_us + 86400000000) <= $3
+  AND ($4 OR NOT (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)) FROM reservation
+  WHERE id = reservation_id) ORDER BY reference;
+
+-- entity::lifecycle::erase_ended::LOCK_KEYS
+SELECT reference, digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
+  WHERE reference >= $1
+  AND reference < $2
+  AND coalesce(answer_status, 0) NOT IN (204, 410)
+  AND (SELECT coalesce(ends_at_us, starts_at_us + 86400000000) <= $3
+  AND ($4 OR NOT (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)) FROM reservation
+  WHERE id = reservation_id) ORDER BY reference;
+
+-- entity::lifecycle::erase_ended::LOCK_RESERVATIONS
+SELECT id, account, coalesce(ends_at_us, starts_at_us + 86400000000) AS end_us FROM reservation
+  WHERE id >= $1
+  AND id < $2
+  AND (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)
+  AND coalesce(ends_at_us, starts_at_us + 86400000000) <= $3 ORDER BY id;
+
+-- entity::lifecycle::erase_ended::RESERVATIONS
+SELECT id, account, coalesce(ends_at_us, starts_at_us + 86400000000) AS end_us FROM reservation
+  WHERE id >= $1
+  AND id < $2
+  AND (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)
+  AND coalesce(coalesce(ends_at_us, starts_at_us + 86400000000), $3) <= $3 ORDER BY id;
+
+-- entity::lifecycle::erase_ended::UNSETTLED
+SELECT reservation_id FROM idempotency_key
+  WHERE operation <> 'createReservation'
+  AND state IN ('in_progress', 'outcome_unknown') UNION ALL
+  SELECT reservation_id FROM idempotency_key
+  WHERE state = 'released'
+  AND next_look_at_ms IS NOT NULL;
 
 -- entity::lifecycle::expire::EXPIRE
 DELETE FROM idempotency_key
@@ -184,13 +224,13 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
-  SET status = 'cancelled', version = version + 1, updated_at_ms = $2
+  SET status = 'cancelled', version = version + 1, updated_at_ms = $2, earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
   WHERE id = $1
   AND status = 'confirmed';
 
 -- entity::lifecycle::finalize::CHANGE
 UPDATE reservation
-  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), noted_changes = coalesce(noted_changes, 0) + 1, changed_members = (coalesce(changed_members, 0) & 15) | coalesce(nullif( CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16), busy_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $8
+  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), noted_changes = coalesce(noted_changes, 0) + 1, changed_members = (coalesce(changed_members, 0) & 15) | coalesce(nullif( CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16), earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END, busy_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $8
   WHERE id = $1
   AND version = $6 - 1
   AND status = 'confirmed';
@@ -373,7 +413,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
 
 -- entity::lifecycle::refresh::CANCEL
 UPDATE reservation
-  SET status = 'cancelled', version = version + 1, updated_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  SET status = 'cancelled', version = version + 1, updated_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
   WHERE id = $1
   AND version = $2
   AND status = 'confirmed'
@@ -381,7 +421,7 @@ UPDATE reservation
 
 -- entity::lifecycle::refresh::CHANGE
 UPDATE reservation
-  SET quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6, version = version + 1, updated_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  SET quantity = $3, starts_at_us = $4, ends_at_us = $5, booking_id = $6, version = version + 1, updated_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END
   WHERE id = $1
   AND version = $2
   AND status = 'confirmed'
@@ -604,6 +644,10 @@ SELECT id FROM reservation
 -- entity::tables::reservation_past::READ
 SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), CAST(round(unixepoch('subsec') * 1000) AS INTEGER), updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
   WHERE reference = $1), 0) FROM reservation
+  WHERE id = $1;
+
+-- entity::tables::reservation_versions::READ
+SELECT coalesce(earlier_versions, '') FROM reservation
   WHERE id = $1;
 
 -- entity::tables::standing_booking::COUNT

@@ -144,7 +144,7 @@ impl Command {
             }
             Self::Person(command) => {
                 settings
-                    .as_operator(stop, async |operator| Ok(person::run(operator, command).await?))
+                    .as_operator(stop, async |operator| person::run_any(operator, command).await)
                     .await?
             }
             Self::Report(command) => {

@@ -37,6 +37,9 @@ pub struct Action {
     /// Only say what would happen
     #[arg(long)]
     dry_run: bool,
+    /// Only for `person erase`, whose public variant can get no further field.
+    #[arg(skip)]
+    ended: Option<person::Ended>,
 }
 
 impl Action {

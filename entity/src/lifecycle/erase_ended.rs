@@ -1,0 +1,206 @@
+//! Erases the personal data of all reservations that have ended by some time.
+//!
+//! One pass erases the reservations, and a second one the keys of those that are erased, because no
+//! index leads from a reservation to its keys. Each pass reads without a lock, and then locks and
+//! reads again only what it writes. After a crash, the next run does the rest.
+
+use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
+
+use sea_orm::{DbErr, QueryResult, Value};
+
+use super::Keys;
+use super::erase::{ERASE_RESERVATION, ERASED_NAME, Found};
+use crate::database::scan::Scan;
+use crate::database::sql::{Sql, statement};
+use crate::database::{StoreError, Transaction};
+use crate::key::StoredResponse;
+use crate::tables::operator_action::{OperatorAction, Subject};
+use crate::timestamp::Timestamp;
+
+/// Rows per commit. On SQLite, bookings wait for it.
+const ROWS: usize = 100;
+const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
+
+/// Numbers of rows.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct ErasedEnded {
+    pub reservations: u64,
+    pub keys: u64,
+    /// Reservations that are skipped, because nobody knows when they end.
+    pub without_times: u64,
+    /// Reservations that are skipped, because their change may have to be sent again.
+    pub unsettled: u64,
+}
+
+/// A start alone lasts a day, as for a refresh.
+const END: &str = "coalesce(ends_at_us, starts_at_us + 86400000000)";
+
+fn is_personal() -> String {
+    format!("(reserved_by <> '{ERASED_NAME}' OR note IS NOT NULL OR extras IS NOT NULL)")
+}
+
+fn reservations(has_ended: &str) -> String {
+    format!(
+        "SELECT id, account, {END} AS end_us FROM reservation WHERE id{{by_bytes}} >= $1 \
+         AND id{{by_bytes}} < $2 AND {} AND {has_ended} ORDER BY id{{by_bytes}}",
+        is_personal()
+    )
+}
+
+/// A 204 names nobody, and a 410 is erased. `$4` is true in a dry run, in which no reservation is.
+fn keys() -> String {
+    format!(
+        "SELECT reference, digest, state, request, change_to, reservation_id, account, \
+         next_look_at_ms FROM idempotency_key WHERE reference{{by_bytes}} >= $1 \
+         AND reference{{by_bytes}} < $2 AND coalesce(answer_status, 0) NOT IN (204, 410) \
+         AND (SELECT {END} <= $3 AND ($4 OR NOT {}) FROM reservation \
+         WHERE id{{by_bytes}} = reservation_id) ORDER BY reference{{by_bytes}}",
+        is_personal()
+    )
+}
+
+statement!(RESERVATIONS = "find ended", "{}", reservations(&format!("coalesce({END}, $3) <= $3")));
+statement!(
+    LOCK_RESERVATIONS = "lock ended",
+    "{} {{for_update}}",
+    reservations(&format!("{END} <= $3"))
+);
+statement!(KEYS = "find keys of ended", "{}", keys());
+statement!(LOCK_KEYS = "lock keys of ended", "{} {{for_update}}", keys());
+statement!(
+    UNSETTLED = "find unsettled changes",
+    "SELECT reservation_id FROM idempotency_key WHERE operation <> 'createReservation' \
+     AND state IN ('in_progress', 'outcome_unknown') UNION ALL SELECT reservation_id \
+     FROM idempotency_key WHERE state = 'released' AND next_look_at_ms IS NOT NULL"
+);
+
+impl Keys {
+    /// Erases as [`Keys::erase`] does, in many short commits. Without an `action` it only counts.
+    ///
+    /// # Errors
+    /// [`StoreError`]: a part may be erased. Repeating it is safe.
+    #[doc(hidden)]
+    pub async fn erase_ended(
+        &self,
+        by: Timestamp,
+        response: &StoredResponse,
+        action: Option<&OperatorAction>,
+    ) -> Result<ErasedEnded, StoreError> {
+        let mut done = ErasedEnded::default();
+        let values: Vec<Value> = vec![by.micros().into()];
+        let mut scan = Scan::reservations(&self.db, &RESERVATIONS, values.clone());
+        while let Some(mut rows) = scan.next(Ok).await? {
+            let found = rows.len();
+            rows.retain(|row| matches!(row.try_get::<Option<i64>>("", "end_us"), Ok(Some(_))));
+            done.without_times += (found - rows.len()) as u64;
+            for part in rows.chunks(ROWS) {
+                let step = Step::begin(self, action.is_some()).await?;
+                let rows = step.read(&RESERVATIONS, &LOCK_RESERVATIONS, part, &values).await?;
+                // The claim of a change locks its reservation too. So it has committed by now, or
+                // it will see the new version.
+                let unsettled = step.unsettled().await?;
+                let mut ended = Vec::new();
+                for row in &rows {
+                    match row.try_get_many_by_index::<(String, String, Option<i64>)>()? {
+                        (_, _, None) => {}
+                        (id, ..) if unsettled.contains(&id) => done.unsettled += 1,
+                        (id, account, _) => ended.push((id, account)),
+                    }
+                }
+                if let Some((tx, action)) = step.tx.as_ref().zip(action) {
+                    erase_reservations(tx, &ended, action).await?;
+                }
+                done.reservations += ended.len() as u64;
+                step.end().await?;
+            }
+        }
+
+        let values: Vec<Value> = vec![by.micros().into(), action.is_none().into()];
+        let mut scan = Scan::keys(&self.db, &KEYS, values.clone());
+        while let Some(rows) = scan.next(Ok).await? {
+            for part in rows.chunks(ROWS) {
+                let step = Step::begin(self, action.is_some()).await?;
+                let rows = step.read(&KEYS, &LOCK_KEYS, part, &values).await?;
+                let unsettled = step.unsettled().await?;
+                for row in &rows {
+                    let key = Found::read(row)?;
+                    if !key.is_settled || unsettled.contains(&key.reservation_id) {
+                        continue;
+                    }
+                    if let Some(tx) = &step.tx {
+                        key.erase(tx, response).await?;
+                    }
+                    done.keys += 1;
+                }
+                step.end().await?;
+            }
+        }
+        Ok(done)
+    }
+}
+
+async fn erase_reservations(
+    tx: &Transaction<'_>,
+    ended: &[(String, String)],
+    action: &OperatorAction,
+) -> Result<(), StoreError> {
+    let mut subjects = Vec::new();
+    for (id, account) in ended {
+        tx.execute(&ERASE_RESERVATION, vec![id.clone().into(), ERASED_NAME.into()]).await?;
+        subjects.push(Subject { reference: id, account, attempt: 0 });
+    }
+    action.write_each(tx, &subjects).await
+}
+
+/// One commit. A dry run has none, and locks nothing.
+struct Step<'a> {
+    keys: &'a Keys,
+    tx: Option<Transaction<'a>>,
+    began: Instant,
+}
+
+impl<'a> Step<'a> {
+    async fn begin(keys: &'a Keys, writes: bool) -> Result<Self, StoreError> {
+        let tx = if writes { Some(keys.db.begin().await?) } else { None };
+        Ok(Self { keys, tx, began: Instant::now() })
+    }
+
+    /// Reads the range of `part` again, whose rows are sorted by their first column.
+    async fn read(
+        &self,
+        plain: &Sql,
+        locking: &Sql,
+        part: &[QueryResult],
+        own: &[Value],
+    ) -> Result<Vec<QueryResult>, StoreError> {
+        let Some((first, last)) = part.first().zip(part.last()) else { return Ok(Vec::new()) };
+        let (first, last): (String, String) =
+            (first.try_get_by_index(0)?, last.try_get_by_index(0)?);
+        // The range ends before its second value, and no id lies between `last` and this one.
+        let mut values: Vec<Value> = vec![first.into(), format!("{last} ").into()];
+        values.extend_from_slice(own);
+        self.query(if self.tx.is_some() { locking } else { plain }, values).await
+    }
+
+    async fn unsettled(&self) -> Result<BTreeSet<String>, StoreError> {
+        let rows = self.query(&UNSETTLED, Vec::new()).await?;
+        Ok(rows.iter().map(|row| row.try_get_by_index(0)).collect::<Result<_, DbErr>>()?)
+    }
+
+    async fn query(&self, sql: &Sql, values: Vec<Value>) -> Result<Vec<QueryResult>, StoreError> {
+        match &self.tx {
+            Some(tx) => tx.query(sql, values).await,
+            None => self.keys.db.read(sql, values).await,
+        }
+    }
+
+    /// Leaves the database to others for twice as long as it was used.
+    async fn end(self) -> Result<(), StoreError> {
+        if let Some(tx) = self.tx {
+            tx.commit().await?;
+            tokio::time::sleep(SHORTEST_PAUSE.max(self.began.elapsed() * 2)).await;
+        }
+        Ok(())
+    }
+}
