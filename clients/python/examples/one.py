@@ -70,6 +70,8 @@ def outcome(task: dict[str, Any]) -> dict[str, Any]:
             case "cancel-order":
                 client.cancel_order(task["intent"])
                 return {"result": "done"}
+            case "get-booking":
+                return {"result": "done", "booking": client.get_booking(task["id"])}
             case "get":
                 answer = client.get(task["id"])
             case "create":

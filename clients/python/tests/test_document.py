@@ -7,7 +7,7 @@ from typing import Any, get_args, get_type_hints
 import pytest
 import yaml
 
-from reservation_client import ChangeReservation, FieldError, NewReservation, Problem, Reservation
+from reservation_client import Booking, ChangeReservation, FieldError, NewReservation, Problem, Reservation
 from reservation_client._models import is_problem, is_reservation
 
 COMPONENTS = yaml.safe_load((Path(__file__).parents[3] / "openapi.yaml").read_text())["components"]
@@ -20,6 +20,7 @@ SCHEMAS = COMPONENTS["schemas"]
         (NewReservation, "CreateReservation"),
         (ChangeReservation, "ChangeReservation"),
         (Reservation, "Reservation"),
+        (Booking, "CurrentBooking"),
         (Problem, "Problem"),
         (FieldError, "FieldError"),
     ],
@@ -33,6 +34,7 @@ def test_members_match(ours: Any, name: str) -> None:
 
 def test_enumerations_match() -> None:
     assert set(get_args(get_type_hints(Reservation)["status"])) == set(SCHEMAS["ReservationStatus"]["enum"])
+    assert set(get_args(get_type_hints(Booking)["status"])) == set(SCHEMAS["BookingStatus"]["enum"])
     assert set(get_args(get_type_hints(Problem)["retry"])) == set(SCHEMAS["RetryAdvice"]["enum"])
 
 

@@ -54,6 +54,10 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
             Ok(()) => json!({"result": "done"}),
             Err(error) => describe(Err(error))?,
         },
+        "get-booking" => match client.get_booking(text("id")).await {
+            Ok(booking) => json!({"result": "done", "booking": booking}),
+            Err(error) => describe(Err(error))?,
+        },
         "get" => describe_with_extras(client.get_with_extras(text("id")).await)?,
         "create" => {
             let body = serde_json::from_value(task["body"].clone())?;

@@ -15,7 +15,7 @@ use crate::response::Success;
 use crate::server::Server;
 use crate::store::NoStore;
 use crate::{
-    ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem,
+    Booking, ChangeReservation, Error, Extras, IntentRecord, IntentStore, NewReservation, Problem,
     Reservation, SavedAnswer, SavedRequest, Store,
 };
 
@@ -297,6 +297,19 @@ impl Client {
             .settle(Outgoing::unkeyed(Method::GET, reservation_path(id), 200, is_reservation))
             .await?;
         finish_with_extras(done.answer, false, attempts)
+    }
+
+    /// Asks the booking system for the booking of a reservation. Its `details` have the ticket. A
+    /// ticket may come late, so ask again if it is missing.
+    ///
+    /// # Errors
+    /// [`Error::Rejected`] if the reservation was never booked. Otherwise like [`Client::get`].
+    pub async fn get_booking(&self, id: &str) -> Result<Booking, Error> {
+        let path = format!("{}/booking", reservation_path(id));
+        let is_booking = |body: &Value| Booking::deserialize(body).is_ok();
+        let (done, attempts) =
+            self.settle(Outgoing::unkeyed(Method::GET, path, 200, is_booking)).await?;
+        Booking::deserialize(done.answer.body).map_err(|error| unknown(error.to_string(), attempts))
     }
 
     /// Asks the server what happened to an intent. Books nothing.

@@ -19,7 +19,7 @@ pub use self::{
     error::Error,
     file_store::FileStore,
     models::{
-        ChangeReservation, Contact, Extras, FieldError, NewReservation, Problem, Reservation,
+        Booking, ChangeReservation, Contact, Extras, FieldError, NewReservation, Problem, Reservation,
         Retry, Status,
     },
     record::{IntentRecord, Record, SavedAnswer, SavedRequest, State},

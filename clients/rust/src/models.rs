@@ -133,6 +133,24 @@ pub(crate) fn is_reservation(body: &Value) -> bool {
     Reservation::deserialize(body).is_ok()
 }
 
+/// A booking as the booking system shows it now. Times are RFC 3339.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Booking {
+    /// The id in the booking system.
+    pub booking_id: String,
+    /// Its state there: `confirmed`, `pending`, `cancelled`, `expired` or `rejected`.
+    pub status: String,
+    /// The booked quantity, if the booking system shows it.
+    pub quantity: Option<i64>,
+    /// The booked start, if the booking system shows it.
+    pub starts_at: Option<String>,
+    /// The booked end, if the booking system shows it.
+    pub ends_at: Option<String>,
+    /// Tickets, vouchers or links. The members depend on the booking system.
+    pub details: Option<BTreeMap<String, Value>>,
+}
+
 /// The `ReservationList` members that the client needs.
 #[derive(Debug, Deserialize)]
 pub(crate) struct ReservationList {

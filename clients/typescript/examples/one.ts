@@ -70,6 +70,8 @@ async function run(client: Client): Promise<object> {
       return describe(() => client.ensure(task.intent, task.body));
     case "cancel-order":
       return client.cancelOrder(task.intent).then(() => ({ result: "done" }), describeError);
+    case "get-booking":
+      return client.getBooking(task.id).then((booking) => ({ result: "done", booking }), describeError);
     case "get":
       return describe(() => client.get(task.id));
     case "cancel":

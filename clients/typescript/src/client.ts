@@ -3,7 +3,7 @@ import { Call, type Outgoing } from "./call.js";
 import { cancelOrder, ensure } from "./ensure.js";
 import { OutcomeUnknown } from "./errors.js";
 import { Intents } from "./intents.js";
-import { isReservation, type ChangeReservation, type NewReservation, type Reservation } from "./models.js";
+import { isBooking, isReservation, type Booking, type ChangeReservation, type NewReservation, type Reservation } from "./models.js";
 import { reservationPath } from "./outcome.js";
 import { display, readSettings, type ClientOptions, type Settings } from "./settings.js";
 import type { AnyStore } from "./store.js";
@@ -27,7 +27,7 @@ export class Client {
   readonly #settings: Settings;
   readonly #stored: Intents | undefined;
 
-  /** @param store keeps the intents and their keys. `ensure`, `cancelOrder`, `get` and `cancel` need none. */
+  /** @param store keeps the intents and their keys. `ensure`, `cancelOrder`, `get`, `getBooking` and `cancel` need none. */
   constructor(baseUrl: string, store: AnyStore | null = null, options: ClientOptions = {}) {
     this.#settings = readSettings(baseUrl, options);
     if (store === null) return;
@@ -98,6 +98,16 @@ export class Client {
     const answer = await this.#settle({ method: "GET", path: reservationPath(id), success: 200, isExpected: isReservation });
     this.#stored?.remember(answer.reservation);
     return { ...answer, replayed: false };
+  }
+
+  /**
+   * Asks the booking system for the booking of a reservation. Its `details` have the ticket.
+   *
+   * A ticket may come late, so ask again if it is missing. Throws `Rejected` if the reservation was never booked.
+   */
+  async getBooking(id: string): Promise<Booking> {
+    const path = `${reservationPath(id)}/booking`;
+    return (await this.#settle({ method: "GET", path, success: 200, isExpected: isBooking })).reservation;
   }
 
   /**

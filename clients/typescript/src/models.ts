@@ -11,6 +11,8 @@ type Known<T> = T extends (infer Item)[]
 export type NewReservation = components["schemas"]["CreateReservation"];
 export type ChangeReservation = components["schemas"]["ChangeReservation"];
 export type Reservation = Known<components["schemas"]["Reservation"]>;
+/** Its `details` keep their index signature: their members depend on the booking system. */
+export type Booking = Omit<Known<components["schemas"]["CurrentBooking"]>, "details"> & { details?: Record<string, unknown> };
 export type Problem = Known<components["schemas"]["Problem"]>;
 
 export function isObject(value: unknown): value is Record<string, unknown> {
@@ -31,6 +33,11 @@ export function isReservation(value: unknown): value is Reservation {
     ["starts_at", "ends_at", "note", "booking_id"].every((name) => isTextOrNull(value[name])) &&
     isTextOrNull(value["client_reference"] ?? null)
   );
+}
+
+/** Whether the value matches the `CurrentBooking` schema. Unknown statuses pass. */
+export function isBooking(value: unknown): value is Booking {
+  return isObject(value) && ["booking_id", "status"].every((name) => typeof value[name] === "string") && isObject(value["details"] ?? {});
 }
 
 export interface ReservationList {

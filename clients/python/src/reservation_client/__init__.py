@@ -3,7 +3,7 @@
 from ._client import AsyncClient, Client
 from ._errors import DamagedRecord, IntentMismatch, KeyReused, NeedsCorrection, OutcomeUnknown, Rejected, ReservationError
 from ._intents import Answer
-from ._models import ChangeReservation, Contact, FieldError, NewReservation, Problem, Reservation
+from ._models import Booking, ChangeReservation, Contact, FieldError, NewReservation, Problem, Reservation
 from ._record import Record, SavedAnswer, SavedRequest
 from ._store import FileStore, MemoryStore, Store
 from ._tables import PostgresStore, SqliteStore
@@ -11,6 +11,7 @@ from ._tables import PostgresStore, SqliteStore
 __all__ = [
     "Answer",
     "AsyncClient",
+    "Booking",
     "ChangeReservation",
     "Client",
     "Contact",

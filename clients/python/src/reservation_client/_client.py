@@ -13,7 +13,7 @@ from ._ensure import cancel_order, ensure
 from ._errors import ReservationError
 from ._intents import Answer, Intents
 from ._io import AsyncIo, BlockingIo, Io, run
-from ._models import ChangeReservation, NewReservation, Reservation
+from ._models import Booking, ChangeReservation, NewReservation, Reservation, is_booking
 from ._record import SavedRequest
 from ._settings import Settings, check_header, check_settings
 from ._store import AnyStore
@@ -75,6 +75,9 @@ class AsyncClient(_Client[AsyncIo]):
     async def get(self, reservation_id: str) -> Answer:
         return await self._operations.get(reservation_id)
 
+    async def get_booking(self, reservation_id: str) -> Booking:
+        return await self._operations.get_booking(reservation_id)
+
     async def look_up(self, intent: str) -> Answer | None:
         return await self._operations.intents.look_up(intent)
 
@@ -93,7 +96,7 @@ class Client(_Client[BlockingIo]):
 
     All times are in seconds.
 
-    :param store: keeps the intents and their keys. `ensure`, `cancel_order`, `get` and `cancel` need none.
+    :param store: keeps the intents and their keys. `ensure`, `cancel_order`, `get`, `get_booking` and `cancel` need none.
     :param token: bearer token.
     :param deadline: limit for one call, including all attempts and pauses. With 0 nothing is sent. Infinity is refused.
     :param attempt_timeout: limit for one attempt, above 0.
@@ -160,6 +163,13 @@ class Client(_Client[BlockingIo]):
 
     def get(self, reservation_id: str) -> Answer:
         return run(self._operations.get(reservation_id))
+
+    def get_booking(self, reservation_id: str) -> Booking:
+        """Asks the booking system for the booking of a reservation. Its ``details`` have the ticket.
+
+        A ticket may come late, so ask again if it is missing. Raises `Rejected` if the reservation was never booked.
+        """
+        return run(self._operations.get_booking(reservation_id))
 
     def look_up(self, intent: str) -> Answer | None:
         """Asks the server what happened to an intent. Books nothing.
@@ -229,6 +239,11 @@ class _Operations:
         call = Call(self._io, self._settings)
         found = await call.repeat(partial(call.send, "GET", _path(reservation_id), 200))
         return Answer(cast(Reservation, found.body), found.etag, False, call.attempts)
+
+    async def get_booking(self, reservation_id: str) -> Booking:
+        call = Call(self._io, self._settings)
+        found = await call.repeat(partial(call.send, "GET", _path(reservation_id) + "/booking", 200, is_booking))
+        return cast(Booking, found.body)
 
 
 def _path(reservation_id: str) -> str:

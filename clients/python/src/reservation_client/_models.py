@@ -52,6 +52,18 @@ class Reservation(TypedDict):
     metadata: NotRequired[dict[str, str]]
 
 
+class Booking(TypedDict):
+    """A booking as the booking system shows it now. A member that it does not show is absent."""
+
+    booking_id: str
+    status: Literal["confirmed", "pending", "cancelled", "expired", "rejected"]
+    quantity: NotRequired[int]
+    starts_at: NotRequired[str]
+    ends_at: NotRequired[str]
+    #: Tickets, vouchers or links. The members depend on the booking system.
+    details: NotRequired[dict[str, Any]]
+
+
 class FieldError(TypedDict):
     #: JSON Pointer into the request body.
     pointer: str
@@ -87,6 +99,15 @@ def is_reservation(value: Any) -> bool:
         and -(2**31) <= value["quantity"] < 2**31
         and all(isinstance(value.get(name, 0), str | None) for name in ("starts_at", "ends_at", "note", "booking_id"))
         and isinstance(value.get("client_reference"), str | None)
+    )
+
+
+def is_booking(value: Any) -> bool:
+    """Whether the value matches the `CurrentBooking` schema. Unknown statuses pass."""
+    return (
+        isinstance(value, dict)
+        and all(isinstance(value.get(name), str) for name in ("booking_id", "status"))
+        and isinstance(value.get("details", {}), dict)
     )
 
 
