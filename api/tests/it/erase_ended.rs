@@ -30,6 +30,10 @@ async fn only_what_has_ended_and_is_settled_is_erased(case: &Case) {
     }
     let note = json!({"note": "Gone-note"});
     assert_eq!(service.patch(&booked[0].0, &case.key(), "*", &note).await.status, 200);
+    upstream.on_change([vec![Refuse(409, "Gone-started has checked in")]]);
+    assert_eq!(service.delete(&booked[1].0).await.status, 422);
+    // Its key has expired, and would be counted or not as the cleanup job comes.
+    case.database.execute("DELETE FROM idempotency_key WHERE answer_status = 422").await;
     upstream.on_change([vec![Status(500)]]);
     let (key, more) = (case.key(), json!({"quantity": 2}));
     let change = service.patch(&booked[5].0, &key, "*", &more);

@@ -57,7 +57,7 @@ statement!(KEYS as Sql, {
 // The new version makes a change fail that was claimed with the old name. A repeated erasure makes
 // none: `ensure` would take it for a change.
 statement!(
-    pub(super) ERASE_RESERVATION = "erase reservation",
+    ERASE_RESERVATION = "erase reservation",
     "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1, \
      {KEEP_VERSION} WHERE id{{by_bytes}} = $1 \
      AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL)"
@@ -158,6 +158,16 @@ fn without_person(json: &[u8]) -> Vec<u8> {
         .unwrap_or_else(|| b"{}".to_vec())
 }
 
+/// The reservation must be locked, and have no unsettled change.
+pub(super) async fn erase_reservation(
+    tx: &Transaction<'_>,
+    account: &str,
+    id: &str,
+) -> Result<(), StoreError> {
+    failed_cancellation::erase(tx, account, id).await?;
+    tx.execute(&ERASE_RESERVATION, vec![id.into(), ERASED_NAME.into()]).await.map(drop)
+}
+
 impl Keys {
     /// Erases the person from all reservations and keys in one transaction. Replays then get
     /// `response`. Without an `action` it only counts.
@@ -206,8 +216,7 @@ impl Keys {
             return Ok(erased);
         };
         for (id, account) in &reservations {
-            failed_cancellation::erase(&tx, account, id).await?;
-            tx.execute(&ERASE_RESERVATION, vec![id.clone().into(), ERASED_NAME.into()]).await?;
+            erase_reservation(&tx, account, id).await?;
         }
         // A refused request has a key but no reservation.
         let of_keys = keys.iter().map(|key| (&key.reservation_id, &key.account));

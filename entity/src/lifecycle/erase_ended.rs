@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use sea_orm::{DbErr, QueryResult, Value};
 
 use super::Keys;
-use super::erase::{ERASE_RESERVATION, ERASED_NAME, Found};
+use super::erase::{ERASED_NAME, Found, erase_reservation};
 use crate::database::scan::Scan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
@@ -147,7 +147,7 @@ async fn erase_reservations(
 ) -> Result<(), StoreError> {
     let mut subjects = Vec::new();
     for (id, account) in ended {
-        tx.execute(&ERASE_RESERVATION, vec![id.clone().into(), ERASED_NAME.into()]).await?;
+        erase_reservation(tx, account, id).await?;
         subjects.push(Subject { reference: id, account, attempt: 0 });
     }
     action.write_each(tx, &subjects).await
