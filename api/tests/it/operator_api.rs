@@ -146,7 +146,7 @@ async fn every_operation_is_documented(case: &Case) {
     let (service, token) = start(case).await;
     let document = service.get("/operator/openapi.json").unchecked().await.json();
     let paths: Vec<_> = document["paths"].as_object().unwrap().keys().cloned().collect();
-    assert_eq!(paths.len(), 19, "{paths:?}");
+    assert_eq!(paths.len(), 20, "{paths:?}");
     for reference in
         document.to_string().split("\"$ref\":\"#").skip(1).filter_map(|rest| rest.split('"').next())
     {
