@@ -1,7 +1,6 @@
 //! The products of the OCTO sandbox and their availabilities.
 
-use chrono::{DateTime, Days, NaiveDate, NaiveTime, TimeZone as _};
-use chrono_tz::Tz;
+use chrono::{DateTime, Days, FixedOffset, NaiveDate};
 use serde_json::{Value, json};
 
 use super::Dialect;
@@ -51,10 +50,10 @@ impl Behaviour {
 }
 
 /// The start times and their zone; `None` for a product without dates.
-fn schedule(product: &str) -> Option<(Tz, &'static [u32])> {
+fn schedule(product: &str) -> Option<(&'static str, &'static [u32])> {
     match product {
-        "walking-tour" => Some((Tz::Europe__London, &[10, 14])),
-        "museum" => Some((Tz::Asia__Tokyo, &[])),
+        "walking-tour" => Some(("Europe/London", &[10, 14])),
+        "museum" => Some(("Asia/Tokyo", &[])),
         _ => None,
     }
 }
@@ -74,7 +73,7 @@ fn product(id: &str, note: &str) -> Value {
     let starts = schedule.is_none_or(|(_, hours)| !hours.is_empty());
     json!({
         "id": id, "internalName": id, "reference": note, "locale": "en-GB",
-        "timeZone": schedule.map_or("UTC", |(zone, _)| zone.name()),
+        "timeZone": schedule.map_or("UTC", |(zone, _)| zone),
         "allowFreesale": schedule.is_none(), "instantConfirmation": id != "pending",
         "instantDelivery": true,
         "availabilityRequired": schedule.is_some(),
@@ -150,8 +149,15 @@ pub(super) fn availabilities(
     starts.filter_map(availability).collect()
 }
 
-fn local(zone: Tz, day: NaiveDate, hour: u32) -> Option<DateTime<Tz>> {
-    zone.from_local_datetime(&day.and_time(NaiveTime::from_hms_opt(hour, 0, 0)?)).earliest()
+fn local(zone: &str, day: NaiveDate, hour: u32) -> Option<DateTime<FixedOffset>> {
+    let time: jiff::civil::DateTime = format!("{day}T{hour:02}:00").parse().ok()?;
+    in_zone(zone, time.in_tz(zone).ok()?.timestamp().as_second())
+}
+
+fn in_zone(zone: &str, second: i64) -> Option<DateTime<FixedOffset>> {
+    let offset = jiff::Timestamp::from_second(second).ok()?.in_tz(zone).ok()?.offset();
+    let offset = FixedOffset::east_opt(offset.seconds())?;
+    Some(DateTime::from_timestamp(second, 0)?.with_timezone(&offset))
 }
 
 /// The availability with this id, if the product has it. An id is the time of its start, which may
@@ -168,7 +174,7 @@ pub(super) fn find(
             .ok()
     };
     let (at, (zone, _)) = (start(id)?, schedule(product)?);
-    let day = at.with_timezone(&zone).date_naive();
+    let day = in_zone(zone, at.timestamp())?.date_naive();
     availabilities(now, dialect, product, day, day)
         .into_iter()
         .find(|a| a["id"].as_str().and_then(start) == Some(at))
