@@ -93,12 +93,13 @@ def shown() -> dict[str, str]:
 
 def check(name: str, service: Service) -> None:
     source, prepare = LOOPS[name]
-    assert shown()[name] in source.read_text(), f"README.md and {source.name} differ"
+    program = source.read_text().partition("\n")[2].lstrip()
+    assert shown()[name] == program, f"README.md and {source.name} differ"
     command = prepare(source)
 
-    def book(number: str, *faults: p.Fault) -> tuple[subprocess.CompletedProcess[str], int]:
+    def book(number: str, *faults: p.Fault, seconds: int = 100) -> tuple[subprocess.CompletedProcess[str], int]:
         with p.Proxy(service.port, list(faults)) as proxy:
-            arguments = [*command, proxy.url, TOKEN, number]
+            arguments = [*command, proxy.url, TOKEN, number, str(seconds)]
             done = subprocess.run(arguments, capture_output=True, text=True, timeout=120)
             return done, len(proxy.seen)
 
@@ -117,7 +118,10 @@ def check(name: str, service: Service) -> None:
     for status, code in [(400, "request-invalid"), (422, "booking-rejected")]:
         done, requests = book("refused", p.problem(status, code, "never"))
         assert done.returncode != 0 and requests == 1, f"{name} did not stop at {status}: {done}"
-    print(f"{name}: waits, books once, and stops at a refusal", flush=True)
+
+    done, _ = book("late", *[busy] * 10, seconds=1)
+    assert done.returncode != 0 and "may be booked" in done.stderr, f"{name} has no deadline: {done}"
+    print(f"{name}: waits, books once, and stops at a refusal or its deadline", flush=True)
 
 
 def main() -> None:

@@ -9,14 +9,14 @@ from reservation_api_client import AuthenticatedClient
 from reservation_api_client.api.reservations import ensure_reservation
 from reservation_api_client.models import EnsureReservation, Reservation
 
-url, token, number = sys.argv[1:]
+url, token, number, seconds = sys.argv[1:]
 
 options = {"event_hooks": {"response": [httpx.Response.read, httpx.Response.raise_for_status]}}
 client = AuthenticatedClient(url, token, timeout=httpx.Timeout(40), httpx_args=options)
 
 
-def ensure(order: EnsureReservation) -> Reservation:
-    while True:
+def ensure(order: EnsureReservation, deadline: float) -> Reservation:
+    while time.monotonic() < deadline:
         wait = ""
         try:
             if isinstance(found := ensure_reservation.sync(client=client, body=order), Reservation):
@@ -28,7 +28,8 @@ def ensure(order: EnsureReservation) -> Reservation:
         except (httpx.RequestError, KeyError, ValueError):  # no response, or an unreadable one
             pass
         time.sleep((int(wait) if wait.isdigit() else 1) * random.uniform(1, 1.5))
+    raise TimeoutError("the order may be booked: send it again later, or cancel it")
 
 
 order = EnsureReservation(item_code="ROOM", quantity=1, reserved_by=number, client_reference=number)
-print(ensure(order).id)
+print(ensure(order, time.monotonic() + int(seconds)).id)

@@ -14,13 +14,13 @@ from openapi_client import (
     ReservationsApi,
 )
 
-url, token, number = sys.argv[1:]
+url, token, number, seconds = sys.argv[1:]
 
 api = ReservationsApi(ApiClient(Configuration(url, access_token=token, retries=0)))
 
 
-def ensure(order: EnsureReservation) -> Reservation:
-    while True:
+def ensure(order: EnsureReservation, deadline: float) -> Reservation:
+    while time.monotonic() < deadline:
         wait = ""
         try:
             if found := api.ensure_reservation(order, _request_timeout=40):
@@ -32,7 +32,8 @@ def ensure(order: EnsureReservation) -> Reservation:
         except (urllib3.exceptions.HTTPError, ValueError):  # no response, or an unreadable one
             pass
         time.sleep((int(wait) if wait.isdigit() else 1) * random.uniform(1, 1.5))
+    raise TimeoutError("the order may be booked: send it again later, or cancel it")
 
 
 order = EnsureReservation(item_code="ROOM", quantity=1, reserved_by=number, client_reference=number)
-print(ensure(order).id)
+print(ensure(order, time.monotonic() + int(seconds)).id)

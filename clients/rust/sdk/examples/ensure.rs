@@ -27,8 +27,8 @@ async fn ensure(api: &Client, order: EnsureReservation) -> Result<Reservation, E
 
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn std::error::Error>> {
-    let [_, url, token, number] = &std::env::args().collect::<Vec<_>>()[..] else {
-        return Err("usage: ensure URL TOKEN NUMBER".into());
+    let [_, url, token, number, seconds] = &std::env::args().collect::<Vec<_>>()[..] else {
+        return Err("usage: ensure URL TOKEN NUMBER SECONDS".into());
     };
     let headers = [(reqwest::header::AUTHORIZATION, format!("Bearer {token}").parse()?)];
     let http = reqwest::Client::builder().default_headers(headers.into_iter().collect());
@@ -36,7 +36,9 @@ async fn main() -> Result<(), Box<dyn std::error::Error>> {
     let order = serde_json::json!({
         "item_code": "ROOM", "quantity": 1, "reserved_by": number, "client_reference": number
     });
-    let found = ensure(&api, serde_json::from_value(order)?).await;
+    let booking = ensure(&api, serde_json::from_value(order)?);
+    let found = tokio::time::timeout(Duration::from_secs(seconds.parse()?), booking).await;
+    let found = found.or(Err("the order may be booked: send it again later, or cancel it"))?;
     let reservation = found.map_err(|error| format!("{:?}", error.status()))?;
     println!("{}", reservation.id.as_str());
     Ok(())

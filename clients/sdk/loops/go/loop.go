@@ -32,7 +32,7 @@ func ensure(ctx context.Context, client *sdk.APIClient,
 		}
 		time.Sleep(time.Duration(wait*(1000+rand.Intn(500))) * time.Millisecond)
 	}
-	return nil, ctx.Err()
+	return nil, fmt.Errorf("the order may be booked: send it again later, or cancel it: %w", ctx.Err())
 }
 
 func main() {
@@ -42,7 +42,10 @@ func main() {
 	configuration.AddDefaultHeader("Authorization", "Bearer "+os.Args[2])
 	order := sdk.EnsureReservation{ItemCode: "ROOM", Quantity: 1}
 	order.ReservedBy, order.ClientReference = os.Args[3], os.Args[3]
-	found, err := ensure(context.Background(), sdk.NewAPIClient(configuration), order)
+	seconds, _ := strconv.Atoi(os.Args[4])
+	ctx, cancel := context.WithTimeout(context.Background(), time.Duration(seconds)*time.Second)
+	defer cancel()
+	found, err := ensure(ctx, sdk.NewAPIClient(configuration), order)
 	if err != nil {
 		log.Fatal(err)
 	}
