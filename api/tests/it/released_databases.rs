@@ -7,6 +7,7 @@
 //! Then `sqlite3 .dump` and `pg_dump --inserts` saved what was there. From 0.3.0 on, the account
 //! also got a webhook, and then booked with a `client_reference`. No job sent that event.
 //! From 0.4.0 on, there are two orders with `contact` and `metadata`: one booked, one unknown.
+//! From 0.5.0 on, there are two closed orders, and a request with a 202 that still waited.
 
 use super::support::Engine;
 use super::support::prelude::*;
@@ -18,6 +19,7 @@ tests!(both [
     a_database_of_release_0_2_opens_whole,
     a_database_of_release_0_3_opens_whole,
     a_database_of_release_0_4_opens_whole,
+    a_database_of_release_0_5_opens_whole,
 ]);
 
 /// The token of the account `acme` in each of these databases.
@@ -48,23 +50,50 @@ async fn a_database_of_release_0_3_opens_whole(case: &Case) {
 
 async fn a_database_of_release_0_4_opens_whole(case: &Case) {
     let (upstream, service) = opens_whole(case, "0.4.0").await;
-    let order = |item: &str, number: &str| {
-        json!({
-            "item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\"",
-            "client_reference": number, "metadata": {"席": "12A"},
-            "contact": {"email": "hanako@example.com", "phone": "+81 3 0000 0000"},
-        })
-    };
-    let ensure = |order: &Value| {
-        service.request("POST", "/reservations/ensure").header("Authorization", TOKEN).json(order)
-    };
-    let booked = order("ROOM-104", "order-booked");
-    let found = ensure(&booked).await;
-    assert_eq!((found.status, changed(&found.json(), booked)), (200, found.json()));
-    let unknown = ensure(&order("DROP", "order-unknown")).await;
-    assert_eq!(unknown.json()["code"], "outcome-unknown", "{unknown:?}");
+    its_orders_are_known(&service).await;
     assert_eq!(upstream.request_count(), 0);
     its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
+}
+
+async fn a_database_of_release_0_5_opens_whole(case: &Case) {
+    let (upstream, service) = opens_whole(case, "0.5.0").await;
+    its_orders_are_known(&service).await;
+    let cancelled = ensure(&service, &order("ROOM-105", "order-cancelled")).await;
+    assert_eq!((cancelled.status, &cancelled.json()["status"]), (200, &json!("cancelled")));
+    let closed = ensure(&service, &order("ROOM-105", "order-closed")).await;
+    closed.expect_problem(422, "booking-rejected");
+    assert_eq!(upstream.request_count(), 0);
+    its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
+
+    // The release job keeps the promise of the 202, and sends nothing else.
+    case.lapse_leases().await;
+    case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await.expect_success();
+    let waiting = json!({
+        "item_code": "ROOM-106", "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""
+    });
+    let replay = service.post("waiting", &waiting).header("Authorization", TOKEN).await;
+    assert_eq!((replay.status, replay.is_replay()), (201, true), "{replay:?}");
+    assert_eq!(upstream.request_count(), 2);
+}
+
+fn order(item: &str, number: &str) -> Value {
+    json!({
+        "item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\"",
+        "client_reference": number, "metadata": {"席": "12A"},
+        "contact": {"email": "hanako@example.com", "phone": "+81 3 0000 0000"},
+    })
+}
+
+async fn ensure(service: &Service, order: &Value) -> Reply {
+    service.request("POST", "/reservations/ensure").header("Authorization", TOKEN).json(order).await
+}
+
+async fn its_orders_are_known(service: &Service) {
+    let booked = order("ROOM-104", "order-booked");
+    let found = ensure(service, &booked).await;
+    assert_eq!((found.status, changed(&found.json(), booked)), (200, found.json()));
+    let unknown = ensure(service, &order("DROP", "order-unknown")).await;
+    assert_eq!(unknown.json()["code"], "outcome-unknown", "{unknown:?}");
 }
 
 async fn its_webhook_gets_old_and_new_events(case: &Case, upstream: &Upstream, service: &Service) {
