@@ -279,8 +279,14 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_break_the_reader(bytes in prop::collection::vec(any::<u8>(), 0..64)) {
-            let _ = parse_strict(&bytes);
+        fn any_bytes_are_json_or_get_an_error(bytes in prop::collection::vec(any::<u8>(), 0..64)) {
+            match parse_strict(&bytes) {
+                Ok(_) => {
+                    let text = bytes.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&bytes);
+                    prop_assert!(serde_json::from_slice::<serde::de::IgnoredAny>(text).is_ok());
+                }
+                Err(errors) => prop_assert!((1..=32).contains(&errors.len())),
+            }
         }
     }
 }

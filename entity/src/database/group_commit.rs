@@ -100,6 +100,11 @@ impl<R: Batched> GroupCommit<R> {
         self.queue().sending_since.is_some_and(|since| since.elapsed() > SLOW)
     }
 
+    /// How many rows were ever handed over.
+    pub(crate) fn rows(&self) -> u64 {
+        self.queue().rows
+    }
+
     /// Sends the row with the next batch.
     ///
     /// # Errors

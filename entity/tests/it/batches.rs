@@ -26,6 +26,31 @@ crate::on_both_databases![
     a_batch_tells_null_from_empty,
 ];
 
+/// While another session holds the table or the write lock, the rows gather.
+struct Held {
+    other: sea_orm::DatabaseTransaction,
+    keys: Keys,
+    writes_before: u64,
+}
+
+impl Held {
+    async fn new(fresh: &Fresh) -> Self {
+        let other = fresh.raw.begin().await.unwrap();
+        other.execute_unprepared(lock(fresh)).await.unwrap();
+        Self { other, keys: fresh.keys.clone(), writes_before: fresh.keys.shared_writes() }
+    }
+
+    async fn until_gathered(self, rows: usize) {
+        let gathered = async {
+            while self.keys.shared_writes() < self.writes_before + rows as u64 {
+                tokio::time::sleep(std::time::Duration::from_millis(1)).await;
+            }
+        };
+        tokio::time::timeout(std::time::Duration::from_secs(60), gathered).await.unwrap();
+        self.other.commit().await.unwrap();
+    }
+}
+
 async fn claim_all(keys: &Keys, new: impl IntoIterator<Item = NewKey>) -> Vec<ClaimResult> {
     let claims = new.into_iter().map(|new| {
         let keys = keys.clone();
@@ -65,15 +90,9 @@ async fn finalize_all(
 async fn keys_that_arrive_together_share_statements(fresh: Fresh) {
     const COUNT: usize = 200;
     let (db, keys) = (&fresh.db, &fresh.keys);
-    // While another session holds the table or the write lock, the rows gather.
-    let other = fresh.raw.begin().await.unwrap();
-    other.execute_unprepared(lock(&fresh)).await.unwrap();
+    let held = Held::new(&fresh).await;
     let before = db.statements();
-    let (leased, released) = tokio::join!(lease_all(keys, COUNT), async {
-        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-        other.commit().await
-    });
-    released.unwrap();
+    let (leased, ()) = tokio::join!(lease_all(keys, COUNT), held.until_gathered(COUNT));
     assert!(
         db.statements() - before < COUNT as u64 / 10,
         "{} statements",
@@ -131,8 +150,7 @@ async fn of_many_claims_of_one_key_one_succeeds(fresh: Fresh) {
 /// The schema refuses one of the claims, and one of the responses. All others succeed.
 async fn a_refused_row_fails_alone(fresh: Fresh) {
     let keys = &fresh.keys;
-    let other = fresh.raw.begin().await.unwrap();
-    other.execute_unprepared(lock(&fresh)).await.unwrap();
+    let held = Held::new(&fresh).await;
     let claims = (0..20).map(|i| {
         let keys = keys.clone();
         // PostgreSQL stores no U+0000 in a text.
@@ -141,8 +159,7 @@ async fn a_refused_row_fails_alone(fresh: Fresh) {
         tokio::spawn(async move { keys.claim(&Arc::new(new), ClaimMode::Insert).await })
     });
     let claims: Vec<_> = claims.collect();
-    tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-    other.commit().await.unwrap();
+    held.until_gathered(20).await;
     let claimed = join_all(claims).await;
     let leased = claimed
         .into_iter()
@@ -159,8 +176,7 @@ async fn a_refused_row_fails_alone(fresh: Fresh) {
     for i in 100..110 {
         leased.push(lease(keys, &new_key(&format!("k{i}"))).await);
     }
-    let other = fresh.raw.begin().await.unwrap();
-    other.execute_unprepared(lock(&fresh)).await.unwrap();
+    let held = Held::new(&fresh).await;
     let finalizes: Vec<_> = leased
         .iter()
         .cloned()
@@ -174,8 +190,7 @@ async fn a_refused_row_fails_alone(fresh: Fresh) {
             })
         })
         .collect();
-    tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-    other.commit().await.unwrap();
+    held.until_gathered(leased.len()).await;
     for (i, done) in join_all(finalizes).await.into_iter().enumerate() {
         assert_eq!(matches!(done.unwrap(), Ok(Transition::Applied)), i != 3, "row {i}");
     }
@@ -241,12 +256,9 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
     let expected =
         |i: usize| if i.is_multiple_of(3) { Transition::NotApplied } else { Transition::Applied };
 
-    let other = fresh.raw.begin().await.unwrap();
-    other.execute_unprepared(lock(&fresh)).await.unwrap();
-    let together = async |work: Vec<tokio::task::JoinHandle<Transition>>,
-                          other: sea_orm::DatabaseTransaction| {
-        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-        other.commit().await.unwrap();
+    let held = Held::new(&fresh).await;
+    let together = async |work: Vec<tokio::task::JoinHandle<Transition>>, held: Held| {
+        held.until_gathered(work.len()).await;
         for (i, done) in join_all(work).await.into_iter().enumerate() {
             assert_eq!(done.unwrap(), expected(i), "row {i}");
         }
@@ -255,10 +267,9 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
         let keys = keys.clone();
         tokio::spawn(async move { keys.renew(&key.lease, LONG_MS).await.unwrap() })
     });
-    together(renewals.collect(), other).await;
+    together(renewals.collect(), held).await;
 
-    let other = fresh.raw.begin().await.unwrap();
-    other.execute_unprepared(lock(&fresh)).await.unwrap();
+    let held = Held::new(&fresh).await;
     let finalizes = taken.iter().cloned().enumerate().map(|(i, key)| {
         let (keys, reference) = (keys.clone(), key.record.reference.clone());
         let Effect::Create(new) = booked(&key) else { unreachable!() };
@@ -272,7 +283,7 @@ async fn keys_with_the_same_token_keep_their_own_results(fresh: Fresh) {
             keys.finalize(&key.lease, &response(&reference), &effect, LONG_MS).await.unwrap()
         })
     });
-    together(finalizes.collect(), other).await;
+    together(finalizes.collect(), held).await;
     for (i, key) in taken.iter().enumerate() {
         let found =
             reservation::find(&fresh.db, "local", &key.record.reservation_id).await.unwrap();
@@ -298,17 +309,12 @@ async fn absent_and_empty_values_stay_apart_in_a_batch(fresh: Fresh) {
             })
         })
         .collect();
-    let other = fresh.raw.begin().await.unwrap();
-    other.execute_unprepared(lock(&fresh)).await.unwrap();
+    let held = Held::new(&fresh).await;
     let finalizes = leased.iter().zip(&reservations).map(async |(key, new)| {
         let effect = new.clone().map_or(Effect::Refused, Effect::Create);
         fresh.keys.finalize(&key.lease, &response("x"), &effect, LONG_MS).await.unwrap()
     });
-    let (done, released) = tokio::join!(join_all(finalizes), async {
-        tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-        other.commit().await
-    });
-    released.unwrap();
+    let (done, ()) = tokio::join!(join_all(finalizes), held.until_gathered(leased.len()));
     assert!(done.iter().all(|done| *done == Transition::Applied));
     for (key, new) in leased.iter().zip(reservations) {
         assert_eq!(
@@ -322,18 +328,13 @@ async fn claims_responses_and_renewals_may_arrive_together(fresh: Fresh) {
     const COUNT: usize = 20;
     let keys = &fresh.keys;
     let leased = lease_all(keys, COUNT).await;
-    let other = fresh.raw.begin().await.unwrap();
-    other.execute_unprepared(lock(&fresh)).await.unwrap();
-    let (claimed, finalized, renewed, released) = tokio::join!(
+    let held = Held::new(&fresh).await;
+    let (claimed, finalized, renewed, ()) = tokio::join!(
         claim_all(keys, (0..COUNT).map(|i| new_key(&format!("new {i}")))),
         finalize_all(keys, &leased),
         join_all(leased.iter().map(|key| keys.renew(&key.lease, LONG_MS))),
-        async {
-            tokio::time::sleep(std::time::Duration::from_millis(300)).await;
-            other.commit().await
-        }
+        held.until_gathered(3 * COUNT)
     );
-    released.unwrap();
     assert!(claimed.iter().all(|claimed| matches!(claimed, ClaimResult::Leased(_))));
     assert!(finalized.into_iter().all(|done| done.unwrap() == Transition::Applied));
     // PostgreSQL writes responses and renewals at the same time, so a renewal may come too late.

@@ -3,6 +3,7 @@
 //!
 //! It measures leases: after a suspension a worker must know that its lease is over.
 
+use std::cell::Cell;
 use std::time::Duration;
 
 #[cfg(target_os = "linux")]
@@ -10,6 +11,17 @@ const CLOCK: rustix::time::ClockId = rustix::time::ClockId::Boottime;
 /// On other systems the monotonic clock runs during suspension.
 #[cfg(not(target_os = "linux"))]
 const CLOCK: rustix::time::ClockId = rustix::time::ClockId::Monotonic;
+
+thread_local! {
+    static SKIPPED: Cell<Duration> = const { Cell::new(Duration::ZERO) };
+}
+
+/// Moves the clock of this thread forward, as a suspension would. A test whose workers run on its
+/// own thread calls it instead of sleeping, because a busy machine would oversleep.
+#[doc(hidden)]
+pub fn skip_for_test(time: Duration) {
+    SKIPPED.set(SKIPPED.get() + time);
+}
 
 /// A moment since the machine started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -19,10 +31,8 @@ impl BootInstant {
     #[must_use]
     pub fn now() -> Self {
         let t = rustix::time::clock_gettime(CLOCK);
-        Self(Duration::new(
-            u64::try_from(t.tv_sec).unwrap_or(0),
-            u32::try_from(t.tv_nsec).unwrap_or(0),
-        ))
+        let seconds = u64::try_from(t.tv_sec).unwrap_or(0);
+        Self(Duration::new(seconds, u32::try_from(t.tv_nsec).unwrap_or(0)) + SKIPPED.get())
     }
 
     #[must_use]

@@ -187,12 +187,12 @@ async fn the_worker_of_a_request_stops_retrying_after_answer_within() {
 async fn a_lookup_that_outlasts_answer_within_is_followed_by_no_send() {
     let mut world = World::new().await;
     let leased = world.claim().await;
-    let settler =
-        world.settler_with(BOTH, |settings| settings.answer_within = Duration::from_secs(5));
+    let settler = world.settler(BOTH);
+    let answer_within = settler.settings().answer_within;
     let worker = start_worker(settler, leased, Trigger::Request);
     world.booking.respond(&[(500, "{}")]).await;
     let lookup = world.booking.next_request().await;
-    tokio::time::sleep(Duration::from_millis(5100)).await;
+    jobs::process::boot_clock::skip_for_test(answer_within);
     respond(lookup, 404, "{}").await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["POST", "GET"]);

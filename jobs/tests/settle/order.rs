@@ -6,6 +6,7 @@ use std::time::Duration;
 use entity::lifecycle::NewKey;
 use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
+use jobs::process::boot_clock::skip_for_test;
 use sea_orm::ConnectionTrait as _;
 
 use super::booking::respond;
@@ -14,15 +15,17 @@ use super::world::{
     start_worker,
 };
 
+const SETTLES_AFTER: Duration = Duration::from_millis(SETTLES_AFTER_MS.unsigned_abs());
+
 /// The lookup reads "not found" while an earlier send may still take effect. Its response arrives
 /// when that is no longer possible, but still proves nothing.
 #[tokio::test]
 async fn a_lookup_result_is_as_old_as_the_start_of_the_lookup() {
     let mut world = World::new().await;
-    let leased = world.claim_and_take_over(SETTLES_AFTER_MS - 4000).await;
+    let leased = world.claim_and_take_over(0).await;
     let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Recovery { rebook: false });
     let lookup = world.booking.next_request().await;
-    tokio::time::sleep(Duration::from_millis(4500)).await;
+    skip_for_test(SETTLES_AFTER);
     respond(lookup, 404, "{}").await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["GET"]);
@@ -33,11 +36,12 @@ async fn a_lookup_result_is_as_old_as_the_start_of_the_lookup() {
 #[tokio::test]
 async fn an_earlier_send_grows_older_during_the_attempt() {
     let mut world = World::new().await;
-    let leased = world.claim_and_take_over(SETTLES_AFTER_MS - 1000).await;
+    let leased = world.claim_and_take_over(0).await;
     let reference = leased.record.reference.clone();
-    let worker = start_worker(world.settler(LOOKUP), leased, Trigger::Request);
+    let settler = world.settler_with(LOOKUP, |settings| settings.answer_within *= 10);
+    let worker = start_worker(settler, leased, Trigger::Request);
     let lookup = world.booking.next_request().await;
-    tokio::time::sleep(Duration::from_millis(1500)).await;
+    skip_for_test(SETTLES_AFTER);
     respond(lookup, 500, "{}").await;
     world.booking.respond(&[(404, "{}"), (201, &booking_json(&reference, 1))]).await;
     assert!(is_completed(&worker.await.unwrap(), 201));
@@ -51,10 +55,10 @@ async fn an_earlier_send_grows_older_during_the_attempt() {
 async fn nothing_is_sent_if_the_key_is_forgotten_during_the_lookup() {
     let mut world = World::new().await;
     let leased = world.claim_and_take_over(100).await;
-    let settler = world.settler_with_key_retention(BOTH, SETTLES_AFTER_MS + 1500);
+    let settler = world.settler_with_key_retention(BOTH, SETTLES_AFTER_MS + 10_000);
     let worker = start_worker(settler, leased, Trigger::Recovery { rebook: true });
     let lookup = world.booking.next_request().await;
-    tokio::time::sleep(Duration::from_millis(2000)).await;
+    skip_for_test(Duration::from_secs(10));
     respond(lookup, 404, "{}").await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), ["GET"]);

@@ -65,6 +65,14 @@ impl Queues {
 }
 
 impl Keys {
+    /// How many writes have joined a queue so far. A test waits for it, so that they share a batch.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shared_writes(&self) -> u64 {
+        let Queues { claims, completions, renewals } = &self.queues;
+        claims.rows() + if self.db.is_postgres() { completions.rows() + renewals.rows() } else { 0 }
+    }
+
     /// # Errors
     /// [`StoreError`]: the write may or may not be committed, unless the database refused it.
     pub(super) async fn write_shared(&self, write: SharedWrite) -> Result<Written, StoreError> {
