@@ -18,7 +18,7 @@ tests!(both [
     a_429_of_one_item_leaves_the_others_alone,
     an_outage_holds_the_queue_back,
     a_gate_that_is_too_narrow_says_so,
-    cancellations_that_fail_lower_the_limit_and_the_log_says_why,
+    cancellations_that_time_out_lower_the_limit_and_the_log_says_why,
     tickets_that_hang_leave_a_turn_to_those_of_another_account,
     the_429_of_a_lookup_holds_calls_back_too,
     a_probe_that_gets_429_undoes_no_202,
@@ -305,19 +305,18 @@ async fn a_gate_that_is_too_narrow_says_so(case: &Case) {
     assert!(service.log().contains("set BOOKING_CONCURRENCY"));
 }
 
-async fn cancellations_that_fail_lower_the_limit_and_the_log_says_why(case: &Case) {
+async fn cancellations_that_time_out_lower_the_limit_and_the_log_says_why(case: &Case) {
     let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("BOOKING_TIMEOUT", "120s").set("ANSWER_WITHIN", "120s");
-    let service = service.start().await;
+    let service = case.api(&upstream).set("BOOKING_TIMEOUT", "3s").start().await;
     let mut ids = Vec::new();
-    for _ in 0..4 {
-        ids.push(service.post(&case.key(), &case.body()).await.id());
+    for _ in 0..2 {
+        ids.push(service.post(&case.key(), &case.body()).until_final().await.id());
     }
-    upstream.on_change([vec![Status(502)]]);
+    upstream.on_change([vec![Silence]]);
     let _callers: Vec<_> =
         ids.iter().map(|id| tokio::spawn(service.delete(id).attempt())).collect();
     eventually("the log names the reason", async || {
-        service.log().contains("calls get 502, 503 or 504").then_some(())
+        service.log().contains("calls time out").then_some(())
     })
     .await;
     assert_eq!(gate_metric(&service, "limit").await, 4);

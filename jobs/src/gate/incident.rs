@@ -16,6 +16,7 @@ pub(super) struct Incident {
     last_fall: LastFall,
     /// The sends that were answered since the last lost call.
     calm: u32,
+    was_ever_answered: bool,
     /// The calls at once in the last round without a queue and without losses.
     served: f64,
     /// Whether the next fall at a proven load counts as spurious. A second one does not: the limit
@@ -39,6 +40,7 @@ impl Incident {
         Self {
             last_fall: LastFall::Past,
             calm: 0,
+            was_ever_answered: false,
             served: 0.0,
             has_excuse: true,
             awaits_probe: false,
@@ -58,6 +60,7 @@ impl Incident {
     /// `has_recovered`: the limit is at least that of a new process.
     pub(super) fn send_answered(&mut self, has_recovered: bool) {
         self.calm = self.calm.saturating_add(1);
+        self.was_ever_answered = true;
         if self.calm >= CALM {
             self.last_fall = LastFall::Past;
             self.has_excuse |= has_recovered;
@@ -96,6 +99,8 @@ impl Incident {
         self.last_fall = LastFall::Unanswered;
         // If even the first calls were too many, the probe waits behind them.
         self.awaits_probe = !after_queue || self.served > 0.0;
+        // Nothing has proven the first limit yet.
+        self.has_excuse &= self.was_ever_answered;
         let is_spurious = !in_trial && !after_queue && self.has_excuse;
         self.has_excuse &= !is_spurious;
         is_spurious

@@ -41,6 +41,8 @@ pub(super) enum Circuit {
     /// A repetition may fail for a reason that lies in its one request. So it must not take the
     /// probes of new requests.
     Repetitions,
+    /// Their first sends. Bookings may work while these fail.
+    Cancellations,
     Lookups,
     Reads,
 }
@@ -75,7 +77,8 @@ impl Lane {
     pub(super) const fn circuit(self, priority: Priority) -> Circuit {
         match (self.purpose, priority) {
             (Purpose::Send, Priority::Settling) => Circuit::Repetitions,
-            (Purpose::Send | Purpose::Cancellation, _) => Circuit::FirstSends,
+            (Purpose::Send, _) => Circuit::FirstSends,
+            (Purpose::Cancellation, _) => Circuit::Cancellations,
             (Purpose::Lookup, _) => Circuit::Lookups,
             (Purpose::Read, _) => Circuit::Reads,
         }

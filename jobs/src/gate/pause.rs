@@ -8,7 +8,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use super::lane::Circuit::{self, FirstSends, Lookups, Reads, Repetitions};
+use super::lane::Circuit::{self, Cancellations, FirstSends, Lookups, Reads, Repetitions};
 use super::signal::Ending;
 
 /// So many failures in a row are no chance. Each may leave an unknown outcome.
@@ -42,10 +42,22 @@ fn scopes(item: u64, circuit: Circuit) -> [Scope; 2] {
     [(Some(item), circuit), (None, circuit)]
 }
 
+const ALL: &[Circuit] = &[FirstSends, Repetitions, Cancellations, Lookups, Reads];
+
 /// The circuits that open if the system asks a call to wait. Reads never hold back what settles.
 const fn told_to_wait(circuit: Circuit) -> &'static [Circuit] {
     match circuit {
-        FirstSends | Repetitions | Lookups => &[FirstSends, Repetitions, Lookups, Reads],
+        FirstSends | Repetitions | Cancellations | Lookups => ALL,
+        Reads => &[Reads],
+    }
+}
+
+/// The circuits that open after failures in a row.
+const fn broken_with(circuit: Circuit) -> &'static [Circuit] {
+    match circuit {
+        FirstSends | Repetitions => &[FirstSends, Repetitions, Cancellations],
+        Cancellations => &[Cancellations, Repetitions],
+        Lookups => &[Lookups],
         Reads => &[Reads],
     }
 }
@@ -53,7 +65,8 @@ const fn told_to_wait(circuit: Circuit) -> &'static [Circuit] {
 /// The circuits that close if a probe is answered. A lookup proves nothing about sends.
 const fn proven_by(circuit: Circuit) -> &'static [Circuit] {
     match circuit {
-        FirstSends | Repetitions => &[FirstSends, Repetitions, Lookups, Reads],
+        FirstSends | Repetitions => ALL,
+        Cancellations => &[Cancellations, Repetitions, Lookups, Reads],
         Lookups => &[Lookups, Reads],
         Reads => &[Reads],
     }
@@ -168,9 +181,8 @@ impl Pauses {
         (*count, *last) = (count.saturating_add(1), now);
         let count = *count;
         if count >= IN_A_ROW {
-            self.open((item, circuit), self.timeout / 10, false, now);
-            if circuit == FirstSends {
-                self.open((item, Repetitions), self.timeout / 10, false, now);
+            for circuit in broken_with(circuit) {
+                self.open((item, *circuit), self.timeout / 10, false, now);
             }
         }
         count

@@ -115,7 +115,7 @@ impl<W> Schedule<W> {
         }
         let (item, mut circuit) = (id.lane.item, id.lane.circuit(id.priority));
         let mut was_probe = role.is_none();
-        let is_send = |circuit| matches!(circuit, Circuit::FirstSends | Circuit::Repetitions);
+        let is_send = |circuit| !matches!(circuit, Circuit::Lookups | Circuit::Reads);
         // A retry lines up to send, and then uses its turn for a lookup. The next send is the probe.
         if is_send(circuit) && call.is_some_and(|call| call.kind == Kind::Lookup) {
             self.pauses.ended((item, circuit), was_probe, Ending::Silent, now);
@@ -124,8 +124,9 @@ impl<W> Schedule<W> {
         let is_uncounted = circuit == Circuit::Repetitions || self.concurrency == Concurrency::Off;
         let ending = match call.map_or(Ending::Silent, |call| call.ending) {
             Ending::Lost | Ending::Error(_) | Ending::Failed if is_uncounted => Ending::Uncounted,
-            // A read that fails at once leaves no unknown outcome, and blocks no turn.
-            Ending::Error(_) | Ending::Failed if circuit == Circuit::Reads => Ending::Uncounted,
+            // These may fail for reasons of their own, and can safely be repeated. Only their
+            // timeouts block turns.
+            Ending::Error(_) | Ending::Failed if is_beside_bookings(id.lane) => Ending::Uncounted,
             ending => ending,
         };
         if let Some(took) = ending.answered_in() {
@@ -134,8 +135,11 @@ impl<W> Schedule<W> {
         self.pauses.ended((item, circuit), was_probe, ending, now);
         // Most lookups follow a send that has failed and was counted. Reads may fail by themselves.
         let counts = is_send(circuit) || ending.answered_in().is_some() || ending == Ending::Silent;
+        let is_error = matches!(call, Some(Call { ending: Ending::Error(_), .. }));
         match role {
             Some(role) => self.limit.ended(role, if counts { ending } else { Ending::Uncounted }),
+            // A full proxy turns a probe away too, while earlier calls are still under way.
+            None if is_error && self.queue.has_running(id.lane) => None,
             None if is_send(circuit) => {
                 self.limit.probe_ended(ending);
                 None

@@ -367,16 +367,17 @@ fn only_one_failed_probe_undoes_a_fall() {
 }
 
 #[test]
-fn a_failed_probe_lets_the_limit_grow_as_at_the_start() {
-    for (probes, limit) in [([BOOKED, BOOKED], 8), ([ERROR, BOOKED], 24)] {
+fn a_probe_that_fails_alone_lets_the_limit_grow_as_at_the_start() {
+    for (probe, under_way, limit) in [(BOOKED, 0, 8), (ERROR, 0, 24), (ERROR, 4, 8)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
         schedule.batch(8, 1);
         let trial = schedule.begin(24);
         schedule.end(&trial[12..], ERROR);
-        schedule.end(&trial[..12], BOOKED);
+        schedule.end(&trial[under_way..12], BOOKED);
         assert_eq!(schedule.limit(), Some(8));
-        assert!(schedule.book("seat", probes[0], ms(1000)));
-        assert!(schedule.book("seat", probes[1], ms(3000)));
+        assert!(schedule.book("seat", probe, ms(1000)));
+        schedule.end(&trial[..under_way], BOOKED);
+        assert!(schedule.book("seat", BOOKED, ms(3000)));
         (0..8).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
         let round = schedule.all(ms(3000));
         schedule.end(&round, BOOKED);
@@ -402,6 +403,30 @@ fn repetitions_take_no_probe_from_a_new_request_or_a_cancellation() {
         assert!(probes.into_iter().all(|at| repeat(&mut schedule, at)));
         assert!(schedule.call(first, priority, BOOKED, ms(now)));
         assert!(repeat(&mut schedule, now), "its answer ends the pause");
+    }
+}
+
+#[test]
+fn cancellations_that_fail_pause_no_booking_and_only_their_timeouts_count() {
+    let cancellations = Lane::of_cancellations("shop", "seat");
+    for (ending, counts) in [(ERROR, false), (Ending::Failed, false), (Ending::Lost, true)] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        let are_sent =
+            (0..6).all(|_| schedule.call(cancellations, Priority::Settling, ending, ms(0)));
+        assert_eq!((!are_sent, schedule.limit() == Some(4)), (counts, counts), "{ending:?}");
+        assert!(schedule.book("seat", BOOKED, ms(0)), "{ending:?}");
+    }
+}
+
+/// Such a system may slow all its calls together, so that none of the first ones is answered.
+#[test]
+fn a_fall_before_the_first_answer_is_not_excused() {
+    for was_answered in [true, false] {
+        let mut incident = incident::Incident::new();
+        if was_answered {
+            incident.send_answered(true);
+        }
+        assert_eq!(incident.fell(false, false), was_answered);
     }
 }
 

@@ -113,14 +113,17 @@ fn a_failure_stays_where_it_is() {
         let yardstick = mean_wait(&world, &world.run(seed), is_ordinary);
         let broken = |fails| Caller { item: "broken", fails: Some(fails), ..GUEST };
         let ticket = |fails| Caller { wish: Wish::Ticket, fails: Some(fails), ..GUEST };
+        let cancellation = |fails| Caller { wish: Wish::Cancellation, fails: Some(fails), ..GUEST };
         let (count, caller) = [
             (dice.random_range(10..150), broken(Failure::Gateway(1.0))),
             (dice.random_range(10..150), broken(Failure::RateLimit)),
             (dice.random_range(10..150), broken(Failure::Hang)),
             (6, Caller { fails: Some(Failure::InternalError), ..GUEST }),
+            (30, cancellation(Failure::InternalError)),
+            (30, cancellation(Failure::Gateway(1.0))),
             (6, Caller { fails: Some(Failure::Gateway(1.0)), ..GUEST }),
             (dice.random_range(10..150), ticket(Failure::Gateway(1.0))),
-        ][dice.random_range(0..6)];
+        ][dice.random_range(0..8)];
         let until = if dice.random() { 10.5 } else { 80.0 };
         world.callers.extend(evenly(count, 10.0..until, caller));
         let wait = mean_wait(&world, &world.run(seed), is_ordinary);
@@ -195,6 +198,21 @@ fn a_tight_proxy_is_used_and_leaves_few_unknown_outcomes() {
             format!("{count} callers in {processes} processes, proxy of {proxy_allows}, {takes} s");
         let (seconds, unknown) = served(&what, &world, |_| true);
         assert!(seconds < within && unknown < may_be_unknown);
+    }
+}
+
+/// Tickets that the proxy refuses take a turn, but no place at the proxy.
+#[test]
+fn tickets_do_not_hide_a_tight_proxy() {
+    for (count, others_take) in [(400, 0.05), (400, 0.2), (2000, 0.05), (2000, 0.2)] {
+        let tickets = evenly(count, 2.0..42.0, Caller { wish: Wish::Ticket, ..GUEST });
+        let world = World {
+            proxy_allows: 4,
+            others_take: Some(others_take),
+            callers: [vec![GUEST; 2], evenly(120, 2.0..2.1, GUEST), tickets].concat(),
+            ..World::new(WIDE, About(0.5))
+        };
+        assert!(served("a proxy of 4 and tickets", &world, |_| true).1 < 35.0);
     }
 }
 
