@@ -238,8 +238,8 @@ impl ReservationsApi {
 
     /// Dismiss a refused cancellation
     ///
-    /// Takes it off the list of what needs a person, until its order is cancelled again. The booking
-    /// stands.
+    /// Takes it off the list of what needs a person, until its order is cancelled again. The
+    /// booking stands.
     #[oai(path = "/reservations/:id/dismiss", method = "post", operation_id = "dismissRefusal")]
     async fn dismiss(
         &self,

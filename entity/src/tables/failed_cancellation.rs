@@ -1,5 +1,5 @@
-//! The table `failed_cancellation`: why a cancellation did not succeed. Its key cannot tell, because
-//! that is deleted at once, so that the next cancellation is a new request.
+//! The table `failed_cancellation`: why a cancellation did not succeed. Its key cannot tell,
+//! because that is deleted at once, so that the next cancellation is a new request.
 //!
 //! A failure replaces the one before, unless an operator has acted on the reservation in between.
 //! So each request of an operator keeps its result, and retries add no rows.
@@ -9,7 +9,8 @@ use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Operation};
 use crate::lifecycle::ERASED_NAME;
 
-/// The cause of a refusal. Its detail has the words of the booking system, which may name the guest.
+/// The cause of a refusal. Its detail has the words of the booking system, which may name the
+/// guest.
 pub const REFUSED: &str = "cancellation_refused";
 
 #[derive(Debug, Clone, PartialEq, Eq)]

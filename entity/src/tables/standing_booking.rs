@@ -1,7 +1,7 @@
 //! The table `standing_booking`: the bookings that closed orders still have.
 //!
-//! A row counts only while its reservation is confirmed. So an entry goes in the commit that cancels
-//! the reservation, whoever makes it, and the cleanup job deletes the row later.
+//! A row counts only while its reservation is confirmed. So an entry goes in the commit that
+//! cancels the reservation, whoever makes it, and the cleanup job deletes the row later.
 
 use sea_orm::QueryResult;
 
@@ -173,8 +173,8 @@ pub async fn count(db: &Database) -> Result<i64, StoreError> {
     Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())
 }
 
-/// Takes a refused cancellation off the list, and writes the audit in the same commit. Returns false
-/// if the list has none for this reservation. Without an `action` it only checks that.
+/// Takes a refused cancellation off the list, and writes the audit in the same commit. Returns
+/// false if the list has none for this reservation. Without an `action` it only checks that.
 pub async fn dismiss(
     db: &Database,
     reservation: &Reservation,

@@ -9,7 +9,7 @@ use entity::key::KeyState;
 use entity::lifecycle::{Effect, KeyFilter, OrderId, Precondition, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Filter, Reservation, Selection, Status};
-use entity::tables::{attempt_journal, booking_reference, standing_booking};
+use entity::tables::{attempt_journal, booking_reference, standing_booking, webhook};
 use entity::timestamp::Timestamp;
 use sea_orm::{ConnectOptions, ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement};
 
@@ -184,10 +184,10 @@ async fn the_checks_of_closed_orders_read_only_their_batch() {
          WHERE relname = 'closed_order'";
     let url = Fresh::postgres_database().await;
     let fresh = Fresh::connect(url.clone(), None).await;
-    let many = "ALTER TABLE closed_order SET (autovacuum_enabled = off); ANALYZE closed_order; \
-         INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, \
-         next_check_at_ms) SELECT sha256(i::text::bytea), 'local', i, 1, i \
-         FROM generate_series(1, 5000) AS i";
+    let many = "ALTER TABLE closed_order SET (autovacuum_enabled = off); INSERT INTO closed_order \
+         (digest, account, client_reference, closed_at_ms) SELECT sha256(i::text::bytea), 'local', \
+         i, 1 FROM generate_series(1, 5000) AS i; ANALYZE closed_order; \
+         UPDATE closed_order SET next_check_at_ms = 1";
     fresh.raw.execute_unprepared(many).await.unwrap();
     assert_eq!(fresh.keys.take_closed_orders(LONG_MS, 8).await.unwrap().len(), 8);
     drop(fresh);
@@ -216,6 +216,36 @@ async fn the_list_for_a_person_reads_no_finished_order() {
     drop(fresh);
     let read = counted(&url, READ).await;
     assert!(read < 100, "{read} rows");
+}
+
+/// A session keeps the plans that it made while the table was empty.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn postponing_events_reads_only_its_batch() {
+    const READ: &str = "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes \
+         WHERE relname = 'webhook_event'";
+    let url = Fresh::postgres_database().await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    let id = webhook::create(&fresh.db, "local", "https://shop.example/", "", false).await.unwrap();
+    fresh.raw.execute_unprepared("VACUUM ANALYZE webhook_event").await.unwrap();
+    let hook = webhook::all(&fresh.db).await.unwrap().remove(0);
+    let event = webhook::test_event(&fresh.db, &hook).await.unwrap();
+    let step = async || {
+        let answer = (event.clone(), String::new(), webhook::Next::Delivered);
+        webhook::answered(&fresh.db, &[answer]).await.unwrap();
+        webhook::postpone_waiting(&fresh.db, id, 8, 0).await.unwrap()
+    };
+    assert_eq!(step().await, 0);
+    let many = format!(
+        "INSERT INTO webhook_event (webhook_id, event_type, operation, reservation_id, key_id, \
+         created_at_ms, next_attempt_at_ms) SELECT {id}, '', '', i % 100, '', 1, \
+         CASE WHEN i <= 100 THEN 9e15 ELSE i END FROM generate_series(1, 5000) AS i"
+    );
+    fresh.raw.execute_unprepared(&many).await.unwrap();
+    assert_eq!(step().await, 8);
+    drop(fresh);
+    let read = counted(&url, READ).await;
+    assert!(read < 200, "{read} entries of indexes");
 }
 
 /// With ten million keys, one scan takes seconds.

@@ -788,50 +788,57 @@ WITH batch(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS 
 -- entity::tables::webhook::delivery::POSTPONE
 WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webhook_event
   WHERE webhook_id = $1
-  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, coalesce((SELECT next_attempt_at_ms FROM webhook_event AS earlier
+  AND next_attempt_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_attempt_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED), behind AS MATERIALIZED (SELECT id AS event_id, coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
-  AND earlier.client_reference IS NOT NULL
-  AND earlier.client_reference COLLATE "C" = due.client_reference
-  AND earlier.id < due.id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY earlier.id LIMIT 1), (SELECT next_attempt_at_ms FROM webhook_event AS earlier
+  AND id < due.id
+  AND next_attempt_at_ms IS NOT NULL
+  AND client_reference IS NOT NULL
+  AND client_reference COLLATE "C" BETWEEN due.client_reference
+  AND due.client_reference ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
-  AND earlier.reservation_id IS NOT NULL
-  AND earlier.reservation_id COLLATE "C" = due.reservation_id
-  AND earlier.id < due.id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY earlier.id LIMIT 1)) AS until_ms FROM due) UPDATE webhook_event
+  AND id < due.id
+  AND next_attempt_at_ms IS NOT NULL
+  AND reservation_id IS NOT NULL
+  AND reservation_id COLLATE "C" BETWEEN due.reservation_id
+  AND due.reservation_id ORDER BY reservation_id COLLATE "C", id LIMIT 1)) AS until_ms FROM due) UPDATE webhook_event
   SET next_attempt_at_ms = until_ms FROM behind
   WHERE id = event_id
-  AND until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2;
+  AND id = ANY (ARRAY(SELECT event_id FROM behind
+  WHERE until_ms > (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2));
 
 -- entity::tables::webhook::delivery::RESUME
 WITH batch(done_id, its_webhook, its_reservation, its_order) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bigint[], $2::bigint[], $3::text[], $4::text[]) AS item) UPDATE webhook_event
   SET next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  WHERE id IN (SELECT coalesce((SELECT id FROM webhook_event
+  WHERE id = ANY (ARRAY(SELECT coalesce((SELECT id FROM webhook_event
   WHERE webhook_id = its_webhook
+  AND id > done_id
+  AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
-  AND client_reference COLLATE "C" = its_order
-  AND id > done_id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1), (SELECT id FROM webhook_event
+  AND client_reference COLLATE "C" BETWEEN its_order
+  AND its_order ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT id FROM webhook_event
   WHERE webhook_id = its_webhook
-  AND reservation_id IS NOT NULL
-  AND reservation_id COLLATE "C" = its_reservation
   AND id > done_id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1)) FROM batch)
+  AND next_attempt_at_ms IS NOT NULL
+  AND reservation_id IS NOT NULL
+  AND reservation_id COLLATE "C" BETWEEN its_reservation
+  AND its_reservation ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM batch))
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
 -- for one row
 WITH batch(done_id, its_webhook, its_reservation, its_order) AS NOT MATERIALIZED (SELECT $1::bigint, $2::bigint, $3::text, $4::text) UPDATE webhook_event
   SET next_attempt_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  WHERE id IN (SELECT coalesce((SELECT id FROM webhook_event
+  WHERE id = ANY (ARRAY(SELECT coalesce((SELECT id FROM webhook_event
   WHERE webhook_id = its_webhook
+  AND id > done_id
+  AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
-  AND client_reference COLLATE "C" = its_order
-  AND id > done_id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1), (SELECT id FROM webhook_event
+  AND client_reference COLLATE "C" BETWEEN its_order
+  AND its_order ORDER BY client_reference COLLATE "C", id LIMIT 1), (SELECT id FROM webhook_event
   WHERE webhook_id = its_webhook
-  AND reservation_id IS NOT NULL
-  AND reservation_id COLLATE "C" = its_reservation
   AND id > done_id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1)) FROM set_config('lock_timeout', '1s', true), batch)
+  AND next_attempt_at_ms IS NOT NULL
+  AND reservation_id IS NOT NULL
+  AND reservation_id COLLATE "C" BETWEEN its_reservation
+  AND its_reservation ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM set_config('lock_timeout', '1s', true), batch))
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;

@@ -724,20 +724,23 @@ WITH given(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS 
 -- entity::tables::webhook::delivery::POSTPONE
 WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webhook_event
   WHERE webhook_id = $1
-  AND next_attempt_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_attempt_at_ms LIMIT $3 ), behind AS MATERIALIZED (SELECT id AS event_id, coalesce((SELECT next_attempt_at_ms FROM webhook_event AS earlier
+  AND next_attempt_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_attempt_at_ms LIMIT $3 ), behind AS MATERIALIZED (SELECT id AS event_id, coalesce((SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
-  AND earlier.client_reference IS NOT NULL
-  AND earlier.client_reference = due.client_reference
-  AND earlier.id < due.id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY earlier.id LIMIT 1), (SELECT next_attempt_at_ms FROM webhook_event AS earlier
+  AND id < due.id
+  AND next_attempt_at_ms IS NOT NULL
+  AND client_reference IS NOT NULL
+  AND client_reference BETWEEN due.client_reference
+  AND due.client_reference ORDER BY client_reference, id LIMIT 1), (SELECT next_attempt_at_ms FROM webhook_event
   WHERE webhook_id = $1
-  AND earlier.reservation_id IS NOT NULL
-  AND earlier.reservation_id = due.reservation_id
-  AND earlier.id < due.id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY earlier.id LIMIT 1)) AS until_ms FROM due) UPDATE webhook_event
+  AND id < due.id
+  AND next_attempt_at_ms IS NOT NULL
+  AND reservation_id IS NOT NULL
+  AND reservation_id BETWEEN due.reservation_id
+  AND due.reservation_id ORDER BY reservation_id, id LIMIT 1)) AS until_ms FROM due) UPDATE webhook_event
   SET next_attempt_at_ms = until_ms FROM behind
   WHERE id = event_id
-  AND until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2;
+  AND id IN (SELECT event_id FROM behind
+  WHERE until_ms > CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2);
 
 -- entity::tables::webhook::delivery::RESUME
 WITH given(done_id, its_webhook, its_reservation, its_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -745,14 +748,16 @@ WITH given(done_id, its_webhook, its_reservation, its_order) AS (VALUES {rows}),
   SET next_attempt_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   WHERE id IN (SELECT coalesce((SELECT id FROM webhook_event
   WHERE webhook_id = its_webhook
+  AND id > done_id
+  AND next_attempt_at_ms IS NOT NULL
   AND client_reference IS NOT NULL
-  AND client_reference = its_order
-  AND id > done_id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1), (SELECT id FROM webhook_event
+  AND client_reference BETWEEN its_order
+  AND its_order ORDER BY client_reference, id LIMIT 1), (SELECT id FROM webhook_event
   WHERE webhook_id = its_webhook
-  AND reservation_id IS NOT NULL
-  AND reservation_id = its_reservation
   AND id > done_id
-  AND next_attempt_at_ms IS NOT NULL ORDER BY id LIMIT 1)) FROM batch)
+  AND next_attempt_at_ms IS NOT NULL
+  AND reservation_id IS NOT NULL
+  AND reservation_id BETWEEN its_reservation
+  AND its_reservation ORDER BY reservation_id, id LIMIT 1)) FROM batch)
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > CAST(round(unixepoch('subsec') * 1000) AS INTEGER);

@@ -1,5 +1,5 @@
-//! The list *Needs a person*: what the service cannot finish by itself. An entry goes when its cause
-//! does.
+//! The list *Needs a person*: what the service cannot finish by itself. An entry goes when its
+//! cause does.
 
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;

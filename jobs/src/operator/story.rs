@@ -86,8 +86,8 @@ pub struct Step {
     pub at: DateTime<Utc>,
     /// `create`, `change`, `cancel`, `close` (its order) or `operator`.
     pub what: String,
-    /// `done`, `refused`, `failed`, `pending`, `released` or `erased`; for an operator, what the audit
-    /// says.
+    /// `done`, `refused`, `failed`, `pending`, `released` or `erased`; for an operator, what the
+    /// audit says.
     pub result: String,
     /// The quantity, times and note that it asked for or took over, as far as they are stored.
     #[oai(skip_serializing_if_is_none)]

@@ -1,8 +1,8 @@
 //! On PostgreSQL, the events of a refresh are numbered after the last event, as those of keys are.
 //!
 //! The counter is behind in a copy that logical replication has made, and in a cell that
-//! `move-account` of release 0.5.0 has filled. The trigger on the keys catches up by itself, so this
-//! one leaves its inserts alone.
+//! `move-account` of release 0.5.0 has filled. The trigger on the keys catches up by itself, so
+//! this one leaves its inserts alone.
 
 use sea_orm_migration::prelude::*;
 use sea_orm_migration::sea_orm::DatabaseBackend;

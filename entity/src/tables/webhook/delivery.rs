@@ -95,25 +95,43 @@ pub async fn take(
     db.returning("take events", &take.with(choose(next))).await
 }
 
-statement!(POSTPONE as Sql, {
-    let first_of = |same: &str| {
+/// A `column` of the first waiting event of the `order`, or else of the `reservation`, for which
+/// `also` holds.
+///
+/// A session of PostgreSQL keeps a plan that it made while the table was empty. With `=` in place
+/// of the range, that plan may read all waiting events in the order of their ids.
+fn first_waiting(column: &str, also: &str, order: &str, reservation: &str) -> String {
+    let first = [("client_reference", order), ("reservation_id", reservation)].map(|(name, same)| {
         format!(
-            "(SELECT next_attempt_at_ms FROM webhook_event AS earlier WHERE webhook_id = $1 \
-             AND earlier.{same} IS NOT NULL AND earlier.{same}{{by_bytes}} = due.{same} \
-             AND earlier.id < due.id AND next_attempt_at_ms IS NOT NULL ORDER BY earlier.id LIMIT 1)"
+            "(SELECT {column} FROM webhook_event WHERE {also} AND next_attempt_at_ms IS NOT NULL \
+             AND {name} IS NOT NULL AND {name}{{by_bytes}} BETWEEN {same} AND {same} \
+             ORDER BY {name}{{by_bytes}}, id LIMIT 1)"
         )
-    };
-    let template = format!(
-        "WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference FROM webhook_event \
-         WHERE webhook_id = $1 AND next_attempt_at_ms <= {{now}} ORDER BY next_attempt_at_ms \
-         LIMIT $3 {{skip_locked}}), behind AS MATERIALIZED (SELECT id AS event_id, \
-         coalesce({}, {}) AS until_ms FROM due) UPDATE webhook_event \
-         SET next_attempt_at_ms = until_ms FROM behind \
-         WHERE id = event_id AND until_ms > {{now}} + $2",
-        first_of("client_reference"),
-        first_of("reservation_id")
-    );
-    Sql::new("postpone events", &template)
+    });
+    format!("coalesce({})", first.join(", "))
+}
+
+/// The condition that the id is one of `ids`, for PostgreSQL and for SQLite. With `IN`, such a plan
+/// may begin with all events.
+fn is_among(ids: &str) -> [String; 2] {
+    [format!("id = ANY (ARRAY({ids}))"), format!("id IN ({ids})")]
+}
+
+statement!(POSTPONE as Sql, {
+    let earlier = "webhook_id = $1 AND id < due.id";
+    let until_ms =
+        first_waiting("next_attempt_at_ms", earlier, "due.client_reference", "due.reservation_id");
+    let postponed = is_among("SELECT event_id FROM behind WHERE until_ms > {now} + $2");
+    let [postgres, sqlite] = postponed.map(|is_postponed| {
+        format!(
+            "WITH due AS MATERIALIZED (SELECT id, reservation_id, client_reference \
+             FROM webhook_event WHERE webhook_id = $1 AND next_attempt_at_ms <= {{now}} \
+             ORDER BY next_attempt_at_ms LIMIT $3 {{skip_locked}}), behind AS MATERIALIZED \
+             (SELECT id AS event_id, {until_ms} AS until_ms FROM due) UPDATE webhook_event \
+             SET next_attempt_at_ms = until_ms FROM behind WHERE id = event_id AND {is_postponed}"
+        )
+    });
+    Sql::for_each("postpone events", &postgres, &sqlite)
 });
 
 /// Postpones events that wait for an earlier one until its next attempt, and returns their number.
@@ -191,20 +209,15 @@ statement!(RESUME as BatchSql<4>, {
         ("its_reservation", Kind::Text),
         ("its_order", Kind::Text),
     ];
-    let next_of = |column: &str, same: &str| {
+    let later = "webhook_id = its_webhook AND id > done_id";
+    let next = first_waiting("id", later, "its_order", "its_reservation");
+    let [postgres, sqlite] = is_among(&format!("SELECT {next} FROM batch")).map(|is_next| {
         format!(
-            "(SELECT id FROM webhook_event WHERE webhook_id = its_webhook AND {column} IS NOT NULL \
-             AND {column}{{by_bytes}} = {same} AND id > done_id AND next_attempt_at_ms IS NOT NULL \
-             ORDER BY id LIMIT 1)"
+            " UPDATE webhook_event SET next_attempt_at_ms = {{now}} WHERE {is_next} \
+             AND attempts = 0 AND coalesce(next_attempt_at_ms, 0) > {{now}}"
         )
-    };
-    let update = format!(
-        " UPDATE webhook_event SET next_attempt_at_ms = {{now}} WHERE id IN (SELECT \
-         coalesce({}, {}) FROM batch) AND attempts = 0 AND coalesce(next_attempt_at_ms, 0) > {{now}}",
-        next_of("client_reference", "its_order"),
-        next_of("reservation_id", "its_reservation")
-    );
-    BatchSql::new("resume events", columns, &update, &update)
+    });
+    BatchSql::new("resume events", columns, &postgres, &sqlite)
 });
 
 /// Makes events due now, also delivered ones, and returns their number. A webhook that is switched
