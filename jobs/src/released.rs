@@ -102,7 +102,8 @@ impl Settler {
     ) -> Outcome {
         let promise = Promise::default();
         // A request that was claimed before its turn has a 202.
-        let _is_made = ticket.as_mut().is_some_and(|ticket| !ticket.has_turn()) && promise.make();
+        let _is_made =
+            ticket.as_mut().is_some_and(|ticket| !ticket.has_turn()) && promise.acceptance.accept();
         self.run_claim(leased, claim_sent_at, trigger, ticket, promise).await.outcome
     }
 }

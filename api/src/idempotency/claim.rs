@@ -11,7 +11,7 @@ use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, Lease, LeasedKey, NewKey, Origin, Precondition,
 };
 use jobs::engine::settle::policy::Trigger;
-use jobs::engine::settle::{Ended, Outcome, Promise};
+use jobs::engine::settle::{Acceptance, Ended, Outcome, Promise};
 use jobs::gate::Ticket;
 use jobs::process::boot_clock::{BootInstant, millis};
 use jobs::process::telemetry::{REQUEST_ID, traceparent};
@@ -44,7 +44,7 @@ pub(super) struct Work {
     pub(super) record: Arc<Record>,
     /// With whether a duplicate of the request was waiting when the key was unclaimed.
     pub(super) outcome: oneshot::Receiver<(Ended, bool)>,
-    pub(super) promise: Promise,
+    pub(super) acceptance: Acceptance,
 }
 
 /// Claims the key. `new`: `None` if only a key that exists may be claimed.
@@ -66,9 +66,10 @@ pub(super) async fn claim(
     // The reservation may have changed while the request waited. Then the worker reads it again.
     let before = before.filter(|_| seat.is_none());
     let promise = Promise::default();
+    let acceptance = promise.acceptance.clone();
     if policy.accepts_at_once() {
         // This caller gets a 202 whatever happens, so the first failure must not undo the claim.
-        let _ = promise.make();
+        let _ = acceptance.accept();
     }
     let mut claim = Claim {
         service: Arc::clone(service),
@@ -77,7 +78,7 @@ pub(super) async fn claim(
         mode,
         ticket,
         seat,
-        promise: promise.clone(),
+        promise,
     };
     let (tell_result, result) = oneshot::channel();
     let (tell_outcome, outcome) = oneshot::channel();
@@ -97,7 +98,7 @@ pub(super) async fn claim(
 
     match result.await.unwrap_or_else(|_panicked| Err(Problem::internal()))? {
         ClaimResult::Leased(leased) => {
-            Ok(Claimed::Work(Work { record: leased.record, outcome, promise }))
+            Ok(Claimed::Work(Work { record: leased.record, outcome, acceptance }))
         }
         // The reservation of an order answers before its key does.
         ClaimResult::Completed { response, expires_in_ms }
@@ -181,7 +182,7 @@ impl Claim {
             {
                 ticket.keep_through_stop();
                 let until = Instant::now() + service.storage_timeout;
-                if !promise.store(keys, &leased.lease, until).await {
+                if !promise.mark(keys, &leased.lease, until).await {
                     result = Err(problems::outcome_pending_soon());
                 }
             }

@@ -22,7 +22,7 @@ pub(super) async fn wait(
     service: &Service,
     request: &KeyedRequest,
     policy: &WaitPolicy,
-    Work { record, outcome, promise }: Work,
+    Work { record, outcome, acceptance }: Work,
 ) -> Result<KeyedResponse, Problem> {
     let (record, intent) = (&*record, &request.intent);
     if policy.accepts_at_once() {
@@ -39,7 +39,7 @@ pub(super) async fn wait(
             let response = first_response(service, record, intent, ended).await;
             if has_duplicate { response.map_err(problems::duplicate_goes_on) } else { response }
         }
-        Err(_elapsed) if policy.accepts_202() && promise.make() => {
+        Err(_elapsed) if policy.accepts_202() && acceptance.accept() => {
             accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
         }
         // The work goes on, or it panicked and its lease lapses.

@@ -104,6 +104,8 @@ pub struct Worker {
     pub is_untouched: bool,
     /// The worker has written the mark or taken it over, and has not committed "sending" since.
     pub may_be_marked: bool,
+    /// The worker claimed a new key. Only runs with 202s note this.
+    pub is_first: bool,
     pub stage: Stage,
 }
 
@@ -154,6 +156,8 @@ pub enum Outcome {
         next_check: Option<i16>,
     },
     EndLease,
+    /// The worker marks the key as not sent, and ends its lease.
+    HandOver,
     /// The final check found a booking.
     FindLate,
     /// The final check found nothing.

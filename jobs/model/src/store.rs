@@ -71,8 +71,12 @@ impl Store<'_> {
                 if !self.claim_new_key(state) {
                     return false;
                 }
-                let is_untouched = self.settings.marks;
-                let worker = Worker { is_untouched, ..self.leased(state, Kind::Request) };
+                let is_first = self.settings.marks;
+                let worker = Worker {
+                    is_first,
+                    is_untouched: is_first,
+                    ..self.leased(state, Kind::Request)
+                };
                 state.workers.push(begin(self.settings, worker, Origin::First, state));
                 return true;
             }
@@ -156,6 +160,7 @@ impl Store<'_> {
             absent: false,
             is_untouched: key.is_marked,
             may_be_marked: key.is_marked,
+            is_first: false,
             stage: Stage::ReadyToSend,
         }
     }
@@ -175,6 +180,7 @@ impl Store<'_> {
             absent: false,
             is_untouched: false,
             may_be_marked: false,
+            is_first: false,
             // A final check ignores `if_not_found`: only the lookup itself counts.
             stage: Stage::LookingUp {
                 if_not_found: IfNotFound { certain: true, then: Then::Stop },
@@ -235,13 +241,14 @@ impl Store<'_> {
                     key.maybe_sent = later_of(key.maybe_sent, own_sent);
                 }
             }
-            Outcome::EndLease => {
+            Outcome::EndLease | Outcome::HandOver => {
                 if has_token
                     && self.transition(state, Event::EndLease)
                     && let Some(key) = &mut state.key
                 {
                     key.lease = Some(0);
                     key.ended_by_worker = true;
+                    key.is_marked |= outcome == Outcome::HandOver;
                     key.maybe_sent = later_of(key.maybe_sent, own_sent);
                 }
             }

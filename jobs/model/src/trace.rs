@@ -63,7 +63,10 @@ fn step(state: &State, action: Action) -> String {
             unsent::Step::Mark { worker, .. } => by(worker, "writes the mark; that is delayed"),
             unsent::Step::LateMark => String::from("the delayed mark arrives"),
             unsent::Step::Sending { worker } => by(worker, r#"tries to commit "sending""#),
-            unsent::Step::Stop { worker } => by(worker, "stops with its process"),
+            unsent::Step::Stop { worker, is_overdue: false } => {
+                by(worker, "stops with its process")
+            }
+            unsent::Step::Stop { worker, .. } => by(worker, "has waited for too long"),
             unsent::Step::Withdraw => String::from("a DELETE stores a refusal"),
             unsent::Step::OldTakeOver(_) => String::from("a worker of 0.4.0 takes over the key"),
         },
@@ -117,6 +120,7 @@ fn step(state: &State, action: Action) -> String {
                     Outcome::Release => "releases the key",
                     Outcome::MarkUnknown { .. } => "marks the outcome unknown",
                     Outcome::EndLease => "ends its lease",
+                    Outcome::HandOver => "marks the key and ends its lease",
                     Outcome::FindLate => "finds a late booking and stores it",
                     Outcome::ConfirmAbsence => "confirms the absence",
                     Outcome::Postpone => "is postponed",

@@ -11,6 +11,7 @@ use crate::mutations::Mutation;
 use crate::settings::Settings;
 use crate::state::{FinalResponse, Kind, Outcome, Stage, State, Worker};
 use crate::store::{Store, invalidate_tokens};
+use crate::worker::stop;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Step {
@@ -20,8 +21,8 @@ pub enum Step {
     LateMark,
     /// The worker commits "sending", which clears the mark.
     Sending { worker: usize },
-    /// The process stops, and its worker ends the lease.
-    Stop { worker: usize },
+    /// The worker stops waiting: its process stops, or the promise `is_overdue`.
+    Stop { worker: usize, is_overdue: bool },
     /// A `DELETE` of the reservation stores a refusal.
     Withdraw,
     /// A process of 0.4.0 takes the key over. It knows nothing of the mark.
@@ -41,7 +42,8 @@ pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
         }
         if w.may_be_marked {
             push(Step::Sending { worker });
-            push(Step::Stop { worker });
+            push(Step::Stop { worker, is_overdue: false });
+            push(Step::Stop { worker, is_overdue: true });
         } else if w.is_untouched && w.has_token {
             push(Step::Mark { worker, is_late: false });
             push(Step::Mark { worker, is_late: true });
@@ -93,7 +95,10 @@ impl Store<'_> {
                     state.late_mark &= breaks(Mutation::MarkWithoutVersion);
                 }
             }
-            Step::Stop { worker } => state.workers[worker].stage = Stage::Ending(Outcome::EndLease),
+            Step::Stop { worker, is_overdue } => {
+                let outcome = stop(self.settings, &state.workers[worker], state, is_overdue);
+                state.workers[worker].stage = Stage::Ending(outcome);
+            }
             Step::Withdraw => self.refuse(state),
             Step::OldTakeOver(kind) => {
                 state.budget.requests -= u8::from(kind == Kind::Request);

@@ -3,8 +3,11 @@
 //! The production rules make every decision, through `crate::mutations`. The steps that carry the
 //! decisions out are written again here, after `jobs/src/engine/settle/attempt.rs` and `create.rs`.
 
+use entity::key::KeyState;
 use entity::lifecycle::Origin;
+use jobs::booking::adapter::FaultClass;
 use jobs::engine::settle::policy::{Leave, Situation, Step, Trigger, backoff_ms};
+use jobs::engine::settle::promise_policy::{AfterNoEffect, Effects, Facts, Stop};
 
 use crate::actions::Reply;
 use crate::booking;
@@ -60,7 +63,7 @@ fn enter(settings: &Settings, worker: Worker, step: Step, state: &State) -> Work
         Step::LookUp => Stage::LookingUp { if_not_found: if_not_found(settings, &worker, state) },
         Step::Send => Stage::ReadyToSend,
         Step::Release => Stage::Ending(Outcome::Release),
-        Step::Stop => Stage::Ending(stop(settings, &worker, state)),
+        Step::Stop => Stage::Ending(stop(settings, &worker, state, false)),
         Step::Confirm | Step::NewReference => {
             unreachable!("this booking system makes no holds: see holds.rs")
         }
@@ -79,10 +82,30 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
     IfNotFound { certain: rules.absence_is_certain(&began), then }
 }
 
+/// Like `Attempt::facts`.
+fn facts(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) -> Facts {
+    let origin = match state.key.map(|key| key.state) {
+        _ if worker.is_first => Origin::First,
+        Some(KeyState::OutcomeUnknown) => Origin::Recheck,
+        _ => Origin::TakeOver,
+    };
+    // The two differ only with a mutation.
+    let has_no_effect = worker.is_untouched && worker.maybe_sent.is_none();
+    Facts {
+        origin,
+        trigger: trigger(settings, worker),
+        effects: if has_no_effect { Effects::None } else { Effects::Any },
+        has_202: worker.is_untouched,
+        is_overdue,
+    }
+}
+
 /// Like `Attempt::stop`.
-fn stop(settings: &Settings, worker: &Worker, state: &State) -> Outcome {
-    if worker.may_be_marked && worker.maybe_sent.is_none() {
-        return Outcome::EndLease;
+pub fn stop(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) -> Outcome {
+    match facts(settings, worker, state, is_overdue).stop() {
+        Stop::HandOver => return Outcome::HandOver,
+        Stop::Unclaim => return Outcome::Unclaim,
+        Stop::AsUsual => {}
     }
     let situation = situation(settings, worker, state);
     match situation.leave(
@@ -213,10 +236,17 @@ pub fn send_returns(
             look_up_after_refusal(Worker { maybe_sent, ..worker })
         }
         Reply::Refused { .. } if believes_refusal => end(Outcome::Rejected),
-        Reply::NoEffect if is_untouched && retries => {
-            Worker { stage: Stage::ReadyToSend, ..worker }
+        Reply::NoEffect if may_unclaim => {
+            let busy = FaultClass::Busy { retry_after_s: 1 };
+            match facts(settings, &worker, state, !retries).after_no_effect(busy) {
+                AfterNoEffect::Unclaim => end(Outcome::Unclaim),
+                AfterNoEffect::Stop => enter(settings, worker, Step::Stop, state),
+                // The mark is a step of its own, in `unsent.rs`.
+                AfterNoEffect::MarkAndLineUp | AfterNoEffect::LineUp => {
+                    enter(settings, worker, Step::Send, state)
+                }
+            }
         }
-        Reply::NoEffect if may_unclaim => end(Outcome::Unclaim),
         Reply::Refused { .. } | Reply::NoEffect => {
             after_inconclusive(settings, worker, state, retries)
         }

@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::heartbeat::LiveLease;
 use super::policy::{self, Leave, Situation, Timing, Trigger};
-use super::promise::{Promise, Unsent};
+use super::promise::{Promise, PromiseState};
 use super::{Outcome, SettleSettings, Settler};
 use crate::booking::adapter::{Fault, FaultClass};
 use crate::engine::representation::{self, UnreadableRequest};
@@ -42,7 +42,7 @@ pub(super) struct Attempt<'a> {
     pub(super) ticket: Option<Ticket>,
     /// A request that lines up again goes before those that came after this time.
     pub(super) arrived: Instant,
-    pub(super) unsent: Unsent,
+    pub(super) promise: PromiseState,
     /// When this attempt began its last request to the booking system that may have had an effect.
     pub(super) last_sent: Option<BootInstant>,
     /// No booking exists under the current reference, and no earlier request can still make one: a
@@ -85,7 +85,7 @@ impl<'a> Attempt<'a> {
             started,
             answer_from: started,
             arrived: ticket.as_ref().map_or_else(Instant::now, Ticket::since),
-            unsent: Unsent::new(promise, origin),
+            promise: PromiseState::new(promise, origin),
             ticket,
             last_sent: None,
             absent: false,

@@ -69,7 +69,7 @@ impl Attempt<'_> {
         details: &Details,
         began: &Situation,
     ) -> ControlFlow<Outcome, Step> {
-        self.unsent.saw_effect();
+        self.promise.saw_effect();
         match found {
             Lookup::Found(booking) => Break(self.store_booking(details.clone(), booking).await),
             Lookup::Held => Continue(Step::Confirm),

@@ -20,6 +20,8 @@ pub mod journal;
 mod outranked;
 pub mod policy;
 mod promise;
+#[doc(hidden)]
+pub mod promise_policy;
 mod store;
 
 use std::sync::Arc;
@@ -52,9 +54,9 @@ use policy::{Capabilities, Timing, Trigger};
 use promise::Promises;
 
 pub(crate) use create::booked;
-#[doc(hidden)]
-pub use promise::Promise;
 pub(crate) use promise::SHORT_PAUSE;
+#[doc(hidden)]
+pub use promise::{Acceptance, Promise};
 
 /// What a worker needs from the configuration.
 #[derive(Debug, Clone)]

@@ -5,7 +5,9 @@
 //! A worker commits "sending" at its turn. A request with a free turn is never marked, and pays
 //! nothing for this.
 //!
-//! Three facts are kept apart: whether the caller has a 202 ([`Promise`]), whether the database may
+//! `promise_policy.rs` decides, and this file carries the decisions out.
+//!
+//! Three facts are kept apart: whether the caller has a 202 ([`Acceptance`]), whether the database may
 //! hold the mark (`may_be_marked`), and whether the mark would be true ([`Effects`]).
 
 use std::sync::{Arc, OnceLock};
@@ -17,8 +19,9 @@ use tokio_util::sync::CancellationToken;
 
 use super::attempt::Attempt;
 use super::policy::{self, Trigger};
+use super::promise_policy::{AfterNoEffect, Effects, Facts, Stop};
 use super::{Outcome, store};
-use crate::booking::adapter::{Fault, FaultClass};
+use crate::booking::adapter::Fault;
 use crate::gate::{Kind, Priority, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
@@ -32,30 +35,37 @@ pub(crate) const SHORT_PAUSE: Duration = Duration::from_secs(2);
 /// request and its worker each have a clone.
 #[doc(hidden)]
 #[derive(Debug, Clone, Default)]
+pub struct Acceptance(Arc<OnceLock<bool>>);
+
+impl Acceptance {
+    /// Returns false if the worker is giving the key up, so that a 202 would be untrue.
+    #[must_use]
+    pub fn accept(&self) -> bool {
+        *self.0.get_or_init(|| true)
+    }
+
+    /// Returns whether the caller has a 202. If not, it never gets one.
+    fn decide(&self) -> bool {
+        *self.0.get_or_init(|| false)
+    }
+}
+
+/// What a request hands to its worker.
+#[doc(hidden)]
+#[derive(Debug, Default)]
 pub struct Promise {
-    decision: Arc<OnceLock<bool>>,
+    pub acceptance: Acceptance,
     /// The mark was written, whether or not that was acknowledged.
     may_be_marked: bool,
 }
 
 impl Promise {
-    /// Returns false if the worker is giving the key up, so that a 202 would be untrue.
-    #[must_use]
-    pub fn make(&self) -> bool {
-        *self.decision.get_or_init(|| true)
-    }
-
     /// Marks a key that was claimed for the first time, and still waits for its turn. Returns false
     /// if the mark is not stored `until` then.
-    pub async fn store(&mut self, keys: &Keys, lease: &Lease, until: Instant) -> bool {
-        self.may_be_marked = self.make();
+    pub async fn mark(&mut self, keys: &Keys, lease: &Lease, until: Instant) -> bool {
+        self.may_be_marked = self.acceptance.accept();
         let mark = Mark::NotSent { has_failed: false, leave_for_ms: None };
         matches!(timeout_at(until, keys.mark(lease, 1, mark)).await, Ok(Ok(Transition::Applied)))
-    }
-
-    /// Returns whether the caller has a 202. If not, it never gets one.
-    fn decide(&self) -> bool {
-        *self.decision.get_or_init(|| false)
     }
 }
 
@@ -68,21 +78,12 @@ pub(super) struct Promises {
     pub(super) hand_over: CancellationToken,
 }
 
-/// What the calls under a key may have done.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Effects {
-    /// Nothing, so the key may be marked as not sent.
-    None,
-    /// Nothing, unless the last send has.
-    OfLastSend,
-    /// A booking or a hold may exist.
-    Any,
-}
-
 /// The promise of one attempt.
 #[derive(Debug)]
-pub(super) struct Unsent {
-    promise: Promise,
+pub(super) struct PromiseState {
+    acceptance: Acceptance,
+    /// As in [`Promise`].
+    may_be_marked: bool,
     effects: Effects,
     /// Of the last write of the mark.
     version: i64,
@@ -92,12 +93,13 @@ pub(super) struct Unsent {
     given_up_for: Option<Fault>,
 }
 
-impl Unsent {
-    pub(super) fn new(promise: Promise, origin: Origin) -> Self {
+impl PromiseState {
+    pub(super) fn new(Promise { acceptance, may_be_marked }: Promise, origin: Origin) -> Self {
         Self {
             effects: if origin == Origin::First { Effects::None } else { Effects::Any },
-            version: promise.may_be_marked.into(),
-            promise,
+            version: may_be_marked.into(),
+            acceptance,
+            may_be_marked,
             give_up_at: None,
             given_up_for: None,
         }
@@ -120,9 +122,9 @@ impl Attempt<'_> {
             return false;
         };
         if let Some(mark) = mark {
-            let unsent = &mut self.unsent;
-            (unsent.effects, unsent.promise.may_be_marked) = (Effects::None, true);
-            let _is_made = unsent.promise.make();
+            let unsent = &mut self.promise;
+            (unsent.effects, unsent.may_be_marked) = (Effects::None, true);
+            let _is_made = unsent.acceptance.accept();
             let retry_for_ms = millis(self.settler.promises().retry_for);
             unsent.give_up_at =
                 mark.first_failure_ms_ago.map(|ago| BootInstant::now().plus_ms(retry_for_ms - ago));
@@ -138,7 +140,7 @@ impl Attempt<'_> {
 
     /// Waits for the turn of the ticket. `None`: the process stops, or the promise is given up.
     pub(super) async fn turn_of(&mut self, ticket: Ticket) -> Option<Turn> {
-        if !self.unsent.promise.may_be_marked {
+        if !self.promise.may_be_marked {
             return ticket.turn().await;
         }
         tokio::select! {
@@ -146,7 +148,7 @@ impl Attempt<'_> {
             () = self.settler.promises().hand_over.cancelled() => None,
             turn = ticket.turn() => turn,
             given_up_for = self.pause_lasts_too_long() => {
-                self.unsent.given_up_for = given_up_for;
+                self.promise.given_up_for = given_up_for;
                 None
             }
         }
@@ -174,7 +176,7 @@ impl Attempt<'_> {
     /// it: it keeps its order of arrival, and its failure counts towards a pause.
     pub(super) fn line_up(&self, kind: Kind) -> Ticket {
         let (gate, lane) = (self.settler.gate(), self.lane(kind));
-        if kind == Kind::Lookup || !self.unsent.promise.may_be_marked {
+        if kind == Kind::Lookup || !self.promise.may_be_marked {
             return gate.line_up(lane, Priority::Settling);
         }
         let mut ticket = gate.line_up_since(lane, Priority::New, self.arrived);
@@ -185,55 +187,44 @@ impl Attempt<'_> {
     /// Commits "sending" if the key may be marked. Returns false if nothing may be sent: the key is
     /// lost or cancelled, its order is closed, or the database does not answer.
     pub(super) async fn remove_mark(&mut self) -> bool {
-        if self.unsent.promise.may_be_marked {
+        if self.promise.may_be_marked {
             if self.write_mark(Mark::Sending).await != Some(Transition::Applied) {
                 return false;
             }
-            self.unsent.promise.may_be_marked = false;
+            self.promise.may_be_marked = false;
         }
         true
     }
 
     /// The send follows at once.
     pub(super) const fn send_begins(&mut self) {
-        self.unsent.effects = match self.unsent.effects {
-            Effects::None => Effects::OfLastSend,
-            Effects::OfLastSend | Effects::Any => Effects::Any,
-        };
+        self.promise.effects = self.promise.effects.with_send();
     }
 
     /// A call of this attempt has failed without an effect.
     pub(super) fn call_failed(&mut self, why: &Fault) {
         let end = BootInstant::now().plus_ms(millis(self.settler.promises().retry_for));
-        let end = *self.unsent.give_up_at.get_or_insert(end);
-        self.unsent.given_up_for = end.left().is_zero().then(|| why.clone());
+        let end = *self.promise.give_up_at.get_or_insert(end);
+        self.promise.given_up_for = end.left().is_zero().then(|| why.clone());
     }
 
     /// Acts on a send without an effect, when no earlier one may have had any. Returns the outcome
     /// of the attempt, or `None` if it has lined up again.
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
-        // Only a key in progress can be unclaimed.
-        if self.origin == Origin::Recheck {
-            return Some(self.stop().await);
-        }
         self.call_failed(&why);
-        let may_pass = why.class() != FaultClass::Misconfigured;
-        if !self.unsent.promise.decide() || !may_pass || self.unsent.given_up_for.is_some() {
-            return Some(self.unclaim(why).await);
-        }
-        if self.unsent.effects == Effects::OfLastSend {
-            self.unsent.effects = Effects::None;
-            if self.trigger != Trigger::Request {
-                return Some(self.stop().await);
+        self.promise.effects = self.promise.effects.without_last_send();
+        match self.facts().after_no_effect(why.class()) {
+            AfterNoEffect::Unclaim => return Some(self.unclaim(why).await),
+            AfterNoEffect::Stop => return Some(self.stop().await),
+            AfterNoEffect::MarkAndLineUp => {
+                self.promise.may_be_marked = true;
+                let mark = Mark::NotSent { has_failed: true, leave_for_ms: None };
+                let marked = self.write_mark(mark).await;
+                if marked != Some(Transition::Applied) {
+                    return Some(store::ended(marked, Outcome::Pending));
+                }
             }
-            let mark = Mark::NotSent { has_failed: true, leave_for_ms: None };
-            self.unsent.promise.may_be_marked = true;
-            let marked = self.write_mark(mark).await;
-            if marked != Some(Transition::Applied) {
-                return Some(store::ended(marked, Outcome::Pending));
-            }
-        } else if self.trigger != Trigger::Request {
-            return Some(self.unclaim(why).await);
+            AfterNoEffect::LineUp => {}
         }
         // The gate does not hold the queue back for every kind of failure.
         let pause = sleep(Duration::from_millis(policy::pause_ms(1, self.pauses)));
@@ -246,25 +237,37 @@ impl Attempt<'_> {
     /// Ends an attempt that has sent nothing although its caller has a 202, and leaves the key to
     /// the release job. `None`: the usual rules apply.
     pub(super) async fn stop_unsent(&mut self) -> Option<Outcome> {
-        if !self.unsent.promise.decide() || self.unsent.effects != Effects::None {
-            return None;
+        match self.facts().stop() {
+            Stop::AsUsual => None,
+            Stop::Unclaim => {
+                let why = self.promise.given_up_for.take()?;
+                Some(self.unclaim(why).await)
+            }
+            Stop::HandOver => Some(self.hand_over().await),
         }
-        match self.unsent.given_up_for.take() {
-            Some(why) if self.origin == Origin::First => return Some(self.unclaim(why).await),
-            // The lookups have failed. The mark may come from a restored backup, so without an
-            // answer nobody may say that nothing was booked.
-            Some(_) => return None,
-            None => {}
+    }
+
+    /// From now on, a caller without a 202 gets none.
+    fn facts(&self) -> Facts {
+        Facts {
+            origin: self.origin,
+            trigger: self.trigger,
+            effects: self.promise.effects,
+            has_202: self.promise.acceptance.decide(),
+            is_overdue: self.promise.given_up_for.is_some(),
         }
+    }
+
+    async fn hand_over(&mut self) -> Outcome {
         self.live_lease.close();
-        let has_failed = self.unsent.give_up_at.is_some();
+        let has_failed = self.promise.give_up_at.is_some();
         let leave_for = self.settler.gate().item_held_for(self.lane(Kind::Send)).max(LEAVE_FOR);
         let mark = Mark::NotSent { has_failed, leave_for_ms: Some(millis(leave_for)) };
-        Some(store::ended(self.write_mark(mark).await, Outcome::Pending))
+        store::ended(self.write_mark(mark).await, Outcome::Pending)
     }
 
     async fn write_mark(&mut self, mark: Mark) -> Option<Transition> {
-        self.unsent.version += 1;
-        self.repeat(|| self.settler.keys().mark(&self.lease, self.unsent.version, mark)).await
+        self.promise.version += 1;
+        self.repeat(|| self.settler.keys().mark(&self.lease, self.promise.version, mark)).await
     }
 }
