@@ -9,6 +9,7 @@
 mod adopt;
 mod claim;
 mod closed_order;
+mod doubt;
 mod erase;
 mod erase_ended;
 mod expire;

@@ -115,6 +115,17 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1;
 
+-- entity::lifecycle::doubt::DOUBT
+UPDATE idempotency_key
+  SET doubted_reference = $3
+  WHERE digest = $1
+  AND lease_token = $2;
+
+-- entity::lifecycle::doubt::IS_DOUBTED
+SELECT 1 FROM idempotency_key
+  WHERE digest = $1
+  AND doubted_reference = $2;
+
 -- entity::lifecycle::erase::DELETE_KEY
 DELETE FROM idempotency_key
   WHERE digest = $1

@@ -1,5 +1,5 @@
 //! A second, smaller model: a booking system that first holds and then waits for a confirmation.
-//! Its holds expire, and a late confirmation may revive one.
+//! Its holds expire, and a late confirmation may revive one. Some suppliers confirm at once.
 //!
 //! One worker at a time has the lease. It may vanish between any two steps, and what it sent may
 //! take effect later. The production rules decide every step; the steps are written again here,
@@ -60,6 +60,8 @@ struct State {
     holds: [Hold; REFERENCES],
     /// The latest reference that was noted.
     reference: usize,
+    /// The supplier answered a request for that reference with 5xx.
+    is_doubted: bool,
     under_way: Vec<UnderWay>,
     /// Ticks since a request that may still have an effect could have begun.
     unknown_send_age: Option<u8>,
@@ -74,8 +76,12 @@ enum Fate {
     Answered,
     /// It takes effect, and the response is lost.
     ResponseLost,
-    /// It takes effect later, or never.
+    /// It takes effect later.
     Late,
+    /// A request for a hold gets 5xx. It takes effect later, or never.
+    ServerError {
+        takes_effect: bool,
+    },
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -91,7 +97,11 @@ enum Action {
     Work(Fate),
 }
 
+#[derive(Default)]
 struct Holds {
+    confirms_at_once: bool,
+    /// Takes a 5xx and an absent booking for a spent reference at once.
+    trusts_5xx: bool,
     /// Leaves out the rule that a spent reference is replaced only once no confirmation can revive
     /// its hold.
     without_waiting: bool,
@@ -127,10 +137,18 @@ impl Holds {
         if request == Request::Create && !before.may_send(worker.absent) {
             return None;
         }
-        if fate == Fate::Late {
-            state.under_way.push(UnderWay { request, reference, ticks_left: SETTLES });
-        } else {
-            take_effect(state, request, reference);
+        match fate {
+            Fate::Late | Fate::ServerError { takes_effect: true } => {
+                state.under_way.push(UnderWay { request, reference, ticks_left: SETTLES });
+            }
+            Fate::ServerError { takes_effect: false } => {}
+            Fate::Answered | Fate::ResponseLost => self.take_effect(state, request, reference),
+        }
+        if matches!(fate, Fate::ServerError { .. }) {
+            if self.trusts_5xx && state.holds[reference] == Hold::None {
+                return Some(self.after_spent(&before));
+            }
+            state.is_doubted = true;
         }
         if fate != Fate::Answered {
             state.unknown_send_age = Some(0);
@@ -159,7 +177,7 @@ impl Holds {
             Step::LookUp => match state.holds[state.reference] {
                 Hold::None => {
                     worker.absent = before.absence_is_certain(&TIMING);
-                    Some(before.after_not_found(Trigger::Request, &TIMING))
+                    Some(before.after_absent(state.is_doubted, Trigger::Request, &TIMING))
                 }
                 Hold::Held => Some(Step::Confirm),
                 Hold::Expired => Some(self.after_spent(&before)),
@@ -170,22 +188,24 @@ impl Holds {
             },
             Step::NewReference if state.reference + 1 < REFERENCES => {
                 state.reference += 1;
+                state.is_doubted = false;
                 worker.absent = true;
                 Some(Step::Send)
             }
             Step::NewReference | Step::Release | Step::Stop => None,
         }
     }
-}
 
-fn take_effect(state: &mut State, request: Request, reference: usize) {
-    let hold = &mut state.holds[reference];
-    *hold = match (request, *hold) {
-        (Request::Create, Hold::None) => Hold::Held,
-        // Some suppliers revive an expired hold.
-        (Request::Confirm, Hold::Held | Hold::Expired) => Hold::Confirmed,
-        (_, hold) => hold,
-    };
+    fn take_effect(&self, state: &mut State, request: Request, reference: usize) {
+        let hold = &mut state.holds[reference];
+        *hold = match (request, *hold) {
+            (Request::Create, Hold::None) if self.confirms_at_once => Hold::Confirmed,
+            (Request::Create, Hold::None) => Hold::Held,
+            // Some suppliers revive an expired hold.
+            (Request::Confirm, Hold::Held | Hold::Expired) => Hold::Confirmed,
+            (_, hold) => hold,
+        };
+    }
 }
 
 fn bookings(state: &State) -> usize {
@@ -201,6 +221,7 @@ impl Model for Holds {
         vec![State {
             holds: [Hold::None; REFERENCES],
             reference: 0,
+            is_doubted: false,
             under_way: Vec::new(),
             unknown_send_age: None,
             key: Key::Open,
@@ -219,8 +240,13 @@ impl Model for Holds {
         match state.worker {
             None if state.key == Key::Open => actions.push(Action::Start),
             None => {}
-            Some(_) => {
+            Some(worker) => {
                 actions.push(Action::Work(Fate::Answered));
+                if state.faults_left > 0 && worker.step == Step::Send {
+                    let fates =
+                        [true, false].map(|takes_effect| Fate::ServerError { takes_effect });
+                    actions.extend(fates.map(Action::Work));
+                }
                 if state.faults_left > 0 {
                     let faults = [Action::Work(Fate::ResponseLost), Action::Work(Fate::Late)];
                     actions.extend(
@@ -241,7 +267,7 @@ impl Model for Holds {
             Action::Expire(reference) => state.holds[reference] = Hold::Expired,
             Action::TakeEffect(index) => {
                 let sent = state.under_way.remove(index);
-                take_effect(&mut state, sent.request, sent.reference);
+                self.take_effect(&mut state, sent.request, sent.reference);
             }
             Action::Start => {
                 let step = Self::situation(&state).begin(Origin::TakeOver, Trigger::Request);
@@ -286,19 +312,31 @@ impl Model for Holds {
             Property::sometimes("a booking under a later reference", |_, state: &State| {
                 state.key == Key::Booked && state.reference > 0
             }),
+            Property::sometimes(
+                "a key gets past a reference that only got 5xx",
+                |_, state: &State| state.key == Key::Booked && state.holds[0] == Hold::None,
+            ),
         ]
     }
 }
 
 #[test]
 fn a_hold_and_its_confirmation_book_once_whatever_is_lost() {
-    let checker = Holds { without_waiting: false }.checker().spawn_bfs().join();
+    let checker = Holds::default().checker().spawn_bfs().join();
     checker.assert_properties();
     assert!(checker.unique_state_count() > 5_000, "only {} states", checker.unique_state_count());
 }
 
 #[test]
 fn without_waiting_for_a_late_confirmation_it_books_twice() {
-    let checker = Holds { without_waiting: true }.checker().spawn_bfs().join();
+    let checker = Holds { without_waiting: true, ..Holds::default() }.checker().spawn_bfs().join();
+    assert!(checker.discovery("at most one booking").is_some());
+}
+
+#[test]
+fn a_supplier_that_confirms_at_once_books_once_unless_its_5xx_is_trusted() {
+    let supplier = || Holds { confirms_at_once: true, ..Holds::default() };
+    supplier().checker().spawn_bfs().join().assert_properties();
+    let checker = Holds { trusts_5xx: true, ..supplier() }.checker().spawn_bfs().join();
     assert!(checker.discovery("at most one booking").is_some());
 }

@@ -42,7 +42,8 @@ pub struct NewBooking<'a> {
     pub reservation_id: &'a str,
     pub details: &'a Details,
     /// An earlier attempt may have used the reference. If the system refuses to use it again, the
-    /// result is [`SendResult::Spent`].
+    /// result is [`SendResult::Spent`]. After a 5xx it is unknown: the service waits until the request
+    /// can take effect no more, and then replaces a reference that has no booking.
     pub used_before: bool,
     pub lease_lasts: LeaseLasts<'a>,
 }

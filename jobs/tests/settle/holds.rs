@@ -230,6 +230,29 @@ async fn repeating_a_spent_reference_does_not_postpone_its_replacement() {
     assert!(is_completed(&run(&world, leased, Trigger::Request, turns).await.0, 201));
 }
 
+/// The request may still take effect, or the supplier answers every used reference that way.
+#[tokio::test]
+async fn a_repeated_reference_that_gets_5xx_is_replaced_only_once_that_request_cannot_arrive() {
+    let absent = || Turn::LookUp(LookupResult::NotFound);
+    let rebook = Trigger::Recovery { rebook: true };
+    let world = World::new().await;
+    let first = world.claim_and_take_over(SETTLES_AFTER_MS + 1000).await;
+    let id = first.record.reservation_id.clone();
+    let turns = [absent(), Turn::CreateAgain(SendResult::Unknown(Unknown::Status(504))), absent()];
+    assert_eq!(run(&world, first.clone(), Trigger::Request, turns).await.0, Outcome::Pending);
+
+    let early = world.take_over(&first, None).await;
+    assert_eq!(run(&world, early.clone(), Trigger::Request, [absent()]).await.0, Outcome::Pending);
+    assert_eq!(booking_reference::latest(world.keys.db(), &id).await.unwrap(), None);
+
+    let age = format!("maybe_sent_until_ms = maybe_sent_until_ms - {SETTLES_AFTER_MS}");
+    world.execute(&format!("UPDATE idempotency_key SET {age}")).await;
+    let late = world.take_over(&early, None).await;
+    let (outcome, references) = run(&world, late, rebook, [absent(), held(), confirmed()]).await;
+    assert!(is_completed(&outcome, 201), "{outcome:?}");
+    assert!(references[0] == id && references[1] != id, "{references:?}");
+}
+
 /// A request under the spent reference may still be under way, so "not found" proves nothing soon
 /// after the replacement.
 #[tokio::test]

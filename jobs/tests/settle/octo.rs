@@ -156,13 +156,16 @@ async fn a_lookup_believes_only_a_clear_response() {
 async fn a_reference_that_was_used_before_is_looked_up() {
     let mut supplier = Supplier::new().await;
     let (room, held) = (details(1), booking("ON_HOLD", &json!({})));
+    let expired = booking("EXPIRED", &json!({}));
     let hold = |status| SendResult::Done { status, result: Created::Held };
     for (used_before, responses, expected) in [
         (false, &[(200, &*held)][..], hold(200)),
         (false, &[(500, NOTHING)], SendResult::Unknown(Unknown::Status(500))),
         (false, &[(400, GONE), (200, &held.replace(ID, &ID.to_uppercase()))], hold(400)),
         (true, &[(500, NOTHING), (200, &held)], hold(500)),
-        (true, &[(500, NOTHING), (404, NOTHING)], SendResult::Spent),
+        (true, &[(500, NOTHING), (404, NOTHING)], SendResult::Unknown(Unknown::Status(500))),
+        (true, &[(504, NOTHING), (200, &expired)], SendResult::Unknown(Unknown::Status(504))),
+        (true, &[(400, GONE), (404, NOTHING)], SendResult::Spent),
         (true, &[(429, NOTHING)], SendResult::NoEffect(NoEffect::Busy { retry_after_s: 1 })),
     ] {
         assert_eq!(

@@ -203,11 +203,18 @@ impl Adapter for OctoBookingSystem {
             return created(reply.status, found);
         }
         let result = class(&reply);
-        // The reference was used before. Some suppliers say so with a 500. If its hold is gone, it
-        // can never be used again.
-        if result == Sent::Spent || (new.used_before && reply.status >= 500) {
+        // The reference was used before. If its hold is gone, it can never be used again.
+        if result == Sent::Spent {
             return match self.look_up(&Context::new(new.reference)).await {
                 Lookup::NotFound => Sent::Spent,
+                found => created(reply.status, found),
+            };
+        }
+        // Some suppliers say that with a 500. But after a 5xx this very request may still take
+        // effect, so an absent booking proves nothing yet.
+        if new.used_before && reply.status >= 500 {
+            return match self.look_up(&Context::new(new.reference)).await {
+                Lookup::NotFound | Lookup::Spent | Lookup::Unknown(_) => result,
                 found => created(reply.status, found),
             };
         }

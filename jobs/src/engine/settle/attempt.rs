@@ -52,6 +52,8 @@ pub(super) struct Attempt<'a> {
     pub(super) replacement_reference: Option<String>,
     /// This attempt has noted that reference.
     pub(super) has_new_reference: bool,
+    /// The booking system answered a repetition of the current reference with 5xx.
+    pub(super) is_doubted: bool,
     /// The least time until the release job tries a change again.
     pub(super) recheck_after_ms: i64,
     /// Why the call had no effect, once the attempt has tried to unclaim the key.
@@ -91,6 +93,7 @@ impl<'a> Attempt<'a> {
             absent: false,
             replacement_reference: None,
             has_new_reference: false,
+            is_doubted: false,
             recheck_after_ms: 0,
             unclaimed_for: None,
             pauses: 0,

@@ -15,7 +15,7 @@ use crate::process::boot_clock::BootInstant;
 
 impl Attempt<'_> {
     /// The reference under which the booking system knows the booking.
-    fn booking_reference(&self) -> &str {
+    pub(super) fn booking_reference(&self) -> &str {
         self.replacement_reference.as_deref().unwrap_or(&self.record.reservation_id)
     }
 

@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use entity::extras::Extras;
 use entity::key::{Record, StoredResponse};
-use entity::lifecycle::Effect;
+use entity::lifecycle::{Effect, Origin};
 use entity::tables::booking_reference;
 use entity::tables::reservation::{Details, Reservation};
 
 use super::Outcome;
 use super::attempt::Attempt;
 use super::policy::{Situation, Step};
-use crate::booking::adapter::{Lookup, Sent};
+use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::{Booking, Created, Refusal};
 use crate::engine::representation;
 use crate::process::boot_clock::BootInstant;
@@ -25,6 +25,13 @@ impl Attempt<'_> {
             Ok(creation) => creation,
             Err(error) => return self.stop_unreadable(&error).await,
         };
+        if self.origin != Origin::First && self.may_doubt() {
+            let (keys, reference) = (self.settler.keys(), self.booking_reference());
+            match self.repeat(|| keys.is_doubted(&self.lease, reference)).await {
+                Some(is_doubted) => self.is_doubted = is_doubted,
+                None => return self.stop().await,
+            }
+        }
         let mut step = self.situation().begin(self.origin, self.trigger);
         loop {
             let next = match self.unless_outranked(step).await {
@@ -51,7 +58,7 @@ impl Attempt<'_> {
         match self.look_up(turn).await {
             Lookup::NotFound => {
                 self.absent = began.absence_is_certain(self.timing());
-                Continue(began.after_not_found(self.trigger, self.timing()))
+                Continue(began.after_absent(self.is_doubted, self.trigger, self.timing()))
             }
             Lookup::Unknown(why) => {
                 self.log_unknown("look up", &why);
@@ -123,8 +130,25 @@ impl Attempt<'_> {
             Sent::Unknown(why) => {
                 self.last_sent = Some(self.latest_send(began));
                 self.log_unknown("book", &why);
+                if used_before && matches!(why, Fault::Status { status: 500.., .. }) {
+                    self.doubt_reference().await;
+                }
                 Continue(self.next_step().await)
             }
+        }
+    }
+
+    /// Only a system that makes holds can spend a reference, and only a lookup can tell that.
+    fn may_doubt(&self) -> bool {
+        self.settler.booking().habits().holds && self.settings().capabilities.lookup
+    }
+
+    /// From now on, no worker asks for a booking under the current reference.
+    async fn doubt_reference(&mut self) {
+        if self.may_doubt() {
+            self.is_doubted = true;
+            let (keys, reference) = (self.settler.keys(), self.booking_reference());
+            self.repeat(|| keys.doubt(&self.lease, reference)).await;
         }
     }
 
@@ -223,7 +247,7 @@ impl Attempt<'_> {
         {
             Ok(true) => {
                 self.replacement_reference = Some(reference);
-                self.absent = true;
+                (self.absent, self.is_doubted) = (true, false);
                 Step::Send
             }
             Ok(false) => Step::Stop,

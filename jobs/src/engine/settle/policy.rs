@@ -215,6 +215,18 @@ impl Situation {
         }
     }
 
+    /// As [`Situation::after_not_found`]. A reference `is_doubted` if the booking system answered
+    /// its repetition with 5xx. Some suppliers refuse a used reference that way, so it counts as
+    /// spent. But that request may also take effect, so its replacement waits as for a confirmation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn after_absent(&self, is_doubted: bool, trigger: Trigger, timing: &Timing) -> Step {
+        match is_doubted {
+            true => self.after_spent(trigger, timing),
+            false => self.after_not_found(trigger, timing),
+        }
+    }
+
     /// The step after an inconclusive call.
     #[must_use]
     pub const fn after_inconclusive(&self, trigger: Trigger) -> Step {
