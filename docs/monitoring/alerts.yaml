@@ -69,6 +69,20 @@ groups:
         labels: { severity: page }
         annotations: { summary: More than a fifth of the calls to the booking system fail }
 
+      - alert: ReservationPromiseAtRisk
+        # Keep this well below RETRY_ACCEPTED_FOR, and above BOOKING_TIMEOUT + ABSENT_AFTER, which one lost call takes.
+        expr: max(reservation_api_oldest_promise_at_risk_seconds) > 120
+        labels: { severity: page }
+        annotations: { summary: Requests with a 202 have failed for two minutes and will be given up }
+
+      - alert: ReservationPromiseBroken
+        # A new process may give requests up before its first scrape.
+        expr: >
+          sum(increase(reservation_api_broken_promises_total[15m])) > 0
+          or sum(reservation_api_broken_promises_total unless last_over_time(reservation_api_broken_promises_total[1h] offset 15m)) > 0
+        labels: { severity: page }
+        annotations: { summary: Requests with a 202 were given up }
+
       - alert: ReservationKeysStuck
         expr: max(reservation_api_oldest_lapsed_lease_seconds) > 120
         for: 1m

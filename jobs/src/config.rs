@@ -79,7 +79,7 @@ pub(crate) const RETRY_ACCEPTED_FOR: Duration = Duration::from_secs(300);
 #[derive(Debug, Clone, Copy, Args)]
 #[command(next_help_heading = "Booking system")]
 pub struct AcceptedArgs {
-    /// How long a request with a 202 is tried again while the booking system is unreachable or busy
+    /// How long a request with a 202 is tried again after its first failure
     #[arg(long, env, value_name = "DURATION", default_value = "5m")]
     #[arg(value_parser = duration_or_zero, global = true)]
     pub(crate) retry_accepted_for: Duration,

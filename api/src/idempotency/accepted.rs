@@ -1,7 +1,9 @@
 //! The response 202.
 
-use entity::key::{Record, StoredResponse};
+use entity::key::{Operation, Record, StoredResponse};
+use entity::lifecycle::{Lease, Transition};
 use jobs::engine::representation;
+use tokio::time::timeout;
 
 use super::keyed::KeyedRequest;
 use super::problems::{self, after_claim};
@@ -10,6 +12,19 @@ use super::wait_policy::WaitPolicy;
 use crate::found::{Found, unreadable};
 use crate::problem::Problem;
 use crate::state::Service;
+
+/// Stores that the caller of this claim gets a 202, so that the release job does not release its
+/// key. Returns false if that is not stored in time: then the caller gets no 202.
+pub(super) async fn store(service: &Service, claimed: &Record) -> bool {
+    // The job never releases a change or a cancellation.
+    if claimed.operation != Operation::Create {
+        return true;
+    }
+    let token = claimed.lease_token.clone().unwrap_or_default();
+    let lease = Lease { digest: claimed.digest, token };
+    let stored = timeout(service.storage_timeout, service.keys.accept(&lease)).await;
+    matches!(stored, Ok(Ok(Transition::Applied)))
+}
 
 /// Shows the reservation as it is now.
 pub(super) async fn respond(

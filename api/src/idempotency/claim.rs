@@ -25,7 +25,7 @@ use super::precondition::{NewClaim, refuse_if_busy};
 use super::response::KeyedResponse;
 use super::wait_policy::WaitPolicy;
 use super::waiting_room::Seat;
-use super::{problems, stored};
+use super::{accepted, problems, stored};
 use crate::problem::Problem;
 use crate::server::memory;
 use crate::state::Service;
@@ -173,20 +173,22 @@ impl Claim {
         let mut claiming = pin!(claim.retry(backoff()).when(until(refuse_at)));
         let claimed = timeout_at(refuse_at, &mut claiming).await;
         if let Ok(Ok((ClaimResult::Leased(leased), sent_at))) = claimed {
-            let mut result = Ok(ClaimResult::Leased(leased.clone()));
-            // The caller gets its 202 before the turn. The mark follows the claim, so no marked key
-            // belongs to a caller who was told that nothing was done.
-            if let Some(ticket) = ticket
+            // The mark and the 202 are stored after the claim, so neither belongs to a caller who
+            // was told that nothing was done.
+            let is_stored = if let Some(ticket) = ticket
                 && !ticket.has_turn()
                 && leased.origin == Origin::First
             {
+                // The caller gets its 202 before the turn.
                 ticket.keep_through_stop();
-                let until = Instant::now() + service.storage_timeout;
-                if !promise.mark(keys, &leased.lease, until).await {
-                    result = Err(problems::outcome_pending_soon());
-                }
-            }
-            let _ = caller.send(result);
+                promise.mark(keys, &leased.lease, Instant::now() + service.storage_timeout).await
+            } else {
+                !promise.acceptance.is_accepted() || accepted::store(service, &leased.record).await
+            };
+            let _ = caller.send(match is_stored {
+                true => Ok(ClaimResult::Leased(leased.clone())),
+                false => Err(problems::outcome_pending_soon()),
+            });
             return Some((leased, sent_at));
         }
         let is_unavailable = matches!(claimed, Ok(Err(StoreError::Unavailable(_))) | Err(_));

@@ -28,6 +28,8 @@ pub(super) async fn wait(
     if policy.accepts_at_once() {
         return accepted::respond(service, request, policy, record, FIRST_RETRY_S).await;
     }
+    // A 202 that was decided with the claim is stored already.
+    let is_stored = acceptance.is_accepted();
     match timeout_at(policy.answer_at, outcome).await {
         // The key of an order may hold the response to another body by now.
         Ok(Ok((Ended { outcome: Outcome::LeaseLost, .. }, _)))
@@ -40,6 +42,9 @@ pub(super) async fn wait(
             if has_duplicate { response.map_err(problems::duplicate_goes_on) } else { response }
         }
         Err(_elapsed) if policy.accepts_202() && acceptance.accept() => {
+            if !is_stored && !accepted::store(service, record).await {
+                return Err(problems::outcome_pending(record, intent));
+            }
             accepted::respond(service, request, policy, record, FIRST_RETRY_S).await
         }
         // The work goes on, or it panicked and its lease lapses.

@@ -1,8 +1,9 @@
-//! A thousand requests get their 202, and their callers never come back. Then come a deploy, a
-//! crash, and outages of the booking system and of PostgreSQL. `make accepted` runs it.
+//! A thousand orders get their 202, and their callers never come back. Then come a deploy, a crash,
+//! and outages of the booking system and of PostgreSQL. Meanwhile the shop cancels every tenth
+//! order, once. `make accepted` runs it.
 //!
-//! The processes have their default settings. Only a send that was under way at the crash or at an
-//! outage may end without a booking or unknown.
+//! The processes have their default settings. With lookups, every open order is booked once, and no
+//! cancelled order has a booking. Without them, that holds for every key whose outcome is known.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,17 +22,24 @@ use super::common::mock;
 use super::common::ports::free_port;
 use super::common::process::{Process, Program, binary};
 use super::common::wait::eventually;
+use super::gateway::{Gateway, Outage};
 use super::ledger::Intent;
 use super::server::PrivateServer;
 use super::world::is_ready;
 
 const REQUESTS: usize = 1000;
-/// Three of the faults catch the calls of one or both processes, about 12 each.
-const UNDER_WAY: usize = 60;
-const DRAINS_WITHIN: Duration = Duration::from_secs(600);
+/// Without lookups, each fault leaves the calls under way unknown, and an outage also its probes.
+const MOST_UNKNOWN: usize = 200;
+const DRAINS_WITHIN: Duration = Duration::from_secs(900);
+const OUTAGES: [(Outage, u64); 4] = [
+    (Outage::BadGateway, 60),
+    (Outage::Unavailable, 60),
+    (Outage::Hang, 30),
+    (Outage::RateLimit, 30),
+];
 
 #[tokio::test(flavor = "multi_thread")]
-#[ignore = "takes six minutes: make accepted"]
+#[ignore = "takes ten minutes: make accepted"]
 async fn accepted_requests_are_booked_although_nobody_sends_them_again() {
     let server = PrivateServer::start(false).await.expect("the server programs of PostgreSQL");
     let together = Barrier::new(2);
@@ -49,7 +57,8 @@ async fn run(kind: Kind, server: &PrivateServer, together: &Barrier) -> bool {
         Limits { workers: Some(4), takes: Duration::from_millis(500), ..Limits::default() };
     let began = Instant::now();
     let (system, listener) = (System::new(kind, limits, began), mock::Server::default());
-    let booking_port = listener.open(free_port(), &system, System::serve_one).await;
+    let gateway = Gateway::to(&system);
+    let booking_port = listener.open(free_port(), &gateway, Gateway::serve_one).await;
     let ports = [free_port(), free_port()];
     let processes = ports.map(|port| {
         let settings = [
@@ -76,65 +85,98 @@ async fn run(kind: Kind, server: &PrivateServer, together: &Barrier) -> bool {
         process.restart();
         until_ready(port).await;
     }
-    book_some_more(&system, "a deploy").await;
+    book_some_more(&system, &database, "a deploy").await;
+    cancel_some(ports[0], 0).await;
     processes[0].kill();
     processes[0].restart();
-    book_some_more(&system, "kill -9").await;
+    book_some_more(&system, &database, "kill -9").await;
     listener.close().await;
     sleep(Duration::from_secs(30)).await;
-    listener.open(booking_port, &system, System::serve_one).await;
-    book_some_more(&system, "30 s without the booking system").await;
+    listener.open(booking_port, &gateway, Gateway::serve_one).await;
+    book_some_more(&system, &database, "30 s without the booking system").await;
     if together.wait().await.is_leader() {
         assert!(server.restart("fast", Duration::from_secs(40)).await);
     }
     together.wait().await;
-    book_some_more(&system, "40 s without PostgreSQL").await;
+    book_some_more(&system, &database, "40 s without PostgreSQL").await;
+    for (round, (outage, seconds)) in (1..).zip(OUTAGES) {
+        gateway.set_outage(Some(outage));
+        let ends = async {
+            sleep(Duration::from_secs(seconds)).await;
+            gateway.set_outage(None);
+        };
+        tokio::join!(ends, cancel_some(ports[round % 2], round));
+        book_some_more(&system, &database, &format!("{seconds} s of {outage:?}")).await;
+    }
 
-    let keys = async |state: &str| {
-        let sql = format!("SELECT count(*) AS n FROM idempotency_key WHERE state = '{state}'");
-        database.number(&sql).await as usize
+    let count = async |rows: &str| {
+        database.number(&format!("SELECT count(*) AS n FROM {rows}")).await as usize
     };
-    while keys("in_progress").await > 0 && began.elapsed() < DRAINS_WITHIN {
+    let keys = async |state: &str| count(&format!("idempotency_key WHERE state = '{state}'")).await;
+    let is_drained = async || {
+        let due = "idempotency_key WHERE state = 'in_progress' OR next_look_at_ms IS NOT NULL";
+        // An order whose key is unknown is checked until a person decides.
+        let checked = count("closed_order WHERE next_check_at_ms IS NOT NULL").await;
+        count(due).await == 0 && checked <= keys("outcome_unknown").await
+    };
+    while !is_drained().await && began.elapsed() < DRAINS_WITHIN {
         sleep(Duration::from_secs(1)).await;
     }
-    let [open, completed, unknown, released] = [
-        keys("in_progress").await,
-        keys("completed").await,
-        keys("outcome_unknown").await,
-        keys("released").await,
-    ];
-    let counts = system.counts();
-    let (booked, twice) = (counts.booked_at.len(), counts.booked_twice);
+    let (unknown, released) = (keys("outcome_unknown").await, keys("released").await);
+    let (counts, guests) = (system.counts(), gateway.guests());
+    let has_booking = |guest: &usize| guests.contains(&format!("guest {guest}"));
+    let (cancelled, open): (Vec<_>, Vec<_>) = (0..REQUESTS).partition(|guest| guest % 10 == 0);
+    let missing = open.iter().filter(|guest| !has_booking(guest)).count();
+    let standing = cancelled.into_iter().filter(has_booking).count();
     println!(
-        "deduplication and lookup: {}; after {:.0?}: {completed} completed, {unknown} unknown, \
-         {released} released, {open} in progress; {} sends, {booked} bookings, {twice} twice",
+        "deduplication and lookup: {}; after {:.0?}: {missing} of {} open orders have no booking, \
+         {standing} cancelled orders have one; {unknown} keys unknown, {released} released; \
+         {} sends, {} booked twice",
         kind == Kind::Both,
         began.elapsed(),
+        open.len(),
         counts.sends,
+        counts.booked_twice,
     );
-    twice == 0
-        && completed + unknown + released == REQUESTS
-        && completed >= REQUESTS - UNDER_WAY
-        && (completed..=completed + unknown).contains(&booked)
+    let most_unknown = if kind == Kind::Both { 0 } else { MOST_UNKNOWN };
+    counts.booked_twice == 0
+        && is_drained().await
+        && unknown <= most_unknown
+        && missing + standing <= unknown
 }
 
+/// Some orders have a key, and the others use `ensure`.
 async fn accept(port: u16, guest: usize) {
-    let body = json!({"item_code": "SHOW", "quantity": 1, "reserved_by": format!("guest {guest}")});
-    let intent = Intent {
-        method: "POST",
-        target: "/reservations".into(),
-        key: Some(new_key()),
-        if_match: None,
-        body: body.to_string(),
+    let body = json!({"item_code": "SHOW", "quantity": 1, "reserved_by": format!("guest {guest}"),
+        "client_reference": guest.to_string()});
+    let key = guest.is_multiple_of(3).then(new_key);
+    let target = if key.is_some() { "/reservations" } else { "/reservations/ensure" };
+    let reply = exchange(port, &post(target, key, &body), "Prefer: respond-async\r\n").await;
+    assert_eq!(reply.as_ref().expect("a response").status, 202, "{reply:?}");
+}
+
+/// Five rounds cancel every tenth order. Each meets orders that are booked and orders that wait.
+async fn cancel_some(port: u16, round: usize) {
+    let cancel = async |guest: usize| {
+        let order = json!({"client_reference": guest.to_string()});
+        let reply = exchange(port, &post("/reservations/cancel", None, &order), "").await;
+        assert!(matches!(reply.as_ref().expect("a response").status, 204 | 503), "{reply:?}");
     };
-    let reply = exchange(port, &intent, "Prefer: respond-async\r\n").await.expect("a response");
-    assert_eq!(reply.status, 202, "{reply:?}");
+    join_all((round * 10..REQUESTS).step_by(50).map(cancel)).await;
+}
+
+fn post(target: &str, key: Option<String>, body: &serde_json::Value) -> Intent {
+    Intent { method: "POST", target: target.into(), key, if_match: None, body: body.to_string() }
 }
 
 /// So each fault meets a queue that moves.
-async fn book_some_more(system: &Arc<System>, after: &str) {
+async fn book_some_more(system: &Arc<System>, database: &Database, after: &str) {
     let booked = || system.counts().booked_at.len();
     let before = booked();
     println!("{before} booked after {after}");
-    eventually("bookings go on", async || (booked() >= before + 30).then_some(())).await;
+    let waiting = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress'";
+    eventually("bookings go on", async || {
+        (booked() >= before + 30 || database.number(waiting).await == 0).then_some(())
+    })
+    .await;
 }

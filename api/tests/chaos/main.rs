@@ -26,6 +26,7 @@ mod common;
 mod database;
 mod faults;
 mod forgotten;
+mod gateway;
 mod lease;
 mod ledger;
 mod odds;

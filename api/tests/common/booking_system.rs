@@ -192,7 +192,7 @@ impl System {
         }
     }
 
-    async fn answer(&self, request: &Message) -> Vec<u8> {
+    pub async fn answer(&self, request: &Message) -> Vec<u8> {
         let looked_up = request
             .start_line
             .strip_prefix("GET /bookings/")

@@ -11,9 +11,19 @@ tests!(both [
     a_change_that_waited_is_sent_after_an_outage,
     a_request_that_waits_is_cancelled_at_once_and_never_sent,
     an_outdated_mark_is_looked_up_first,
+    a_202_is_sent_again_after_a_5xx_and_no_other_request_is,
+    a_202_that_was_handed_over_is_sent_again_after_a_5xx,
+    a_restored_202_that_was_booked_again_is_not_sent,
+    a_throttled_item_leaves_places_to_others,
 ] sqlite [
     a_stopping_process_serves_its_queue,
     a_promise_ends_after_its_time,
+    a_202_that_only_waits_through_a_pause_is_at_risk,
+    a_202_that_fails_for_too_long_is_released_and_reported,
+    the_202_of_a_closed_order_is_not_sent_again,
+    the_release_job_waits_for_a_rate_limit,
+    a_marked_key_is_looked_up_once,
+    closed_orders_leave_places_to_a_202,
     a_queue_that_was_taken_over_is_not_fed_into_failures,
     a_paused_item_does_not_keep_the_release_job_from_others,
     an_unanswered_lookup_unclaims_nothing,
@@ -52,6 +62,19 @@ async fn until_waiting(service: &Service, count: u64) {
         service.get("/metrics").await.text().contains(&line).then_some(())
     })
     .await;
+}
+
+async fn until_broken(service: &Service, count: u64) {
+    let line = format!("reservation_api_broken_promises_total {count}\n");
+    eventually("the broken promises are counted", async || {
+        service.get("/metrics").await.text().contains(&line).then_some(())
+    })
+    .await;
+}
+
+async fn until_count(case: &Case, rows: &str, count: i64) {
+    let sql = format!("SELECT count(*) AS n FROM {rows}");
+    eventually(&sql, async || (case.database.number(&sql).await == count).then_some(())).await;
 }
 
 async fn a_request_that_waited_is_sent_after_a_crash_and_needs_no_operator(case: &Case) {
@@ -166,6 +189,7 @@ async fn a_promise_ends_after_its_time(case: &Case) {
     let keys = "SELECT count(*) AS n FROM idempotency_key";
     eventually("all are unclaimed", async || (case.database.number(keys).await == 0).then_some(()))
         .await;
+    until_broken(&waits, 2).await;
 }
 
 async fn a_request_that_waits_is_cancelled_at_once_and_never_sent(case: &Case) {
@@ -304,4 +328,158 @@ async fn a_paused_item_does_not_keep_the_release_job_from_others(case: &Case) {
     let service = setup.set("BOOKING_TIMEOUT", "10m").set("ANSWER_WITHIN", "10m").start().await;
     service.wait_for_state(&keys[3], "completed").await;
     assert_eq!(upstream.posts(&throttled).len(), 1);
+}
+
+async fn a_202_is_sent_again_after_a_5xx_and_no_other_request_is(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let mut requests = Vec::new();
+    for (preference, status, end) in [
+        ("respond-async", 202, "completed"),
+        ("wait=0", 202, "completed"),
+        ("wait=60", 503, "released"),
+    ] {
+        let (key, body) = (case.key(), case.body());
+        let held = if status == 202 { Gate("go on") } else { Delay(0) };
+        upstream.on_post(&body, [vec![held, Status(502)], vec![Busy(503, "1")], vec![Answer]]);
+        assert_eq!(service.post(&key, &body).prefer(preference).await.status, status);
+        requests.push((key, body, end));
+    }
+    upstream.open_gate("go on");
+    let _jobs = case.jobs(&upstream).spawn();
+    for (key, body, end) in requests {
+        service.wait_for_state(&key, end).await;
+        assert_eq!(upstream.bookings_of(&body).len(), usize::from(end == "completed"));
+    }
+}
+
+async fn a_202_that_was_handed_over_is_sent_again_after_a_5xx(case: &Case) {
+    let (upstream, body) = (case.upstream().await, case.body());
+    upstream.on_post(&body, [vec![Status(502)], vec![Answer]]);
+    let keys = leave_marked(case, &upstream, &[&body]).await;
+    // As 0.5.0 leaves it.
+    case.database.execute("UPDATE idempotency_key SET accepted_at_ms = NULL").await;
+    let service = case.api(&upstream).start().await;
+    service.wait_for_state(&keys[0], "completed").await;
+    assert_eq!(upstream.bookings_of(&body).len(), 1);
+}
+
+async fn a_202_that_fails_for_too_long_is_released_and_reported(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let service = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "3s").start().await;
+    let (key, body) = (case.key(), case.body());
+    upstream.on_post(&body, [vec![Status(502)]]);
+    let id = service.post(&key, &body).prefer("respond-async").await.id();
+    service.wait_for_state(&key, "released").await;
+    until_broken(&service, 1).await;
+    service.terminate();
+    service.wait_for_exit().await;
+    let says_so = |line: &str| ["WARN", "gave up", &id].iter().all(|part| line.contains(part));
+    assert!(service.log().lines().any(says_so), "{}", service.log());
+    let report = case.jobs(&upstream).arguments(["report"]).run().await;
+    assert!(report.expect_success().stdout.contains("\nbroken promises: 1\n"), "{}", report.stdout);
+}
+
+/// Leaves a key whose caller has a 202 and whose only send got 502. No release job runs.
+async fn fail_once(case: &Case, upstream: &Upstream, key: &str, body: &Value) -> Service {
+    let service = case.api(upstream).set("SCHEDULER", "off").start().await;
+    upstream.on_post(body, [vec![Status(502)], vec![Answer]]);
+    assert_eq!(service.post(key, body).prefer("respond-async").await.status, 202);
+    until_count(case, "idempotency_key WHERE lease_ended_at_ms IS NOT NULL", 1).await;
+    service
+}
+
+async fn the_202_of_a_closed_order_is_not_sent_again(case: &Case) {
+    let (upstream, order) =
+        (case.upstream_with(false, true).await, json!({"client_reference": "17"}));
+    let body = changed(&case.body(), order.clone());
+    let first = fail_once(case, &upstream, &case.key(), &body).await;
+    first.request("POST", "/reservations/cancel").json(&order).await;
+    let service = case.api(&upstream).start().await;
+    until_count(case, "idempotency_key WHERE expires_at_ms IS NULL", 0).await;
+    assert_eq!(upstream.posts(&body).len(), 1);
+    until_broken(&service, 0).await;
+}
+
+async fn a_restored_202_that_was_booked_again_is_not_sent(case: &Case) {
+    let (upstream, key, body) = (case.upstream_with(false, true).await, case.key(), case.body());
+    let service = fail_once(case, &upstream, &key, &body).await;
+    case.database.execute("CREATE TABLE backup AS SELECT * FROM idempotency_key").await;
+    // The key was given up, and its caller books again under another reference.
+    case.database.execute("DELETE FROM idempotency_key").await;
+    service.post(&key, &body).unchecked().await.expect_created();
+    service.kill_9();
+
+    let page = include_str!("../../../docs/backups.md");
+    let step_6 =
+        page.lines().map(str::trim).filter(|line| line.starts_with("UPDATE idempotency_key"));
+    let restore =
+        ["DELETE FROM idempotency_key", "INSERT INTO idempotency_key SELECT * FROM backup"];
+    for statement in restore.into_iter().chain(["DROP TABLE backup"]).chain(step_6) {
+        case.database.execute(statement).await;
+    }
+    // The restored lease counts as that of a worker that vanished.
+    case.lapse_leases().await;
+    case.api(&upstream).start().await.wait_for_state(&key, "released").await;
+    assert_eq!(upstream.bookings_of(&body).len(), 1);
+}
+
+async fn the_release_job_waits_for_a_rate_limit(case: &Case) {
+    let (upstream, body) = (case.upstream().await, case.body());
+    leave_marked(case, &upstream, &[&body]).await;
+    upstream.on_lookup([vec![Busy(429, "1")], vec![Answer]]);
+    upstream.on_post(&body, [vec![Busy(429, "1")], vec![Answer]]);
+    let job = case.jobs(&upstream).set("BOOKING_TIMEOUT", "10s");
+    job.arguments(["--once", "--job", "release"]).run().await.expect_success();
+    assert_eq!(upstream.bookings_of(&body).len(), 1);
+    until_count(case, "idempotency_key WHERE attempt > 2", 0).await;
+}
+
+async fn a_marked_key_is_looked_up_once(case: &Case) {
+    let (upstream, body) = (case.upstream().await, case.body());
+    let keys = leave_marked(case, &upstream, &[&body]).await;
+    upstream.on_post(&body, [vec![Busy(429, "1")], vec![Busy(429, "1")], vec![Answer]]);
+    // With one place, the job leaves the key after each 429.
+    let service = one_at_a_time(case, &upstream).set("RECOVERY_CALLS", 1).start().await;
+    service.wait_for_state(&keys[0], "completed").await;
+    assert_eq!((upstream.requests("GET").len(), upstream.posts(&body).len()), (1, 3));
+}
+
+async fn a_throttled_item_leaves_places_to_others(case: &Case) {
+    let (upstream, throttled, other) = (case.upstream().await, case.body(), case.body());
+    upstream.on_post(&throttled, [vec![Busy(429, "1")]]);
+    let keys = leave_marked(case, &upstream, &[&[&throttled; 60][..], &[&other]].concat()).await;
+    let service = one_at_a_time(case, &upstream).start().await;
+    service.wait_for_state(&keys[60], "completed").await;
+}
+
+async fn closed_orders_leave_places_to_a_202(case: &Case) {
+    let (upstream, throttled, other) = (case.upstream().await, case.body(), case.body());
+    let service = case.api(&upstream).set("SCHEDULER", "off").set("LEASE", "2s").start().await;
+    upstream.on_change([vec![Status(403)]]);
+    for number in 0..10 {
+        let order = json!({"client_reference": number.to_string()});
+        service.post(&case.key(), &changed(&throttled, order.clone())).await.expect_created();
+        service.request("POST", "/reservations/cancel").json(&order).await;
+    }
+    service.kill_9();
+    let keys = leave_marked(case, &upstream, &[&other]).await;
+    case.database.execute("UPDATE closed_order SET next_check_at_ms = 1").await;
+    upstream.on_change([vec![Busy(429, "1")]]);
+    let setup = one_at_a_time(case, &upstream).set("RECOVERY_CALLS", 2).set("LEASE", "2s");
+    setup.start().await.wait_for_state(&keys[0], "completed").await;
+}
+
+async fn a_202_that_only_waits_through_a_pause_is_at_risk(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = one_at_a_time(case, &upstream).set("BOOKING_RATE", "1/h").start().await;
+    upstream.close().await;
+    service.post(&case.key(), &case.body()).await.expect_problem(503, "booking-system-unavailable");
+    accept(case, &service).await;
+    eventually("the gauge rises", async || {
+        let text = service.get("/metrics").await.text();
+        let name = "reservation_api_oldest_promise_at_risk_seconds ";
+        text.lines().filter_map(|line| line.strip_prefix(name)).any(|age| age != "0").then_some(())
+    })
+    .await;
 }

@@ -123,7 +123,7 @@ async fn a_released_key_is_not_claimed_again(case: &Case) {
     let upstream = case.upstream().await;
     let setup = || {
         let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "60s").set("ANSWER_WITHIN", "60s");
-        setup.set("ABSENT_AFTER", "1h")
+        setup.set("ABSENT_AFTER", "1h").set("RETRY_ACCEPTED_FOR", "0s")
     };
     let service = setup().start().await;
     let body = order(case);

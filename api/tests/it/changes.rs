@@ -549,8 +549,8 @@ async fn the_release_job_finishes_a_cancellation_after_a_crash(case: &Case) {
 
 async fn a_late_retry_does_not_book_a_cancelled_release(case: &Case) {
     let upstream = case.upstream().await;
-    let service =
-        case.api(&upstream).set("ANSWER_WITHIN", "1s").set("ABSENT_AFTER", "1h").start().await;
+    let setup = case.api(&upstream).set("ANSWER_WITHIN", "1s").set("ABSENT_AFTER", "1h");
+    let service = setup.set("RETRY_ACCEPTED_FOR", "0s").start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Close]]);
     let id = service.post(&key, &body).prefer("respond-async").await.id();

@@ -16,6 +16,8 @@ tests!("needs promtool": both [
     a_receiver_of_events_fails,
     the_booking_system_is_down,
     the_booking_system_rejects_us,
+    a_202_is_at_risk_and_then_given_up,
+    a_rush_of_202s_risks_no_promise,
 ] postgres [
     the_database_is_away,
     the_clock_of_the_database_jumps,
@@ -66,6 +68,11 @@ impl Scrapes {
     /// Lets Prometheus' own tool evaluate the rules.
     #[track_caller]
     fn expect_alert(&self, case: &Case, alert: &str) {
+        self.expect_at_the_end(case, alert, 1);
+    }
+
+    #[track_caller]
+    fn expect_at_the_end(&self, case: &Case, alert: &str, count: u8) {
         let series: Vec<_> = self
             .series
             .iter()
@@ -88,7 +95,7 @@ impl Scrapes {
                 {
                     "interval": "30s",
                     "input_series": series,
-                    "promql_expr_test": [firing(HEALTHY - 1, 0), firing(self.taken - 1, 1)]
+                    "promql_expr_test": [firing(HEALTHY - 1, 0), firing(self.taken - 1, count)]
                 }
             ],
         });
@@ -152,6 +159,52 @@ async fn the_booking_system_rejects_us(case: &Case) {
     play(case, &service, async || {}, step)
         .await
         .expect_alert(case, "ReservationBookingSystemRejectsUs");
+}
+
+async fn a_202_is_at_risk_and_then_given_up(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let (service, key, body) = (case.api(&upstream).start().await, case.key(), case.body());
+    let age_by = async |seconds: u32| {
+        let failed = "SELECT count(unsent_failed_at_ms) AS n FROM idempotency_key";
+        eventually("it fails", async || (case.database.number(failed).await == 1).then_some(()))
+            .await;
+        let aged = format!("unsent_failed_at_ms = unsent_failed_at_ms - {seconds}000");
+        case.database.execute(&format!("UPDATE idempotency_key SET {aged}")).await;
+    };
+    let begin = async || {
+        upstream.on_post(&body, [vec![Status(502)]]);
+        assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+        age_by(125).await;
+    };
+    let mut scrapes = play(case, &service, begin, async || {}).await;
+    scrapes.expect_alert(case, "ReservationPromiseAtRisk");
+    scrapes.expect_at_the_end(case, "ReservationPromiseBroken", 0);
+
+    age_by(300).await;
+    eventually("it is given up", async || {
+        service.get("/metrics").await.text().contains("broken_promises_total 1\n").then_some(())
+    })
+    .await;
+    scrapes.take(&service).await;
+    scrapes.expect_alert(case, "ReservationPromiseBroken");
+    scrapes.expect_at_the_end(case, "ReservationPromiseAtRisk", 0);
+}
+
+async fn a_rush_of_202s_risks_no_promise(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("BOOKING_RATE", "5/s").start().await;
+    let step = async || {
+        assert_eq!(
+            service.post(&case.key(), &case.body()).prefer("respond-async").await.status,
+            202
+        );
+        case.database
+            .execute("UPDATE idempotency_key SET created_at_ms = created_at_ms - 30000")
+            .await;
+    };
+    let scrapes = play(case, &service, async || {}, step).await;
+    scrapes.expect_at_the_end(case, "ReservationPromiseAtRisk", 0);
+    scrapes.expect_at_the_end(case, "ReservationPromiseBroken", 0);
 }
 
 async fn requests_cannot_be_stored(case: &Case) {

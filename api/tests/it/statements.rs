@@ -15,8 +15,9 @@ tests!(both [
 const JOURNAL: &str = "SELECT count(*) AS n FROM attempt_journal";
 
 /// Statements that `/metrics` itself sends. It reads the job runs, the number of unknown keys, the
-/// oldest event for a webhook, the webhooks that are off, and the bookings of closed orders.
-const METRICS: u64 = 5;
+/// oldest event for a webhook, the webhooks that are off, the bookings of closed orders, and the
+/// oldest promise at risk.
+const METRICS: u64 = 6;
 
 /// The number of statements since the process started. Each call adds [`METRICS`].
 pub(super) async fn statements(service: &Service) -> u64 {

@@ -246,9 +246,14 @@ statement!(
 /// Takes the key as it was seen, if its state and deadline still allow it. `$5` is its order, or
 /// null, which no reservation has.
 fn take_if(event: Event, deadline: &str) -> String {
+    // The promise of a 202 has ended with the release.
+    let promise = match event {
+        Event::Claim => ", accepted_at_ms = NULL, unsent_failed_at_ms = NULL",
+        _ => "",
+    };
     format!(
         "UPDATE idempotency_key SET state = 'in_progress', {}, lease_token = $3, \
-         lease_until_ms = {{now}} + $4, expires_at_ms = NULL, next_look_at_ms = NULL \
+         lease_until_ms = {{now}} + $4, expires_at_ms = NULL, next_look_at_ms = NULL{promise} \
          WHERE {SAME_ATTEMPT} AND {} AND {deadline} AND {} RETURNING {}",
         new_attempt(),
         event.state_filter(),

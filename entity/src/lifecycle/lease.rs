@@ -23,11 +23,15 @@ statement!(
     sweep(Event::TakeOver, &format!("{LAPSED} AND ({UNSENT}) IS NOT TRUE"), "lease_until_ms")
 );
 
-statement!(
-    TAKE_OVER_UNSENT = Event::TakeOver.as_str(),
-    "{}",
-    sweep(Event::TakeOver, &format!("{LAPSED} AND {UNSENT}"), "created_at_ms")
-);
+statement!(TAKE_OVER_UNSENT as Sql, {
+    let lists =
+        ["SELECT json_array_elements_text($4::text::json)", "SELECT value FROM json_each($4)"];
+    let [postgres, sqlite] = lists.map(|paused| {
+        let due = format!("{LAPSED} AND {UNSENT} AND (unsent_item IN ({paused})) IS NOT TRUE");
+        sweep(Event::TakeOver, &due, "created_at_ms")
+    });
+    Sql::for_each(Event::TakeOver.as_str(), &postgres, &sqlite)
+});
 
 const LAPSED: &str = "lease_until_ms <= {now}";
 
@@ -94,19 +98,22 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        self.take(&TAKE_OVER, Origin::TakeOver, token, lease_ms, limit).await
+        self.take(&TAKE_OVER, Origin::TakeOver, token, lease_ms, limit, None).await
     }
 
     /// As [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first.
+    /// It leaves those that [`Keys::note_item`] has given one of the `paused_items`.
     #[doc(hidden)]
     pub async fn take_over_unsent(
         &self,
         token: &str,
         lease_ms: i64,
         limit: u64,
+        paused_items: &[String],
     ) -> Result<Vec<LeasedKey>, StoreError> {
+        let paused = Some(serde_json::Value::from(paused_items).to_string());
         let mut taken =
-            self.take(&TAKE_OVER_UNSENT, Origin::TakeOver, token, lease_ms, limit).await?;
+            self.take(&TAKE_OVER_UNSENT, Origin::TakeOver, token, lease_ms, limit, paused).await?;
         taken.sort_by_key(|leased| leased.record.created_at_ms);
         Ok(taken)
     }
@@ -123,7 +130,7 @@ impl Keys {
         lease_ms: i64,
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
-        self.take(&RECHECK, Origin::Recheck, token, lease_ms, limit).await
+        self.take(&RECHECK, Origin::Recheck, token, lease_ms, limit, None).await
     }
 
     async fn take(
@@ -133,9 +140,12 @@ impl Keys {
         token: &str,
         lease_ms: i64,
         limit: u64,
+        paused_items: Option<String>,
     ) -> Result<Vec<LeasedKey>, StoreError> {
         let limit = i64::try_from(limit).unwrap_or(i64::MAX);
-        let rows = self.db.write(sql, vec![token.into(), lease_ms.into(), limit.into()]).await?;
+        let mut values = vec![token.into(), lease_ms.into(), limit.into()];
+        values.extend(paused_items.map(sea_orm::Value::from));
+        let rows = self.db.write(sql, values).await?;
         let leased = |record: Record| LeasedKey {
             lease: Lease { digest: record.digest, token: token.to_owned() },
             origin,

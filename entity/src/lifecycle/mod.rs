@@ -6,6 +6,7 @@
 //! worker stops, reads the record again and acts on that. A crash before a statement leaves the key
 //! as it was, a crash after it leaves the key moved. Nothing lies in between.
 
+mod accepted;
 mod adopt;
 mod claim;
 mod closed_order;
@@ -31,6 +32,8 @@ mod write_check;
 use std::sync::Arc;
 
 #[doc(hidden)]
+pub use accepted::StoredPromise;
+#[doc(hidden)]
 pub use adopt::ReleasedKey;
 pub use claim::{ClaimMode, ClaimResult};
 #[doc(hidden)]
@@ -45,7 +48,7 @@ pub use new_key::{CommitDecision, NewKey, Precondition};
 pub use order::gives_way;
 pub use read::{Backlog, KeyFilter};
 #[doc(hidden)]
-pub use unsent::{Mark, Unsent};
+pub use unsent::Mark;
 
 use sea_orm::{DbErr, QueryResult};
 
@@ -64,6 +67,7 @@ pub struct Keys {
     queues: shared_write::Queues,
     finds: GroupCommit<read::Find>,
     marks: GroupCommit<unsent::Write>,
+    accepts: GroupCommit<accepted::Accept>,
 }
 
 impl Keys {
@@ -73,6 +77,7 @@ impl Keys {
             queues: shared_write::Queues::new(&db),
             finds: GroupCommit::new(4),
             marks: GroupCommit::new(1),
+            accepts: GroupCommit::new(1),
             db,
         }
     }

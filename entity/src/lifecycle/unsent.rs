@@ -9,7 +9,6 @@
 //! - Each write has a higher version than the one before, so a delayed copy changes nothing.
 
 use super::closed_order::has_no_row;
-use super::fragments::UNSENT;
 use super::{Keys, Lease, Transition};
 use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
 use crate::database::group_commit::Batched;
@@ -32,13 +31,6 @@ pub enum Mark {
     Sending,
 }
 
-/// The mark as a takeover finds it.
-#[doc(hidden)]
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Unsent {
-    pub first_failure_ms_ago: Option<i64>,
-}
-
 statement!(WRITE as BatchSql<6>, {
     let columns = [
         ("leased_digest", Kind::Bytes),
@@ -52,6 +44,7 @@ statement!(WRITE as BatchSql<6>, {
         " UPDATE idempotency_key SET unsent_version = new_version, unsent_attempt = CASE \
          WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, \
          CASE WHEN has_failed = 1 THEN {{now}} END), \
+         accepted_at_ms = coalesce(accepted_at_ms, {{now}}), \
          lease_until_ms = coalesce({{now}} + leave_for_ms, lease_until_ms), lease_ended_at_ms = \
          CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE {{now}} END \
          FROM batch WHERE digest = leased_digest AND lease_token = leased_token \
@@ -65,9 +58,8 @@ statement!(WRITE as BatchSql<6>, {
 });
 
 statement!(
-    READ = "read mark",
-    "SELECT {{now}} - unsent_failed_at_ms FROM idempotency_key \
-     WHERE digest = $1 AND lease_token = $2 AND {UNSENT}"
+    NOTE_ITEM = "note item",
+    "UPDATE idempotency_key SET unsent_item = $3 WHERE digest = $1 AND lease_token = $2"
 );
 
 /// In a rush, marks arrive together as claims do, and share a statement.
@@ -117,6 +109,7 @@ impl Batched for Write {
 
 impl Keys {
     /// Sets or removes the mark. `version` begins at 1 in each attempt, and rises with each write.
+    /// Only a key whose caller has a 202 gets a mark, so each write stores that too.
     ///
     /// # Errors
     /// [`StoreError`]: the write may or may not be stored. Repeat it with the same version.
@@ -130,11 +123,10 @@ impl Keys {
         self.marks.commit(&self.db, Write { lease: lease.clone(), version, mark }).await
     }
 
-    /// The mark of a leased key, if it has one.
+    /// Lets [`Keys::take_over_unsent`] pass over this key while its item is paused.
     #[doc(hidden)]
-    pub async fn unsent(&self, lease: &Lease) -> Result<Option<Unsent>, StoreError> {
-        let values = vec![lease.digest.into(), lease.token.clone().into()];
-        let Some(row) = self.db.read(&READ, values).await?.pop() else { return Ok(None) };
-        Ok(Some(Unsent { first_failure_ms_ago: row.try_get_by_index(0)? }))
+    pub async fn note_item(&self, lease: &Lease, item_code: &str) -> Result<(), StoreError> {
+        let values = vec![lease.digest.into(), lease.token.clone().into(), item_code.into()];
+        self.db.execute(&NOTE_ITEM, values).await.map(drop)
     }
 }

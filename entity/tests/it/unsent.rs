@@ -12,6 +12,8 @@ on_both_databases!(
     a_takeover_by_an_earlier_version_voids_the_mark,
     only_the_latest_write_of_the_worker_counts,
     a_key_that_may_have_been_sent_gets_no_mark,
+    a_202_outlives_its_worker_but_not_a_release,
+    the_keys_of_a_paused_item_are_passed_over,
     a_refusal_and_sending_exclude_each_other,
     a_closed_order_is_neither_claimed_nor_sent,
     only_the_latest_closing_ends_the_checks,
@@ -32,9 +34,9 @@ async fn a_takeover_carries_the_mark_and_counts_no_send(fresh: Fresh) {
     let first = lease(keys, &lapsed("k")).await.lease;
     assert_eq!(keys.mark(&first, 7, NOT_SENT).await.unwrap(), Applied);
     assert_eq!(keys.take_over_stale("t", LONG_MS, 9).await.unwrap(), []);
-    let second = keys.take_over_unsent("t", 0, 9).await.unwrap().remove(0);
+    let second = keys.take_over_unsent("t", 0, 9, &[]).await.unwrap().remove(0);
     assert_eq!(second.record.maybe_sent_until_ms, None);
-    assert!(keys.unsent(&second.lease).await.unwrap().is_some());
+    assert!(keys.promise(&second.lease).await.unwrap().is_marked);
     assert_eq!(keys.mark(&first, 8, Mark::Sending).await.unwrap(), NotApplied);
     assert_eq!(keys.mark(&second.lease, 1, Mark::Sending).await.unwrap(), Applied);
     let third = keys.take_over_stale("u", LONG_MS, 9).await.unwrap().remove(0);
@@ -48,7 +50,7 @@ async fn a_takeover_by_an_earlier_version_voids_the_mark(fresh: Fresh) {
     let takeover = "UPDATE idempotency_key SET attempt = attempt + 1, lease_token = 'old'";
     fresh.raw.execute_unprepared(takeover).await.unwrap();
     assert_eq!(keys.refuse_unsent(&first.record, &response("x"), 1).await.unwrap(), NotApplied);
-    assert_eq!(keys.take_over_unsent("t", LONG_MS, 9).await.unwrap(), []);
+    assert_eq!(keys.take_over_unsent("t", LONG_MS, 9, &[]).await.unwrap(), []);
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0);
     assert!(next.record.maybe_sent_until_ms.is_some());
 }
@@ -61,7 +63,7 @@ async fn only_the_latest_write_of_the_worker_counts(fresh: Fresh) {
     assert_eq!(keys.mark(&own, 2, Mark::Sending).await.unwrap(), Applied);
     assert_eq!(keys.mark(&own, 2, Mark::Sending).await.unwrap(), Applied);
     assert_eq!(keys.mark(&own, 1, NOT_SENT).await.unwrap(), NotApplied);
-    assert_eq!(keys.unsent(&own).await.unwrap(), None);
+    assert!(!keys.promise(&own).await.unwrap().is_marked);
 
     // The first write keeps the database busy, so the other two share a statement.
     let (_, set, sending) = tokio::join!(
@@ -69,7 +71,7 @@ async fn only_the_latest_write_of_the_worker_counts(fresh: Fresh) {
         keys.mark(&own, 3, NOT_SENT),
         keys.mark(&own, 4, Mark::Sending)
     );
-    let is_marked = keys.unsent(&own).await.unwrap().is_some();
+    let is_marked = keys.promise(&own).await.unwrap().is_marked;
     assert_eq!(sending.unwrap() == Applied, !is_marked, "{set:?}");
 }
 
@@ -77,6 +79,40 @@ async fn a_key_that_may_have_been_sent_gets_no_mark(fresh: Fresh) {
     lease(&fresh.keys, &lapsed("k")).await;
     let next = fresh.keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0);
     assert_eq!(fresh.keys.mark(&next.lease, 1, NOT_SENT).await.unwrap(), NotApplied);
+}
+
+async fn a_202_outlives_its_worker_but_not_a_release(fresh: Fresh) {
+    let keys = &fresh.keys;
+    let first = lease(keys, &lapsed("k")).await.lease;
+    assert!(!keys.promise(&first).await.unwrap().is_accepted);
+    assert_eq!(keys.accept(&first).await.unwrap(), Applied);
+    assert_eq!(keys.oldest_promise_at_risk_ms().await.unwrap(), None);
+    keys.note_failure(&first).await.unwrap();
+    assert!(keys.oldest_promise_at_risk_ms().await.unwrap().is_some());
+
+    let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0).lease;
+    assert_eq!(keys.accept(&first).await.unwrap(), NotApplied);
+    let found = keys.promise(&next).await.unwrap();
+    assert!(found.is_accepted && !found.is_marked && found.first_failure_ms_ago.is_some());
+
+    keys.release(&next, None, None, LONG_MS).await.unwrap();
+    assert_eq!(keys.oldest_promise_at_risk_ms().await.unwrap(), None);
+    let retry = lease(keys, &new_key("k")).await.lease;
+    assert_eq!(keys.promise(&retry).await.unwrap(), Default::default());
+}
+
+async fn the_keys_of_a_paused_item_are_passed_over(fresh: Fresh) {
+    let (keys, paused) = (&fresh.keys, ["a \"予\", b".to_owned()]);
+    for (key, item) in [("paused", Some(&*paused[0])), ("other", Some("予")), ("new", None)] {
+        let own = lease(keys, &lapsed(key)).await.lease;
+        keys.mark(&own, 1, NOT_SENT).await.unwrap();
+        if let Some(item) = item {
+            keys.note_item(&own, item).await.unwrap();
+        }
+    }
+    assert_eq!(keys.take_over_unsent("t", LONG_MS, 9, &paused).await.unwrap().len(), 2);
+    let left = keys.take_over_unsent("u", LONG_MS, 9, &[]).await.unwrap().remove(0);
+    assert_eq!(left.record.digest, new_key("paused").digest);
 }
 
 async fn a_refusal_and_sending_exclude_each_other(fresh: Fresh) {

@@ -8,6 +8,41 @@ SELECT reference FROM idempotency_key
 SELECT id FROM reservation
   WHERE id COLLATE "C" < $1 ORDER BY id COLLATE "C" DESC LIMIT 1 OFFSET 1999;
 
+-- entity::lifecycle::accepted::ACCEPT
+WITH batch(leased_digest, leased_token) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[]) AS item) UPDATE idempotency_key
+  SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint) FROM batch
+  WHERE digest = leased_digest
+  AND lease_token = leased_token
+  RETURNING digest, lease_token;
+-- for one row
+WITH batch(leased_digest, leased_token) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text) UPDATE idempotency_key
+  SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint) FROM set_config('lock_timeout', '1s', true), batch
+  WHERE digest = leased_digest
+  AND lease_token = leased_token
+  RETURNING digest, lease_token;
+
+-- entity::lifecycle::accepted::NOTE_FAILURE
+UPDATE idempotency_key
+  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  WHERE digest = $1
+  AND lease_token = $2;
+
+-- entity::lifecycle::accepted::OLDEST_AT_RISK
+SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms FROM idempotency_key
+  WHERE state = 'in_progress'
+  AND (operation = 'createReservation' OR state = 'in_progress'
+  AND unsent_attempt = attempt) UNION ALL
+  SELECT unsent_failed_at_ms FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND operation = 'createReservation'
+  AND next_look_at_ms IS NOT NULL) AS unsettled;
+
+-- entity::lifecycle::accepted::READ
+SELECT CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt END, accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint - unsent_failed_at_ms FROM idempotency_key
+  WHERE digest = $1
+  AND lease_token = $2;
+
 -- entity::lifecycle::claim::INSERT_CANCELLATION
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
   SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $10, $11, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $13 FROM (SELECT id FROM reservation
@@ -55,7 +90,7 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND state IN ('released')
@@ -329,7 +364,8 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('in_progress')
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND state = 'in_progress'
-  AND unsent_attempt = attempt ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND unsent_attempt = attempt
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -340,6 +376,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND state = 'in_progress'
   AND unsent_attempt = attempt
+  AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
@@ -558,16 +595,15 @@ WITH batch(leased_digest, leased_token, lease_ms) AS NOT MATERIALIZED (SELECT $1
   AND state IN ('in_progress', 'outcome_unknown')
   RETURNING digest, lease_token;
 
--- entity::lifecycle::unsent::READ
-SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - unsent_failed_at_ms FROM idempotency_key
+-- entity::lifecycle::unsent::NOTE_ITEM
+UPDATE idempotency_key
+  SET unsent_item = $3
   WHERE digest = $1
-  AND lease_token = $2
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt;
+  AND lease_token = $2;
 
 -- entity::lifecycle::unsent::WRITE
 WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::bigint[], $5::bigint[], $6::bigint[]) AS item) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM batch
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state IN ('in_progress')
@@ -577,7 +613,7 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   RETURNING digest, lease_token, unsent_version;
 -- for one row
 WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bigint, $5::bigint, $6::bigint) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN (extract(epoch FROM statement_timestamp()) * 1000)::bigint END), accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint), lease_until_ms = coalesce((extract(epoch FROM statement_timestamp()) * 1000)::bigint + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint END FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state IN ('in_progress')

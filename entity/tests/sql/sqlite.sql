@@ -8,6 +8,36 @@ SELECT reference FROM idempotency_key
 SELECT id FROM reservation
   WHERE id < $1 ORDER BY id DESC LIMIT 1 OFFSET 1999;
 
+-- entity::lifecycle::accepted::ACCEPT
+WITH given(leased_digest, leased_token) AS (VALUES {rows}), batch AS (SELECT * FROM given
+  WHERE leased_digest IS NOT NULL) UPDATE idempotency_key
+  SET accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) FROM batch
+  WHERE digest = leased_digest
+  AND lease_token = leased_token
+  RETURNING digest, lease_token;
+
+-- entity::lifecycle::accepted::NOTE_FAILURE
+UPDATE idempotency_key
+  SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  WHERE digest = $1
+  AND lease_token = $2;
+
+-- entity::lifecycle::accepted::OLDEST_AT_RISK
+SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms FROM idempotency_key
+  WHERE state = 'in_progress'
+  AND (operation = 'createReservation' OR state = 'in_progress'
+  AND unsent_attempt = attempt) UNION ALL
+  SELECT unsent_failed_at_ms FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND operation = 'createReservation'
+  AND next_look_at_ms IS NOT NULL) AS unsettled;
+
+-- entity::lifecycle::accepted::READ
+SELECT CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt END, accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - unsent_failed_at_ms FROM idempotency_key
+  WHERE digest = $1
+  AND lease_token = $2;
+
 -- entity::lifecycle::claim::INSERT_CANCELLATION
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
   SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $10, $11, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), $13 FROM (SELECT id FROM reservation
@@ -55,7 +85,7 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = NULL, next_look_at_ms = NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL
   WHERE reference = $1
   AND attempt = $2
   AND state IN ('released')
@@ -329,7 +359,8 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('in_progress')
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND state = 'in_progress'
-  AND unsent_attempt = attempt ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
+  AND unsent_attempt = attempt
+  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE ORDER BY created_at_ms LIMIT $3 ) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -340,6 +371,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND state = 'in_progress'
   AND unsent_attempt = attempt
+  AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE
   RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
@@ -511,17 +543,16 @@ WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (
   AND state IN ('in_progress', 'outcome_unknown')
   RETURNING digest, lease_token;
 
--- entity::lifecycle::unsent::READ
-SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - unsent_failed_at_ms FROM idempotency_key
+-- entity::lifecycle::unsent::NOTE_ITEM
+UPDATE idempotency_key
+  SET unsent_item = $3
   WHERE digest = $1
-  AND lease_token = $2
-  AND state = 'in_progress'
-  AND unsent_attempt = attempt;
+  AND lease_token = $2;
 
 -- entity::lifecycle::unsent::WRITE
 WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, leave_for_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE leased_digest IS NOT NULL) UPDATE idempotency_key
-  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END), lease_until_ms = coalesce(CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END FROM batch
+  SET unsent_version = new_version, unsent_attempt = CASE WHEN is_unsent = 1 THEN attempt END, unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CASE WHEN has_failed = 1 THEN CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END), accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)), lease_until_ms = coalesce(CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + leave_for_ms, lease_until_ms), lease_ended_at_ms = CASE WHEN leave_for_ms IS NULL THEN lease_ended_at_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) END FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
   AND state IN ('in_progress')

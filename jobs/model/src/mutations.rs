@@ -52,6 +52,8 @@ pub enum Mutation {
     MarkAfterUnknownSend,
     /// The release job treats a marked key as `ON_ABSENT` says.
     MarkedKeyReleased,
+    /// The release job treats a key with a 202 and an unknown send as `ON_ABSENT` says.
+    SentKeyReleased,
     /// `DELETE` stores a refusal for any key in progress.
     WithdrawWithoutMark,
     /// A request checks that its order is open before its claim, and not under a lock.

@@ -24,7 +24,7 @@ pub const ONE_RESPONSE: &str = "one final response";
 pub const NOT_STUCK: &str = "no key stays stuck";
 /// Promise 4.
 pub const NO_ORPHAN: &str = "no booking is orphaned";
-pub const ACCEPTED_IS_BOOKED: &str = "a request that was accepted and not sent is booked";
+pub const ACCEPTED_IS_BOOKED: &str = "a request with a 202 is booked";
 pub const CANCELLED_FOR_GOOD: &str = "no booking of a cancelled order stands";
 
 /// The duration of two runs of the release job, in ticks.
@@ -183,8 +183,9 @@ impl Check {
         if !future.takes_effect {
             state.under_way.clear();
         }
-        let accepted =
-            state.key.filter(|key| key.is_marked && future.accepts && !state.order.is_closed());
+        let accepted = state.key.filter(|key| {
+            (key.is_marked || key.is_accepted) && future.accepts && !state.order.is_closed()
+        });
         let deadline = u32::from(LEASE.unsigned_abs()) + TWO_RUNS;
         for tick in 0..MAX_TICKS {
             while let Some(send) = state.under_way.iter().position(|s| s.left <= 1) {
@@ -202,8 +203,10 @@ impl Check {
         }
         let is_pending = matches!(state.order, Order::Closed | Order::HalfChecked);
         verdict.not_stuck &= (is_settled(&state) && !is_pending) || self.needs_operator(&state);
-        verdict.accepted_is_booked =
-            accepted.is_none_or(|key| state.references[usize::from(key.reference)].confirmed);
+        verdict.accepted_is_booked = accepted.is_none_or(|key| {
+            state.references[usize::from(key.reference)].confirmed
+                || (!key.is_marked && self.needs_operator(&state))
+        });
         verdict.no_orphan = state.references.iter().enumerate().all(|(i, reference)| {
             let waits_for_operator = state.key.is_some_and(|k| usize::from(k.reference) == i)
                 && self.needs_operator(&state);

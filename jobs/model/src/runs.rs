@@ -170,6 +170,15 @@ fn every_broken_rule_of_the_mark_breaks_a_promise() {
     }
 }
 
+#[test]
+fn a_202_is_booked_once_after_an_unknown_send() {
+    let resent = |settings| Settings { marks: true, resends: true, references: 1, ..settings };
+    for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
+        assert_promises_hold(resent(settings));
+    }
+    assert_mutation_breaks(Mutation::SentKeyReleased, resent(LOOKUP), ACCEPTED_IS_BOOKED);
+}
+
 /// With one life of the key, because a second one multiplies the states.
 const fn cancelled(settings: Settings) -> Settings {
     Settings { order: true, closes: true, marks: true, references: 1, ..settings }

@@ -54,6 +54,8 @@ pub struct Settings {
     pub closes: bool,
     /// Requests may get a 202 before they are sent (`unsent.rs`).
     pub marks: bool,
+    /// Their keys also store the 202, so the release job sends them again after an unknown send.
+    pub resends: bool,
     /// Number of workers at once, of all kinds and in all processes.
     pub workers: usize,
     /// Number of references. Each belongs to one life of the key.
@@ -81,6 +83,7 @@ impl Settings {
             order: false,
             closes: false,
             marks: false,
+            resends: false,
             workers: 2,
             references: 2,
             budget: Budget { requests: 2, crashes: 1, faults: 1 },
@@ -125,6 +128,7 @@ impl Settings {
             (self.order, ", order"),
             (self.closes, ", cancelled"),
             (self.marks, ", 202"),
+            (self.resends, ", sent again"),
             (self.operator, ", operator"),
         ];
         name.extend(parts.into_iter().filter_map(|(is_set, part)| is_set.then_some(part)));

@@ -41,6 +41,8 @@ pub struct Key {
     pub response: Option<FinalResponse>,
     /// The key is in progress, and `unsent_attempt` is its attempt.
     pub is_marked: bool,
+    /// The key is not settled, its caller has a 202, and `RETRY_ACCEPTED_FOR` is not over.
+    pub is_accepted: bool,
 }
 
 /// What happened under one reference.
@@ -106,6 +108,8 @@ pub struct Worker {
     pub may_be_marked: bool,
     /// The worker claimed a new key. Only runs with 202s note this.
     pub is_first: bool,
+    /// The worker found a promise when it took the key, and sends where it would release.
+    pub is_promised: bool,
     pub stage: Stage,
 }
 

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 
 use entity::key::{Event, KeyState, next};
 use entity::lifecycle::Origin;
+use jobs::engine::settle::promise_policy::Inherited;
 use strum::VariantArray as _;
 
 use crate::mutations::Mutation;
@@ -54,6 +55,8 @@ impl Store<'_> {
                 if let Some(key) = &mut state.key {
                     key.state = to;
                     key.is_marked &= to == KeyState::InProgress;
+                    key.is_accepted &=
+                        matches!(to, KeyState::InProgress | KeyState::OutcomeUnknown);
                 }
             }
             None => {
@@ -114,6 +117,7 @@ impl Store<'_> {
                 .then_some(RETENTION),
             response: None,
             is_marked: false,
+            is_accepted: self.settings.resends,
         });
         true
     }
@@ -149,6 +153,12 @@ impl Store<'_> {
     /// The worker that has just got the lease of the key.
     fn leased(&self, state: &State, kind: Kind) -> Worker {
         let key = state.key.unwrap_or_else(|| unreachable!("the key was just leased"));
+        let found = Inherited {
+            is_marked: key.is_marked,
+            has_202: key.is_accepted && !self.settings.breaks(Mutation::SentKeyReleased),
+            is_overdue: false,
+            is_closed: state.order.is_closed(),
+        };
         Worker {
             kind,
             has_token: true,
@@ -160,6 +170,7 @@ impl Store<'_> {
             absent: false,
             is_untouched: key.is_marked,
             may_be_marked: key.is_marked,
+            is_promised: found.rebooks(),
             is_first: false,
             stage: Stage::ReadyToSend,
         }
@@ -180,6 +191,7 @@ impl Store<'_> {
             absent: false,
             is_untouched: false,
             may_be_marked: false,
+            is_promised: false,
             is_first: false,
             // A final check ignores `if_not_found`: only the lookup itself counts.
             stage: Stage::LookingUp {

@@ -67,6 +67,7 @@ fn step(state: &State, action: Action) -> String {
                 by(worker, "stops with its process")
             }
             unsent::Step::Stop { worker, .. } => by(worker, "has waited for too long"),
+            unsent::Step::RunOut => String::from("the time of the promise ends"),
             unsent::Step::Withdraw => String::from("a DELETE stores a refusal"),
             unsent::Step::OldTakeOver(_) => String::from("a worker of 0.4.0 takes over the key"),
         },

@@ -1,6 +1,6 @@
 //! The mark *not sent*, which keeps the promise of a 202 when its worker vanishes.
 //!
-//! The model does not know which callers have a 202. Any worker that may write the mark may do so
+//! In these runs, the caller of each new key has a 202. Any worker that may write the mark may do so
 //! before each send, or not.
 
 use entity::key::{Event, KeyState};
@@ -25,6 +25,8 @@ pub enum Step {
     Stop { worker: usize, is_overdue: bool },
     /// A `DELETE` of the reservation stores a refusal.
     Withdraw,
+    /// `RETRY_ACCEPTED_FOR` ends. To a process of 0.5.0, every key without the mark looks like this.
+    RunOut,
     /// A process of 0.4.0 takes the key over. It knows nothing of the mark.
     OldTakeOver(Kind),
 }
@@ -51,6 +53,9 @@ pub fn possible(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
     }
     if state.late_mark {
         push(Step::LateMark);
+    }
+    if state.key.is_some_and(|key| key.is_accepted && !key.is_marked) {
+        push(Step::RunOut);
     }
     let Some(key) = state.key.filter(|key| key.state == KeyState::InProgress) else { return };
     if key.is_marked || settings.breaks(Mutation::WithdrawWithoutMark) {
@@ -99,6 +104,7 @@ impl Store<'_> {
                 let outcome = stop(self.settings, &state.workers[worker], state, is_overdue);
                 state.workers[worker].stage = Stage::Ending(outcome);
             }
+            Step::RunOut => state.key.iter_mut().for_each(|key| key.is_accepted = false),
             Step::Withdraw => self.refuse(state),
             Step::OldTakeOver(kind) => {
                 state.budget.requests -= u8::from(kind == Kind::Request);

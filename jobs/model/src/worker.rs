@@ -30,7 +30,7 @@ fn trigger(settings: &Settings, worker: &Worker) -> Trigger {
     match worker.kind {
         Kind::Request => Trigger::Request,
         Kind::Job | Kind::FinalCheck => {
-            let is_promised = worker.is_untouched && !settings.breaks(Mutation::MarkedKeyReleased);
+            let is_promised = worker.is_promised && !settings.breaks(Mutation::MarkedKeyReleased);
             Trigger::Recovery { rebook: settings.rebook || is_promised }
         }
     }
@@ -95,8 +95,10 @@ fn facts(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) 
         origin,
         trigger: trigger(settings, worker),
         effects: if has_no_effect { Effects::None } else { Effects::Any },
-        has_202: worker.is_untouched,
+        has_202: worker.is_untouched || worker.is_promised,
         is_overdue,
+        // A worker that waits may still stop, so this covers both.
+        may_wait: true,
     }
 }
 
@@ -216,7 +218,10 @@ pub fn send_returns(
     let Stage::Sent { left, believes_refusal, may_unclaim } = worker.stage else { return worker };
     let is_untouched = worker.is_untouched
         && (reply == Reply::NoEffect || settings.breaks(Mutation::MarkAfterUnknownSend));
-    let worker = Worker { is_untouched, ..worker };
+    // What no later step reads would only multiply the states.
+    let (is_first, is_promised) =
+        (worker.is_first && is_untouched, worker.is_promised && reply == Reply::NoEffect);
+    let worker = Worker { is_untouched, is_first, is_promised, ..worker };
     let end = |outcome| Worker { stage: Stage::Ending(outcome), ..worker };
     let age = (settings.takes_effect_within - left).min(crate::settings::MAX_AGE);
     let maybe_sent = Some(MaybeSent { age, own: true });

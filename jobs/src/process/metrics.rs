@@ -24,6 +24,8 @@ use crate::process::{resources, telemetry};
 
 /// A scrape answers within this time, whatever the database does.
 const READ_WITHIN: Duration = Duration::from_secs(1);
+/// A request that has not reported its pause for this long waits no more.
+const PAUSE_COUNTS_MS: i64 = 3000;
 
 #[derive(Debug, Clone, PartialEq, Eq, Hash, EncodeLabelSet)]
 struct AttemptLabels {
@@ -70,6 +72,9 @@ pub struct Metrics {
     recent_calls: RecentCalls,
     final_checks: Family<Label, Counter>,
     webhook_calls: Family<Label, Counter>,
+    broken_promises: Counter,
+    /// The longest time that a request with a 202 has waited through a pause, and when it said so.
+    paused_promise: Arc<Mutex<Option<(i64, BootInstant)>>>,
     gate: Option<Arc<dyn Source>>,
 }
 
@@ -82,6 +87,8 @@ impl Default for Metrics {
             recent_calls: RecentCalls::default(),
             final_checks: Family::default(),
             webhook_calls: Family::default(),
+            broken_promises: Counter::default(),
+            paused_promise: Arc::default(),
             gate: None,
         };
         // A rate needs a value before the first event.
@@ -132,6 +139,24 @@ impl Metrics {
             .observe(f64::from(i32::try_from(took_ms).unwrap_or(i32::MAX)) / 1000.0);
     }
 
+    pub(crate) fn promise_broken(&self) {
+        self.broken_promises.inc();
+    }
+
+    /// Each request with a 202 says this every second while it waits through a pause. The database
+    /// does not know it, because such a request has not failed by itself.
+    pub(crate) fn promise_is_paused(&self, for_ms: i64) {
+        if for_ms >= self.paused_promise_ms() {
+            *self.paused_promise.lock().unwrap_or_else(PoisonError::into_inner) =
+                Some((for_ms, BootInstant::now()));
+        }
+    }
+
+    fn paused_promise_ms(&self) -> i64 {
+        let said = *self.paused_promise.lock().unwrap_or_else(PoisonError::into_inner);
+        said.filter(|(_, at)| at.elapsed_ms() < PAUSE_COUNTS_MS).map_or(0, |(for_ms, _)| for_ms)
+    }
+
     pub(crate) fn final_check_ended(&self, result: &'static str) {
         self.final_checks.get_or_create(&[("result", result.to_owned())]).inc();
     }
@@ -147,6 +172,7 @@ struct Reading {
     backlog: Backlog,
     runs: Vec<LastSuccess>,
     oldest_event_ms: Option<i64>,
+    oldest_promise_ms: Option<i64>,
     disabled_webhooks: usize,
     standing_bookings: i64,
     /// How far the database's clock has moved against the steady clock of this process, since the
@@ -203,6 +229,7 @@ impl Exposition {
                 backlog,
                 runs,
                 oldest_event_ms,
+                oldest_promise_ms: keys.oldest_promise_at_risk_ms().await?,
                 disabled_webhooks,
                 standing_bookings: standing_booking::count(keys.db()).await?,
                 clock_jump_ms: 0,
@@ -224,6 +251,8 @@ impl Exposition {
             recent_calls,
             final_checks,
             webhook_calls,
+            broken_promises,
+            paused_promise: _,
             gate,
         } = &self.metrics;
         if let Some(gate) = gate {
@@ -258,6 +287,11 @@ impl Exposition {
             "final_checks",
             "Final checks of released keys, by their result",
             final_checks.clone(),
+        );
+        registry.register(
+            "broken_promises",
+            "Requests with a 202 that this process has given up",
+            broken_promises.clone(),
         );
         registry.register(
             "webhook_calls",
@@ -338,6 +372,7 @@ impl Exposition {
                 backlog,
                 runs,
                 oldest_event_ms,
+                oldest_promise_ms,
                 disabled_webhooks,
                 standing_bookings,
                 clock_jump_ms,
@@ -381,6 +416,11 @@ impl Exposition {
                 "oldest_unknown_key",
                 "Age of the oldest key whose outcome is unknown",
                 backlog.oldest_unknown_ms,
+            ),
+            (
+                "oldest_promise_at_risk",
+                "How long a request with a 202 has failed, or waited through a pause",
+                oldest_promise_ms.max(Some(self.metrics.paused_promise_ms())),
             ),
             (
                 "oldest_expired_key",

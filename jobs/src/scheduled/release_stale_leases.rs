@@ -5,15 +5,17 @@
 //! leases or postpones it. If a run dies, the leases lapse and the next run goes on. The job has no
 //! lock of its own that could go stale.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use entity::database::StoreError;
 use entity::lifecycle::{LeasedKey, Transition};
+use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::engine::settle::policy::Trigger;
-use crate::engine::settle::{Outcome, Settler};
+use crate::engine::settle::{Outcome, Places, Promise, Settler};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
@@ -49,6 +51,13 @@ pub struct ReleaseReport {
     pub unknown: u64,
 }
 
+/// Keeps one kind of work from taking every place of a run.
+struct Shares {
+    keys: Arc<Places>,
+    /// Half of the places. The cancellations of an order may wait long for their turn.
+    orders: Arc<Semaphore>,
+}
+
 enum Done {
     Settled(Outcome),
     FinalChecked(Option<Transition>),
@@ -65,6 +74,10 @@ impl ReleaseStaleLeases {
         let mut report = ReleaseReport::default();
         let mut running = JoinSet::new();
         let mut failed = None;
+        let shares = Shares {
+            keys: Arc::new(Places::new(self.settler.gate().clone(), self.calls, self.time_limit)),
+            orders: Arc::new(Semaphore::new((self.calls / 2).max(1))),
+        };
         // When the last batch was taken, and how long the next one may wait for calls to end.
         let (mut taken_at, mut pause) = (BootInstant::now(), Duration::ZERO);
         loop {
@@ -77,7 +90,7 @@ impl ReleaseStaleLeases {
                 && (free >= self.calls.div_ceil(2) || taken_at.elapsed_ms() >= millis(pause))
             {
                 let under_way = running.len();
-                failed = self.take(free, &mut running, &mut report).await.err();
+                failed = self.take(free, &shares, &mut running, &mut report).await.err();
                 taken_at = BootInstant::now();
                 pause = if running.len() - under_way == free { COLLECT } else { TAKE_AGAIN };
             }
@@ -114,6 +127,7 @@ impl ReleaseStaleLeases {
     async fn take(
         &self,
         free: usize,
+        shares: &Shares,
         running: &mut JoinSet<Done>,
         report: &mut ReleaseReport,
     ) -> Result<(), StoreError> {
@@ -125,12 +139,12 @@ impl ReleaseStaleLeases {
         if let Some(left) = room(running) {
             let token = token();
             report.taken_over +=
-                self.settle(keys.take_over_stale(&token, lease_ms, left), running).await?;
+                self.settle(keys.take_over_stale(&token, lease_ms, left), shares, running).await?;
         }
         if let Some(left) = room(running) {
             let token = token();
             report.rechecked +=
-                self.settle(keys.take_for_recheck(&token, lease_ms, left), running).await?;
+                self.settle(keys.take_for_recheck(&token, lease_ms, left), shares, running).await?;
         }
         if let Some(left) = room(running) {
             for record in keys.take_final_checks(lease_ms, left).await? {
@@ -141,10 +155,14 @@ impl ReleaseStaleLeases {
                 );
             }
         }
-        if let Some(left) = room(running) {
+        let for_orders = shares.orders.available_permits() as u64;
+        if let Some(left) = room(running).map(|left| left.min(for_orders)).filter(|left| *left > 0)
+        {
             for check in keys.take_closed_orders(lease_ms.min(CHECK_ORDER_AGAIN_MS), left).await? {
                 let settler = self.settler.clone();
+                let place = Arc::clone(&shares.orders).try_acquire_owned();
                 running.spawn(self.settler.tasks().track_future(async move {
+                    let _place = place;
                     if let Err(error) = settler.cancel_order(&check).await {
                         tracing::warn!(%error, "cannot cancel a closed order; it comes up again");
                     }
@@ -153,9 +171,9 @@ impl ReleaseStaleLeases {
             }
         }
         if let Some(left) = room(running) {
-            let token = token();
-            report.taken_over +=
-                self.settle(keys.take_over_unsent(&token, lease_ms, left), running).await?;
+            let (token, paused) = (token(), shares.keys.items_to_pass_over());
+            let take = keys.take_over_unsent(&token, lease_ms, left, &paused);
+            report.taken_over += self.settle(take, shares, running).await?;
         }
         Ok(())
     }
@@ -164,6 +182,7 @@ impl ReleaseStaleLeases {
     async fn settle(
         &self,
         take: impl Future<Output = Result<Vec<LeasedKey>, StoreError>>,
+        shares: &Shares,
         running: &mut JoinSet<Done>,
     ) -> Result<u64, StoreError> {
         let trigger = Trigger::Recovery { rebook: self.settler.settings().rebook };
@@ -171,9 +190,11 @@ impl ReleaseStaleLeases {
         let taken = take.await?;
         let count = taken.len() as u64;
         for leased in taken {
+            let promise = Promise::of_release_job(Arc::clone(&shares.keys));
             let settler = self.settler.clone();
             running.spawn(self.settler.tasks().track_future(async move {
-                Done::Settled(settler.run(leased, claim_sent_at, trigger).await)
+                let ended = settler.run_claim(leased, claim_sent_at, trigger, None, promise).await;
+                Done::Settled(ended.outcome)
             }));
         }
         Ok(count)

@@ -32,6 +32,7 @@ mod m20261226_000035_index_events_of_orders;
 mod m20261226_000036_index_starts;
 mod m20261226_000040_add_changed_members;
 mod m20261226_000041_add_doubted_reference;
+mod m20261226_000042_add_accepted;
 mod m20261226_000044_count_events_of_refreshes;
 mod m20261226_000045_create_failed_cancellation;
 mod m20261226_000046_index_orders_to_review;
@@ -75,6 +76,7 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261226_000036_index_starts::Migration),
         Box::new(m20261226_000040_add_changed_members::Migration),
         Box::new(m20261226_000041_add_doubted_reference::Migration),
+        Box::new(m20261226_000042_add_accepted::Migration),
         Box::new(m20261226_000044_count_events_of_refreshes::Migration),
         Box::new(m20261226_000045_create_failed_cancellation::Migration),
         Box::new(m20261226_000046_index_orders_to_review::Migration),

@@ -12,6 +12,7 @@ use entity::tables::reservation_past::Past;
 use tokio::time::{Instant, timeout};
 
 use super::heartbeat::LiveLease;
+use super::places::Item;
 use super::policy::{self, Leave, Situation, Timing, Trigger};
 use super::promise::{Promise, PromiseState};
 use super::{Outcome, SettleSettings, Settler};
@@ -101,7 +102,7 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) async fn run(&mut self) -> Outcome {
-        if !self.inherit_promise().await {
+        if self.inherit_promise().await.is_none() {
             return Outcome::Pending;
         }
         if let Some(before) = &self.before {
@@ -155,6 +156,7 @@ impl<'a> Attempt<'a> {
             outcome = outcome.name(),
             "attempt ended"
         );
+        self.tell_if_broken(outcome);
         if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &self.unclaimed_for) {
             self.log_unclaimed(why);
             self.note_order(outcome);
@@ -269,15 +271,20 @@ impl<'a> Attempt<'a> {
         timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(ticket)).await.ok()?
     }
 
-    pub(super) fn lane(&self, kind: Kind) -> Lane {
+    pub(super) fn item(&self) -> Item {
         // The key of a cancellation has no item.
-        if let Some(before) = &self.before {
-            return Lane::new(&self.record.account, &before.details.item_code, kind);
-        }
-        let item = representation::stored_details(&self.record)
-            .map(|details| details.item_code)
-            .unwrap_or_default();
-        Lane::new(&self.record.account, &item, kind)
+        let code = match &self.before {
+            Some(before) => before.details.item_code.clone(),
+            None => representation::stored_details(&self.record)
+                .map(|details| details.item_code)
+                .unwrap_or_default(),
+        };
+        (self.record.account.clone(), code)
+    }
+
+    pub(super) fn lane(&self, kind: Kind) -> Lane {
+        let (account, code) = self.item();
+        Lane::new(&account, &code, kind)
     }
 
     pub(super) async fn turn_to_look_up(&mut self) -> Option<Turn> {

@@ -26,6 +26,8 @@ pub const CONFLICTS: &str = "conflicts";
 pub const UNKNOWN: &str = "unknown outcomes";
 /// How such keys ended.
 pub const SETTLED: &str = "unknown outcomes settled";
+/// Requests with a 202 that were given up.
+pub(crate) const BROKEN_PROMISES: &str = "broken promises";
 
 /// Clones share the numbers.
 #[derive(Debug, Clone, Default)]

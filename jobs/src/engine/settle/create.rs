@@ -33,6 +33,9 @@ impl Attempt<'_> {
             }
         }
         let mut step = self.situation().begin(self.origin, self.trigger);
+        if self.promise.is_looked_up {
+            (step, self.absent) = (Step::Send, true);
+        }
         loop {
             let next = match self.unless_outranked(step).await {
                 Step::LookUp => self.look_up_booking(&details).await,
@@ -57,13 +60,14 @@ impl Attempt<'_> {
         let began = self.situation();
         match self.look_up(turn).await {
             Lookup::NotFound => {
+                self.promise.is_looked_up = true;
                 self.absent = began.absence_is_certain(self.timing());
                 Continue(began.after_absent(self.is_doubted, self.trigger, self.timing()))
             }
             Lookup::Unknown(why) => {
                 self.log_unknown("look up", &why);
                 self.call_failed(&why);
-                Continue(self.next_step().await)
+                Continue(if self.looks_up_again() { Step::LookUp } else { self.next_step().await })
             }
             found => self.conclude(found, details, &began).await,
         }
@@ -130,6 +134,7 @@ impl Attempt<'_> {
             Sent::Unknown(why) => {
                 self.last_sent = Some(self.latest_send(began));
                 self.log_unknown("book", &why);
+                self.call_failed(&why);
                 if used_before && matches!(why, Fault::Status { status: 500.., .. }) {
                     self.doubt_reference().await;
                 }
@@ -189,6 +194,7 @@ impl Attempt<'_> {
             Sent::Unknown(why) => {
                 self.last_sent = Some(began);
                 self.log_unknown("confirm", &why);
+                self.call_failed(&why);
                 Continue(self.next_step().await)
             }
             Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {

@@ -17,7 +17,9 @@ pub mod counts;
 mod create;
 mod heartbeat;
 pub mod journal;
+mod looked_up;
 mod outranked;
+mod places;
 pub mod policy;
 mod promise;
 #[doc(hidden)]
@@ -54,7 +56,7 @@ use policy::{Capabilities, Timing, Trigger};
 use promise::Promises;
 
 pub(crate) use create::booked;
-pub(crate) use promise::SHORT_PAUSE;
+pub(crate) use places::{Places, SHORT_PAUSE};
 #[doc(hidden)]
 pub use promise::{Acceptance, Promise};
 
@@ -143,7 +145,7 @@ impl Settler {
             gate,
             unclaimed_logs: LogLimiter::default(),
             tasks,
-            promises: Promises { retry_for: retry_accepted_for, hand_over: Default::default() },
+            promises: Promises::new(retry_accepted_for),
         }))
     }
 

@@ -20,7 +20,9 @@ impl Attempt<'_> {
         let situation = self.situation();
         // With lookups, these steps follow only an absence that is trusted.
         let is_absent = situation.capabilities.lookup || situation.unknown_send_age_ms.is_none();
-        match reservation::of_order(self.settler.keys().db(), &record.account, &order).await {
+        let found = reservation::of_order(self.settler.keys().db(), &record.account, &order).await;
+        self.promise.is_waived |= matches!(found, Ok(Some(_)));
+        match found {
             Ok(None) => step,
             Ok(Some(_)) if is_absent => Step::Release,
             Ok(Some(_)) | Err(_) => Step::Stop,

@@ -2,8 +2,9 @@
 //! system is away for a while (contract, section 3, "A 202 is a promise").
 //!
 //! While nothing can have had an effect, the key is marked as not sent, so any worker may send it.
-//! A worker commits "sending" at its turn. A request with a free turn is never marked, and pays
-//! nothing for this.
+//! A worker commits "sending" at its turn. A request with a free turn is never marked. Once a send
+//! may have had an effect, the mark stays away. The key then only says that its caller has a 202, so
+//! that the release job sends it again where that is safe.
 //!
 //! `promise_policy.rs` decides, and this file carries the decisions out.
 //!
@@ -13,23 +14,29 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use entity::lifecycle::{Keys, Lease, Mark, Origin, Transition};
+use entity::key::Operation;
+use entity::lifecycle::{Keys, Lease, Mark, OrderId, Origin, Transition};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::attempt::Attempt;
+use super::looked_up::LookedUp;
+use super::places::Places;
 use super::policy::{self, Trigger};
-use super::promise_policy::{AfterNoEffect, Effects, Facts, Stop};
-use super::{Outcome, store};
+use super::promise_policy::{AfterNoEffect, Effects, Facts, Inherited, Stop};
+use super::{Outcome, counts, store};
 use crate::booking::adapter::Fault;
+use crate::engine::representation;
 use crate::gate::{Kind, Priority, Ticket, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The release job takes a key again after this time, so it does not spin on one that cannot go.
 const LEAVE_FOR: Duration = Duration::from_secs(1);
-/// The release job does not wait out a longer pause of one item, because keys of other items need
-/// its place.
-pub(crate) const SHORT_PAUSE: Duration = Duration::from_secs(2);
+/// The job passes over the keys of a paused item, so they may be due sooner.
+const LEAVE_PAUSED_FOR: Duration = Duration::from_millis(250);
+/// While a promise runs, the pause between rechecks doubles only this often. A longer one would use
+/// up `RETRY_ACCEPTED_FOR`.
+const MOST_DOUBLINGS: i64 = 4;
 
 /// Decides once whether the caller of a request gets a 202, or hears that nothing was done. The
 /// request and its worker each have a clone.
@@ -44,22 +51,33 @@ impl Acceptance {
         *self.0.get_or_init(|| true)
     }
 
+    /// False while it is still open.
+    #[must_use]
+    pub fn is_accepted(&self) -> bool {
+        self.0.get() == Some(&true)
+    }
+
     /// Returns whether the caller has a 202. If not, it never gets one.
     fn decide(&self) -> bool {
         *self.0.get_or_init(|| false)
     }
 }
 
-/// What a request hands to its worker.
+/// What a request or the release job hands to its worker.
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Promise {
     pub acceptance: Acceptance,
     /// The mark was written, whether or not that was acknowledged.
     may_be_marked: bool,
+    places: Option<Arc<Places>>,
 }
 
 impl Promise {
+    pub(crate) fn of_release_job(places: Arc<Places>) -> Self {
+        Self { places: Some(places), ..Self::default() }
+    }
+
     /// Marks a key that was claimed for the first time, and still waits for its turn. Returns false
     /// if the mark is not stored `until` then.
     pub async fn mark(&mut self, keys: &Keys, lease: &Lease, until: Instant) -> bool {
@@ -76,6 +94,13 @@ pub(super) struct Promises {
     pub(super) retry_for: Duration,
     /// The process stops, and a send that began now might not end within the grace.
     pub(super) hand_over: CancellationToken,
+    looked_up: LookedUp,
+}
+
+impl Promises {
+    pub(super) fn new(retry_for: Duration) -> Self {
+        Self { retry_for, hand_over: CancellationToken::new(), looked_up: LookedUp::default() }
+    }
 }
 
 /// The promise of one attempt.
@@ -91,10 +116,19 @@ pub(super) struct PromiseState {
     give_up_at: Option<BootInstant>,
     /// The last call failed, and `RETRY_ACCEPTED_FOR` is over.
     given_up_for: Option<Fault>,
+    last_fault: Option<Fault>,
+    /// A lookup has found nothing, in this attempt or while the key had its mark.
+    pub(super) is_looked_up: bool,
+    /// The order is closed or has a reservation, so a release breaks no promise.
+    pub(super) is_waived: bool,
+    places: Option<Arc<Places>>,
 }
 
 impl PromiseState {
-    pub(super) fn new(Promise { acceptance, may_be_marked }: Promise, origin: Origin) -> Self {
+    pub(super) fn new(
+        Promise { acceptance, may_be_marked, places }: Promise,
+        origin: Origin,
+    ) -> Self {
         Self {
             effects: if origin == Origin::First { Effects::None } else { Effects::Any },
             version: may_be_marked.into(),
@@ -102,6 +136,10 @@ impl PromiseState {
             may_be_marked,
             give_up_at: None,
             given_up_for: None,
+            last_fault: None,
+            is_looked_up: false,
+            is_waived: false,
+            places,
         }
     }
 
@@ -109,65 +147,103 @@ impl PromiseState {
     pub(super) const fn saw_effect(&mut self) {
         self.effects = Effects::Any;
     }
+
+    /// A booking system that has the request and still decides about it has not failed.
+    fn is_failing(&self) -> bool {
+        self.acceptance.is_accepted() && self.last_fault != Some(Fault::Undecided)
+    }
+
+    /// The number of rechecks from which the pause until the next one follows.
+    pub(super) fn doublings(&self, recheck_count: i64) -> i64 {
+        let is_running =
+            self.is_failing() && self.give_up_at.is_some_and(|at| !at.left().is_zero());
+        if is_running { recheck_count.min(MOST_DOUBLINGS) } else { recheck_count }
+    }
 }
 
 impl Attempt<'_> {
-    /// Takes the promise of an earlier attempt over, if its key has the mark. Returns false if the
-    /// mark cannot be read: then this worker must not send, because it would leave the mark behind.
-    pub(super) async fn inherit_promise(&mut self) -> bool {
-        if self.origin != Origin::TakeOver || self.record.maybe_sent_until_ms.is_some() {
-            return true;
+    /// Takes the promise of an earlier attempt over. `None`: it cannot be read. Then this worker
+    /// must not send, because it could leave a mark behind.
+    pub(super) async fn inherit_promise(&mut self) -> Option<()> {
+        if matches!(self.origin, Origin::First | Origin::AfterRelease) {
+            return Some(());
         }
-        let Some(mark) = self.repeat(|| self.settler.keys().unsent(&self.lease)).await else {
-            return false;
-        };
-        if let Some(mark) = mark {
-            let unsent = &mut self.promise;
-            (unsent.effects, unsent.may_be_marked) = (Effects::None, true);
-            let _is_made = unsent.acceptance.accept();
-            let retry_for_ms = millis(self.settler.promises().retry_for);
-            unsent.give_up_at =
-                mark.first_failure_ms_ago.map(|ago| BootInstant::now().plus_ms(retry_for_ms - ago));
+        let (keys, promises) = (self.settler.keys(), self.settler.promises());
+        let stored = self.repeat(|| keys.promise(&self.lease)).await?;
+        let is_marked = stored.is_marked && self.record.maybe_sent_until_ms.is_none();
+        self.promise.is_looked_up = promises.looked_up.take(&self.record.reference) && is_marked;
+        // An earlier version wrote only the mark.
+        if !stored.is_accepted && !is_marked {
+            return Some(());
+        }
+        let has_202 = self.promise.acceptance.accept();
+        let left_ms = stored.first_failure_ms_ago.map(|ago| millis(promises.retry_for) - ago);
+        self.promise.give_up_at = left_ms.map(|ms| BootInstant::now().plus_ms(ms));
+        if is_marked {
+            (self.promise.effects, self.promise.may_be_marked) = (Effects::None, true);
             let age_ms = (self.record.now_ms - self.record.created_at_ms).unsigned_abs();
             let claimed = self.arrived.checked_sub(Duration::from_millis(age_ms));
             self.arrived = claimed.unwrap_or(self.arrived);
-            if self.trigger != Trigger::Request {
+        }
+        if self.trigger != Trigger::Request {
+            let is_closed = !is_marked && self.is_order_closed().await?;
+            let is_overdue = left_ms.unwrap_or(millis(promises.retry_for)) <= 0;
+            self.promise.is_waived = is_closed;
+            if (Inherited { is_marked, has_202, is_overdue, is_closed }).rebooks() {
                 self.trigger = Trigger::Recovery { rebook: true };
             }
         }
-        true
+        Some(())
     }
 
-    /// Waits for the turn of the ticket. `None`: the process stops, or the promise is given up.
+    /// An order that is closed after this read gets its booking cancelled.
+    async fn is_order_closed(&self) -> Option<bool> {
+        let details = representation::stored_details(&self.record).ok();
+        let Some(number) = details.and_then(|details| details.client_reference) else {
+            return Some(false);
+        };
+        let order = OrderId { account: self.record.account.clone(), number };
+        Some(self.repeat(|| self.settler.keys().order_closed_at_ms(&order)).await?.is_some())
+    }
+
+    /// Waits for the turn of the ticket. `None`: the process stops, the release job needs the
+    /// place, or the promise is given up.
     pub(super) async fn turn_of(&mut self, ticket: Ticket) -> Option<Turn> {
-        if !self.promise.may_be_marked {
+        let is_marked = self.promise.may_be_marked;
+        // Any other key would become unknown if it left.
+        if !is_marked && self.origin != Origin::Recheck {
             return ticket.turn().await;
         }
         tokio::select! {
             biased;
-            () = self.settler.promises().hand_over.cancelled() => None,
+            () = self.settler.promises().hand_over.cancelled(), if is_marked => None,
             turn = ticket.turn() => turn,
-            given_up_for = self.pause_lasts_too_long() => {
-                self.promise.given_up_for = given_up_for;
+            () = self.must_leave_place() => None,
+            why = self.pause_lasts_too_long(), if self.origin == Origin::First => {
+                self.promise.given_up_for = Some(why);
                 None
             }
         }
     }
 
-    /// Returns when a pause of the gate ends the wait, with a fault if it also ends the promise.
-    /// Only probes go out during a pause, so most requests never fail by themselves.
-    async fn pause_lasts_too_long(&self) -> Option<Fault> {
+    async fn must_leave_place(&self) {
+        match &self.promise.places {
+            Some(places) => places.must_leave(&self.item()).await,
+            None => std::future::pending().await,
+        }
+    }
+
+    /// Returns when a pause of the gate ends the promise. Only probes go out during a pause, so
+    /// most requests never fail by themselves.
+    async fn pause_lasts_too_long(&self) -> Fault {
         let (gate, lane) = (self.settler.gate(), self.lane(Kind::Send));
         loop {
-            if self.trigger != Trigger::Request && gate.item_held_for(lane) > SHORT_PAUSE {
-                return None;
-            }
             sleep(Duration::from_secs(1)).await;
-            let paused_ms =
-                gate.paused_for(lane).map(|time| millis(time).min(self.started.elapsed_ms()));
-            let is_over = paused_ms >= Some(millis(self.settler.promises().retry_for));
-            if is_over && self.origin == Origin::First {
-                return Some(Fault::NoTurn { retry_after_s: gate.retry_after_s() });
+            let Some(paused_for) = gate.paused_for(lane) else { continue };
+            let paused_ms = millis(paused_for).min(self.started.elapsed_ms());
+            self.settler.metrics().promise_is_paused(paused_ms);
+            if paused_ms >= millis(self.settler.promises().retry_for) {
+                return Fault::NoTurn { retry_after_s: gate.retry_after_s() };
             }
         }
     }
@@ -201,11 +277,17 @@ impl Attempt<'_> {
         self.promise.effects = self.promise.effects.with_send();
     }
 
-    /// A call of this attempt has failed without an effect.
+    /// A call of this attempt has failed.
     pub(super) fn call_failed(&mut self, why: &Fault) {
         let end = BootInstant::now().plus_ms(millis(self.settler.promises().retry_for));
         let end = *self.promise.give_up_at.get_or_insert(end);
         self.promise.given_up_for = end.left().is_zero().then(|| why.clone());
+        self.promise.last_fault = Some(why.clone());
+    }
+
+    /// After a lookup that failed. The gate holds the next one back.
+    pub(super) fn looks_up_again(&self) -> bool {
+        self.trigger != Trigger::Request && self.facts().looks_up_again()
     }
 
     /// Acts on a send without an effect, when no earlier one may have had any. Returns the outcome
@@ -226,6 +308,10 @@ impl Attempt<'_> {
             }
             AfterNoEffect::LineUp => {}
         }
+        if self.trigger != Trigger::Request {
+            // It got 429, so the gate holds its next turn back.
+            return None;
+        }
         // The gate does not hold the queue back for every kind of failure.
         let pause = sleep(Duration::from_millis(policy::pause_ms(1, self.pauses)));
         self.pauses += 1;
@@ -238,7 +324,12 @@ impl Attempt<'_> {
     /// the release job. `None`: the usual rules apply.
     pub(super) async fn stop_unsent(&mut self) -> Option<Outcome> {
         match self.facts().stop() {
-            Stop::AsUsual => None,
+            Stop::AsUsual => {
+                if self.promise.is_failing() && self.record.operation == Operation::Create {
+                    self.repeat(|| self.settler.keys().note_failure(&self.lease)).await;
+                }
+                None
+            }
             Stop::Unclaim => {
                 let why = self.promise.given_up_for.take()?;
                 Some(self.unclaim(why).await)
@@ -249,21 +340,50 @@ impl Attempt<'_> {
 
     /// From now on, a caller without a 202 gets none.
     fn facts(&self) -> Facts {
+        let got_429 = matches!(
+            self.promise.last_fault,
+            Some(Fault::Busy { .. } | Fault::Status { status: 429, .. })
+        );
         Facts {
             origin: self.origin,
             trigger: self.trigger,
             effects: self.promise.effects,
             has_202: self.promise.acceptance.decide(),
             is_overdue: self.promise.given_up_for.is_some(),
+            may_wait: got_429 && self.promise.places.as_deref().is_some_and(Places::has_time),
         }
     }
 
     async fn hand_over(&mut self) -> Outcome {
+        let item = self.item();
+        let is_paused = self.promise.places.as_ref().is_some_and(|places| places.leaves(&item));
+        if is_paused {
+            self.repeat(|| self.settler.keys().note_item(&self.lease, &item.1)).await;
+        }
+        if self.promise.is_looked_up {
+            self.settler.promises().looked_up.remember(&self.record.reference);
+        }
         self.live_lease.close();
         let has_failed = self.promise.give_up_at.is_some();
-        let leave_for = self.settler.gate().item_held_for(self.lane(Kind::Send)).max(LEAVE_FOR);
+        let leave_for = if is_paused { LEAVE_PAUSED_FOR } else { LEAVE_FOR };
         let mark = Mark::NotSent { has_failed, leave_for_ms: Some(millis(leave_for)) };
         store::ended(self.write_mark(mark).await, Outcome::Pending)
+    }
+
+    /// A caller with a 202 may never ask again, so an operator has to hear that nothing was done.
+    pub(super) fn tell_if_broken(&self, outcome: &Outcome) {
+        let is_owed = self.promise.acceptance.is_accepted() && !self.promise.is_waived;
+        if is_owed && matches!(outcome, Outcome::Unclaimed(_) | Outcome::Released) {
+            self.settler.metrics().promise_broken();
+            self.settler.counts().add(counts::BROKEN_PROMISES);
+            tracing::warn!(
+                account = %self.record.account,
+                operation = self.record.operation.as_str(),
+                reference = %self.record.reference,
+                outcome = outcome.name(),
+                "gave up a request that got a 202; its caller must send it again"
+            );
+        }
     }
 
     async fn write_mark(&mut self, mark: Mark) -> Option<Transition> {

@@ -35,6 +35,27 @@ impl Effects {
     }
 }
 
+/// What the release job finds when it takes a key.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Inherited {
+    /// The key is marked as not sent.
+    pub is_marked: bool,
+    pub has_202: bool,
+    /// `RETRY_ACCEPTED_FOR` is over.
+    pub is_overdue: bool,
+    /// The shop has cancelled the order.
+    pub is_closed: bool,
+}
+
+impl Inherited {
+    /// Whether the job acts as with `ON_ABSENT=rebook`. `policy.rs` still decides when a send is
+    /// safe. A marked key gets one try however late it is, and its mark stops a closed order.
+    #[must_use]
+    pub const fn rebooks(&self) -> bool {
+        self.is_marked || (self.has_202 && !self.is_overdue && !self.is_closed)
+    }
+}
+
 /// What a worker knows about its promise at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Facts {
@@ -44,6 +65,8 @@ pub struct Facts {
     pub has_202: bool,
     /// The last call failed, and `RETRY_ACCEPTED_FOR` is over.
     pub is_overdue: bool,
+    /// The last call got 429, and this run of the release job has time to wait.
+    pub may_wait: bool,
 }
 
 /// The step after a send without an effect.
@@ -82,9 +105,15 @@ impl Facts {
         match (self.trigger, self.effects == Effects::None) {
             (Trigger::Request, true) => AfterNoEffect::MarkAndLineUp,
             (Trigger::Request, false) => AfterNoEffect::LineUp,
-            (Trigger::Recovery { .. }, true) => AfterNoEffect::Stop,
-            (Trigger::Recovery { .. }, false) => AfterNoEffect::Unclaim,
+            (Trigger::Recovery { .. }, true) if self.may_wait => AfterNoEffect::MarkAndLineUp,
+            (Trigger::Recovery { .. }, _) => AfterNoEffect::Stop,
         }
+    }
+
+    /// Whether the release job repeats the lookup before a first send at once, instead of in a
+    /// later run.
+    pub(super) fn looks_up_again(&self) -> bool {
+        self.may_wait && self.stop() == Stop::HandOver
     }
 
     #[must_use]
@@ -112,6 +141,7 @@ mod tests {
         effects: Effects::None,
         has_202: true,
         is_overdue: false,
+        may_wait: false,
     };
     const JOB: Facts =
         Facts { origin: Origin::TakeOver, trigger: Trigger::Recovery { rebook: true }, ..REQUEST };
@@ -127,7 +157,9 @@ mod tests {
             (Facts { has_202: false, ..REQUEST }, [Unclaim; 3]),
             (Facts { is_overdue: true, ..REQUEST }, [Unclaim; 3]),
             (JOB, [Stop, Stop, Unclaim]),
-            (Facts { effects: Effects::Any, ..JOB }, [Unclaim; 3]),
+            (Facts { may_wait: true, ..JOB }, [MarkAndLineUp, MarkAndLineUp, Unclaim]),
+            (Facts { effects: Effects::Any, may_wait: true, ..JOB }, [Stop, Stop, Unclaim]),
+            (Facts { effects: Effects::Any, has_202: false, ..JOB }, [Unclaim; 3]),
             (Facts { is_overdue: true, ..JOB }, [Unclaim; 3]),
             (Facts { origin: Origin::Recheck, has_202: false, ..JOB }, [Stop; 3]),
         ] {
@@ -148,6 +180,21 @@ mod tests {
             (Facts { is_overdue: true, ..JOB }, Stop::AsUsual),
         ] {
             assert_eq!(facts.stop(), expected, "{facts:?}");
+        }
+    }
+
+    #[test]
+    fn the_job_sends_again_for_a_202_of_an_open_order_within_its_time() {
+        let sent =
+            Inherited { is_marked: false, has_202: true, is_overdue: false, is_closed: false };
+        for (found, expected) in [
+            (sent, true),
+            (Inherited { has_202: false, ..sent }, false),
+            (Inherited { is_overdue: true, ..sent }, false),
+            (Inherited { is_closed: true, ..sent }, false),
+            (Inherited { is_marked: true, is_overdue: true, ..sent }, true),
+        ] {
+            assert_eq!(found.rebooks(), expected, "{found:?}");
         }
     }
 

@@ -75,7 +75,8 @@ impl Attempt<'_> {
     pub(super) async fn mark_unknown(&mut self, situation: &Situation) -> Outcome {
         let next_check = match self.record.operation {
             Operation::Create => {
-                situation.next_check_in_ms(self.timing(), self.record.recheck_count)
+                let doublings = self.promise.doublings(self.record.recheck_count);
+                situation.next_check_in_ms(self.timing(), doublings)
             }
             // A change may always be sent again, so the release job always goes on.
             Operation::Change | Operation::Cancel => {

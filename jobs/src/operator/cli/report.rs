@@ -21,7 +21,7 @@ pub struct Report {
     since: Duration,
 }
 
-const GROUPS: [&str; 7] = [
+const GROUPS: [&str; 8] = [
     counts::BOOKINGS,
     counts::CHANGES,
     counts::CANCELLATIONS,
@@ -29,6 +29,7 @@ const GROUPS: [&str; 7] = [
     counts::CONFLICTS,
     counts::UNKNOWN,
     counts::SETTLED,
+    counts::BROKEN_PROMISES,
 ];
 
 /// Prints what happened: a line per day, and the sums with their details.
@@ -49,7 +50,7 @@ pub async fn run(operator: &Operator, Report { since }: &Report) -> Result<Strin
     let mut text = String::from(
         "DAY         BOOKINGS  CHANGES  CANCELLATIONS  REFUSALS  CONFLICTS  UNKNOWN\n",
     );
-    for (day, [bookings, changes, cancellations, refusals, conflicts, unknown, _]) in &days {
+    for (day, [bookings, changes, cancellations, refusals, conflicts, unknown, ..]) in &days {
         let date = Timestamp::from_millis(day * daily_count::DAY_MS).to_string();
         let _ = writeln!(
             text,

@@ -1,0 +1,118 @@
+//! What a key remembers of a 202: that its caller has one, and when its request first failed.
+//!
+//! Unlike the mark *not sent*, this never makes a send safe. It only tells the release job to send
+//! where it would otherwise release the key.
+
+use super::fragments::UNSENT;
+use super::{Keys, Lease, Transition};
+use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
+use crate::database::group_commit::Batched;
+use crate::database::sql::{Sql, statement};
+use crate::database::{Database, StoreError};
+use crate::key::{KeyDigest, Operation};
+
+/// The promise as a takeover or a recheck finds it.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub struct StoredPromise {
+    /// The key is marked as not sent.
+    pub is_marked: bool,
+    /// Its caller has a 202.
+    pub is_accepted: bool,
+    pub first_failure_ms_ago: Option<i64>,
+}
+
+// The token is still that of the claim, so no other worker has decided without this.
+statement!(ACCEPT as BatchSql<2>, {
+    let columns = [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text)];
+    let template = " UPDATE idempotency_key SET accepted_at_ms = coalesce(accepted_at_ms, {now}) \
+         FROM batch WHERE digest = leased_digest AND lease_token = leased_token \
+         RETURNING digest, lease_token";
+    BatchSql::new("accept", columns, template, template)
+});
+
+statement!(
+    NOTE_FAILURE = "note failure",
+    "UPDATE idempotency_key SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, {{now}}) \
+     WHERE digest = $1 AND lease_token = $2"
+);
+
+statement!(
+    READ = "read promise",
+    "SELECT CASE WHEN {UNSENT} THEN attempt END, accepted_at_ms, {{now}} - unsent_failed_at_ms \
+     FROM idempotency_key WHERE digest = $1 AND lease_token = $2"
+);
+
+// A change that was sent is never given up, and neither is a key that only a person can settle.
+// Each half has its index.
+statement!(
+    OLDEST_AT_RISK = "read oldest promise at risk",
+    "SELECT {{now}} - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms \
+     FROM idempotency_key WHERE state = 'in_progress' AND (operation = '{create}' OR {UNSENT}) \
+     UNION ALL SELECT unsent_failed_at_ms FROM idempotency_key WHERE state = 'outcome_unknown' \
+     AND operation = '{create}' AND next_look_at_ms IS NOT NULL) AS unsettled",
+    create = Operation::Create.as_str()
+);
+
+/// Requests that get their 202 together share a statement, as their claims do.
+pub(super) struct Accept(Lease);
+
+impl Batched for Accept {
+    type Output = Transition;
+
+    fn digest(&self) -> &KeyDigest {
+        &self.0.digest
+    }
+
+    fn bytes(&self) -> usize {
+        self.0.token.len()
+    }
+
+    async fn commit(db: &Database, rows: &[Self]) -> Result<Vec<Transition>, StoreError> {
+        let values = |Self(lease): &Self| [lease.digest.into(), lease.token.clone().into()];
+        let batch = ACCEPT.batch(db.backend(), rows.iter().map(values).collect());
+        let returned = db.write_batches(vec![batch]).await?.pop().unwrap_or_default();
+        let applied = Lease::read_all(&returned)?;
+        Ok(rows.iter().map(|row| Transition::from_rows(applied.contains(&row.0).into())).collect())
+    }
+}
+
+#[doc(hidden)]
+impl Keys {
+    /// Stores that the caller of this claim gets a 202. [`Keys::mark`] does that too.
+    ///
+    /// # Errors
+    /// [`StoreError`]: it may or may not be stored, so the caller gets neither a 202 nor a refusal.
+    pub async fn accept(&self, lease: &Lease) -> Result<Transition, StoreError> {
+        self.accepts.commit(&self.db, Accept(lease.clone())).await
+    }
+
+    /// Starts `RETRY_ACCEPTED_FOR`, unless it runs already.
+    pub async fn note_failure(&self, lease: &Lease) -> Result<(), StoreError> {
+        let values = vec![lease.digest.into(), lease.token.clone().into()];
+        self.db.execute(&NOTE_FAILURE, values).await.map(drop)
+    }
+
+    /// A worker that has lost its lease finds no promise.
+    pub async fn promise(&self, lease: &Lease) -> Result<StoredPromise, StoreError> {
+        let values = vec![lease.digest.into(), lease.token.clone().into()];
+        let Some(row) = self.db.read(&READ, values).await?.pop() else {
+            return Ok(StoredPromise::default());
+        };
+        let (marked, accepted, first_failure_ms_ago): (Option<i64>, Option<i64>, _) =
+            row.try_get_many_by_index()?;
+        Ok(StoredPromise {
+            is_marked: marked.is_some(),
+            is_accepted: accepted.is_some(),
+            first_failure_ms_ago,
+        })
+    }
+
+    /// The longest time since the first failure of a request with a 202 that may still be given up.
+    pub async fn oldest_promise_at_risk_ms(&self) -> Result<Option<i64>, StoreError> {
+        let Some(row) = self.db.read(&OLDEST_AT_RISK, Vec::new()).await?.pop() else {
+            return Ok(None);
+        };
+        Ok(row.try_get_by_index(0)?)
+    }
+}
