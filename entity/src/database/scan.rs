@@ -5,6 +5,7 @@
 
 use sea_orm::{DbErr, QueryResult, Value};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::task::JoinError;
 use tokio::time::timeout;
 
 use super::sql::{Sql, statement};
@@ -55,7 +56,15 @@ async fn to_its_end<T: Send + 'static>(
         drop(turn);
         done
     });
-    task.await.map_err(|_panicked| StoreError::no_result())?
+    task.await.map_err(ended)?
+}
+
+/// A panic is a bug and no outage, so it goes on to the caller.
+fn ended(error: JoinError) -> StoreError {
+    match error.try_into_panic() {
+        Ok(panic) => std::panic::resume_unwind(panic),
+        Err(_cancelled) => StoreError::no_result(),
+    }
 }
 
 fn end_of_batch(table: &str, column: &str) -> String {
@@ -103,7 +112,7 @@ impl Scan {
             let range = vec![last.clone().unwrap_or_default().into(), below.into()];
             let rows = db.read(select, [range, own].concat()).await?;
             let made = tokio::task::spawn_blocking(move || read(rows)).await;
-            Ok((made.map_err(|_panicked| StoreError::no_result())??, last))
+            Ok((made.map_err(ended)??, last))
         };
         let (made, last) = self.db.in_turn(batch).await?;
         self.below = last;
