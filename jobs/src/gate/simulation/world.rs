@@ -13,7 +13,6 @@ use rand::{RngExt as _, SeedableRng as _};
 use tokio::time::Instant;
 
 use super::population::{TIMEOUT, Takes, WIDE};
-use crate::engine::settle::policy::pause_ms;
 use crate::gate::lane::Circuit;
 use crate::gate::queue::PlaceId;
 use crate::gate::schedule::{Call, Schedule};
@@ -319,7 +318,8 @@ impl Run<'_> {
             self.was_answered_since |= self.now >= took + seconds(time.end);
         }
         let (wish, progress) = (self.world.callers[index].wish, &mut self.progress[index]);
-        let pause = Duration::from_millis(pause_ms(1, progress.pauses));
+        // A worker pauses for 0.1 s, 0.2 s, ... 3.2 s.
+        let pause = Duration::from_millis(100 << progress.pauses.min(5));
         let next = match (call.ending, progress.step) {
             (Ending::Answered(_), _) if wish == Wish::SoldOut => {
                 Some((Step::LookUp, Duration::ZERO))
