@@ -6,6 +6,8 @@ use super::support::prelude::*;
 
 tests!(both [
     a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled,
+    a_refusal_is_repeated_only_if_the_shop_asks_again,
+    a_refusal_keeps_its_reason_when_an_operator_fails_otherwise,
     a_cancellation_that_keeps_failing_is_listed_and_cannot_be_dismissed,
     orders_that_the_release_before_has_finished_are_found_without_a_call,
     an_erasure_removes_the_words_of_a_refusal,
@@ -83,6 +85,44 @@ async fn a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled(c
     assert!(!desk.show(&id).await.to_string().contains("booking_stands"));
     clean_up(case, &upstream).await;
     assert_eq!(case.database.number("SELECT count(*) AS n FROM standing_booking").await, 0);
+}
+
+async fn a_refusal_is_repeated_only_if_the_shop_asks_again(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    book(case, &service, "order-1").await;
+    // This key keeps the checks going.
+    let body = changed(&case.body(), json!({"client_reference": "order-1"}));
+    upstream.on_post(&body, [vec![Close]]);
+    service.post(&case.key(), &body).await;
+    let unknown = "UPDATE idempotency_key SET lease_until_ms = 9e15, lease_ended_at_ms = NULL \
+         WHERE state = 'in_progress'";
+    case.database.execute(unknown).await;
+    upstream.on_change([vec![Status(409)]]);
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    // The shop's second request dies after it has closed the order.
+    for (closings, calls) in [(1, 1), (2, 2), (2, 2)] {
+        let due = format!("UPDATE closed_order SET next_check_at_ms = 1, closings = {closings}");
+        case.database.execute(&due).await;
+        let job = case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
+        job.expect_success();
+        let next = "SELECT next_check_at_ms AS n FROM closed_order";
+        assert!(case.database.number(next).await > 1, "it was checked, and will be again");
+        assert_eq!(upstream.requests("DELETE").len(), calls);
+        let warns = [&job.stdout, &job.stderr].iter().any(|log| log.contains("refused to cancel"));
+        assert!(closings == 2 || !warns, "the first refusal has had its warning");
+    }
+}
+
+async fn a_refusal_keeps_its_reason_when_an_operator_fails_otherwise(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (desk, id) = (Desk::at(&service).await, book(case, &service, "order-1").await);
+    upstream.on_change([vec![Refuse(409, "Too late to cancel")], vec![Status(403)]]);
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    let body = json!({"reason": "by phone", "version": 1});
+    desk.call("reservations/{id}/cancel", &id, Some(body)).await;
+    assert_eq!(desk.history(&id).await.last().unwrap(), "cancel failed");
+    assert_eq!(listed(&service).await, ["not_cancelled refused_because"]);
 }
 
 async fn a_cancellation_that_keeps_failing_is_listed_and_cannot_be_dismissed(case: &Case) {

@@ -5,7 +5,7 @@
 
 use sea_orm::QueryResult;
 
-use super::failed_cancellation::Failure;
+use super::failed_cancellation::{Failure, REFUSED};
 use super::operator_action::{OperatorAction, Subject};
 use super::reservation::Reservation;
 use crate::database::sql::{Sql, statement};
@@ -22,6 +22,8 @@ pub struct Listed {
     pub listed_at_ms: i64,
     /// Asking the booking system again would not help.
     pub is_refused: bool,
+    /// Once it `is_refused`, the last refusal: release 0.5.0 notes none, and an operator's later
+    /// request may have failed otherwise.
     pub last_failure: Option<Failure>,
 }
 
@@ -65,6 +67,11 @@ statement!(
     "{INSERT} VALUES ($1, $2, $3, {{now}} + $4) {OR_UPDATE}"
 );
 
+statement!(
+    WAS_REFUSED = "find refused booking",
+    "SELECT 1 FROM standing_booking WHERE is_refused = 1 AND reservation_id = $1 AND closings = $2"
+);
+
 /// The confirmed reservations of an order, as the end of a `SELECT`.
 fn of_order(account: &str, number: &str) -> String {
     format!(
@@ -95,7 +102,8 @@ statement!(LIST as Sql, {
     let of_failure = ["cause", "detail"].map(|column| {
         format!(
             "(SELECT {column} FROM failed_cancellation AS failed WHERE failed.reservation_id = \
-             standing_booking.reservation_id ORDER BY at_ms DESC LIMIT 1) AS {column}"
+             standing_booking.reservation_id AND (is_refused = 0 OR cause = '{REFUSED}') \
+             ORDER BY at_ms DESC LIMIT 1) AS {column}"
         )
     });
     let template = format!(
@@ -144,6 +152,16 @@ pub async fn note(
     let (closings, is_refused) = (check.closings.into(), i64::from(is_refused).into());
     let values = vec![reservation_id.into(), closings, is_refused, list_in_ms.into()];
     db.execute(&NOTE, values).await.map(drop)
+}
+
+/// Whether a check has noted a refusal since the order was last closed.
+pub async fn was_refused(
+    db: &Database,
+    check: &OrderCheck,
+    reservation_id: &str,
+) -> Result<bool, StoreError> {
+    let values = vec![reservation_id.into(), check.closings.into()];
+    Ok(!db.read(&WAS_REFUSED, values).await?.is_empty())
 }
 
 /// Lists the bookings of at most `limit` orders whose checks have ended without saying that nothing

@@ -719,8 +719,10 @@ SELECT reservation_id, listed_at_ms, is_refused, (SELECT account FROM reservatio
   WHERE id = reservation_id) AS account, (SELECT client_reference FROM reservation
   WHERE id = reservation_id) AS client_reference, (SELECT item_code FROM reservation
   WHERE id = reservation_id) AS item_code, (SELECT cause FROM failed_cancellation AS failed
-  WHERE failed.reservation_id = standing_booking.reservation_id ORDER BY at_ms DESC LIMIT 1) AS cause, (SELECT detail FROM failed_cancellation AS failed
-  WHERE failed.reservation_id = standing_booking.reservation_id ORDER BY at_ms DESC LIMIT 1) AS detail FROM standing_booking
+  WHERE failed.reservation_id = standing_booking.reservation_id
+  AND (is_refused = 0 OR cause = 'cancellation_refused') ORDER BY at_ms DESC LIMIT 1) AS cause, (SELECT detail FROM failed_cancellation AS failed
+  WHERE failed.reservation_id = standing_booking.reservation_id
+  AND (is_refused = 0 OR cause = 'cancellation_refused') ORDER BY at_ms DESC LIMIT 1) AS detail FROM standing_booking
   WHERE listed_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (SELECT status FROM reservation
   WHERE id = reservation_id) = 'confirmed' ORDER BY is_refused DESC, listed_at_ms, reservation_id LIMIT $1;
@@ -753,6 +755,12 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   AND reservation.client_reference = closed_order.client_reference
   AND reservation.client_reference <> ''
   AND status = 'confirmed' LIMIT 1);
+
+-- entity::tables::standing_booking::WAS_REFUSED
+SELECT 1 FROM standing_booking
+  WHERE is_refused = 1
+  AND reservation_id = $1
+  AND closings = $2;
 
 -- entity::tables::webhook::delivery::ANSWERED
 WITH given(event_id, attempt, held_until_ms, answer, pause_ms, is_delivered) AS (VALUES {rows}), batch AS (SELECT * FROM given

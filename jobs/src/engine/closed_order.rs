@@ -95,6 +95,7 @@ impl Settler {
                 Progress::GoesOn => {
                     standing_booking::note(db, check, id, false, PATIENCE_MS).await?
                 }
+                Progress::Refused if standing_booking::was_refused(db, check, id).await? => {}
                 Progress::Refused => {
                     tracing::warn!(
                         reservation = id,
@@ -115,12 +116,20 @@ impl Settler {
     /// The release job's check.
     pub(crate) async fn cancel_order(&self, check: &OrderCheck) -> Result<(), StoreError> {
         let left = self.left_of_order(&check.order).await?;
-        let ends = join_all(left.confirmed.iter().map(|one| self.cancel_unless_paused(one))).await;
+        let ends = join_all(left.confirmed.iter().map(|one| self.cancel_if_due(check, one))).await;
         let bookings = ends.into_iter().collect::<Result<Vec<_>, _>>()?;
         self.end_order_check(check, &left, &bookings).await
     }
 
-    async fn cancel_unless_paused(&self, booked: &Reservation) -> Result<Progress, StoreError> {
+    async fn cancel_if_due(
+        &self,
+        check: &OrderCheck,
+        booked: &Reservation,
+    ) -> Result<Progress, StoreError> {
+        // The checks may go on for days because of another key, and each refusal sends an event.
+        if standing_booking::was_refused(self.keys().db(), check, &booked.id).await? {
+            return Ok(Progress::Refused);
+        }
         let lane = Lane::new(&booked.account, &booked.details.item_code, Kind::Send);
         if self.gate().item_held_for(lane) > SHORT_PAUSE {
             let retry_after_s = self.gate().retry_after_s();

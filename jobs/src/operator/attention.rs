@@ -4,7 +4,6 @@
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
 use entity::key::Record;
-use entity::tables::failed_cancellation::REFUSED;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::standing_booking::{self, Listed};
 use entity::timestamp::Timestamp;
@@ -49,10 +48,7 @@ pub struct Entry {
 
 impl Entry {
     fn of_booking(listed: Listed) -> Self {
-        // A worker of release 0.5.0 notes no refusal, so an earlier failure may be the last one.
-        let failure =
-            listed.last_failure.filter(|last| !listed.is_refused || last.cause == REFUSED);
-        let cause = match failure {
+        let cause = match listed.last_failure {
             Some(failure) => cause_of(&failure),
             None if listed.is_refused => Cause::new(
                 "reason_not_stored",
