@@ -341,7 +341,8 @@ test("a day is saved for a spreadsheet, in which no guest's text is a formula", 
     const starts_at = "2032-03-04T09:00:00Z";
     const contact = { phone: "09012345678" };
     await book("髙橋 花子", { starts_at, contact, note: 'a "quiet" room,\nplease' });
-    await book("=1+1", { starts_at, client_reference: "0017", note: "x;@SUM(A1)" });
+    const note = "x;@SUM(A1)\n=2+2\r-3+4\t=5";
+    await book("=1+1", { starts_at, client_reference: "0017", note });
     for (const [locale, separator] of [
         ["en-GB", ","],
         ["de-DE", ";"],
@@ -359,7 +360,7 @@ test("a day is saved for a spreadsheet, in which no guest's text is a formula", 
         };
         assert.ok(lines.length === 4 && lines[0].startsWith('\ufeff"Start"'), lines[0]);
         begins(lines[1], "髙橋 花子", "", "'09012345678", 'a ""quiet"" room,\nplease');
-        begins(lines[2], "'=1+1", "", "", "x;'@SUM(A1)", "'0017");
+        begins(lines[2], "'=1+1", "", "", "x;'@SUM(A1)\n'=2+2\r'-3+4\t'=5", "'0017");
     }
 });
 

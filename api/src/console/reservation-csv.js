@@ -7,8 +7,11 @@ import { word } from "./reservation-texts.js";
 /** A spreadsheet expects a semicolon where the comma is the decimal sign. */
 const SEPARATOR = (0.5).toLocaleString().includes(",") ? ";" : ",";
 
-/** The start of a formula: in the first cell, or in one that the other separator would make. */
-const FORMULA = /(^(?=[\t\r\n])|^(?=\s*[=+\-@＝＋－＠])|[,;](?=["\s]*[=@＝＠]|"*[+\-＋－]))/g;
+/**
+ * The start of a formula. A spreadsheet that expects another separator does not see the quotes, so
+ * a cell may also begin after any separator or line break in the text.
+ */
+const FORMULA = /(^(?=[\t\r\n])|^(?=\s*[=+\-@＝＋－＠])|[,;\t\r\n](?=["\s]*[=@＝＠]|"*[+\-＋－]))/g;
 /** A spreadsheet would drop a leading zero, round a long number, or make a date of `1-2`. */
 const NO_LONGER_ITSELF = /^(0\d+|\d{12,}|\d+e\d+|\d{1,4}([-/.:]\d{1,4}){1,2})$/i;
 
