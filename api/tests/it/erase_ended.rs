@@ -45,6 +45,7 @@ async fn only_what_has_ended_and_is_settled_is_erased(case: &Case) {
         "--ended-before 9999-01-01",
         "--ended-before 20-05-10",
         "--older-than 6m",
+        "--older-than 6m15d",
         "--older-than 1d --reserved-by Gone-ended",
     ] {
         assert_ne!(erase(case, wrong).await.status, Some(0), "{wrong}");

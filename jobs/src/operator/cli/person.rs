@@ -52,7 +52,7 @@ enum Arguments {
 
 /// Somebody who writes `6m` for six months would erase nearly everybody.
 fn age(text: &str) -> Result<Duration, String> {
-    if text.trim_end().ends_with('m') {
+    if text.split(|c: char| !c.is_alphabetic()).any(|unit| unit == "m") {
         return Err("`m` would mean minutes; write days, such as 180d".into());
     }
     duration(text)
