@@ -88,6 +88,13 @@ impl Writer {
                 self.push(*kaiji::variants::variant_map().get(&c).unwrap_or(&c));
             }
             'ς' => self.push('σ'),
+            // The tatweel only stretches an Arabic word.
+            '\u{640}' => {}
+            // Arabic and Persian keyboards differ in yeh and kaf, and a last letter often lacks its
+            // dots.
+            '\u{649}' | '\u{6cc}' => self.push('\u{64a}'),
+            '\u{6a9}' => self.push('\u{643}'),
+            '\u{629}' => self.push('\u{647}'),
             _ => c.to_lowercase().for_each(|small| self.letter(small)),
         }
     }

@@ -143,3 +143,13 @@ async fn a_guest_is_found_however_the_desk_spells_it(fresh: Fresh) {
     fresh.raw.execute_unprepared(erase).await.unwrap();
     assert_eq!(find("B-18", 10).await, [5, 1]);
 }
+
+#[test]
+fn the_keyboard_of_an_arabic_name_does_not_matter() {
+    for (one, other) in [("محـــمد", "محمد"), ("کریمی", "كريمي"), ("فاطمة مصطفى", "فاطمه مصطفي")]
+    {
+        for (typed, stored) in [(one, other), (other, one)] {
+            assert!(entity::search::Wanted::new(typed).is_in(stored), "{typed} in {stored}");
+        }
+    }
+}
