@@ -20,10 +20,22 @@ pub(super) async fn store(service: &Service, claimed: &Record) -> bool {
     if claimed.operation != Operation::Create {
         return true;
     }
-    let token = claimed.lease_token.clone().unwrap_or_default();
-    let lease = Lease { digest: claimed.digest, token };
-    let stored = timeout(service.storage_timeout, service.keys.accept(&lease)).await;
+    let stored = timeout(service.storage_timeout, service.keys.accept(&lease_of(claimed))).await;
     matches!(stored, Ok(Ok(Transition::Applied)))
+}
+
+/// As [`store`], for a duplicate. The request that has the claim may have died before its own 202.
+/// Mostly the 202 is stored already, so a caller who polls costs no commit.
+pub(super) async fn store_for_duplicate(service: &Service, found: &Record) -> bool {
+    let read = timeout(service.storage_timeout, service.keys.promise(&lease_of(found))).await;
+    match read {
+        Ok(Ok(promise)) => promise.is_accepted || store(service, found).await,
+        Ok(Err(_)) | Err(_) => false,
+    }
+}
+
+fn lease_of(record: &Record) -> Lease {
+    Lease { digest: record.digest, token: record.lease_token.clone().unwrap_or_default() }
 }
 
 /// Shows the reservation as it is now.

@@ -80,6 +80,9 @@ async fn answer(
             Err(problems::outcome_pending_soon())
         }
         ClaimResult::InProgress(record) if policy.preference.respond_async => {
+            if !accepted::store_for_duplicate(service, &record).await {
+                return Err(problems::outcome_pending(&record, &request.intent));
+            }
             let retry_after_s = problems::retry_within_lease_s(&record);
             accepted::respond(service, request, policy, &record, retry_after_s).await
         }

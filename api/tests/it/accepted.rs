@@ -13,6 +13,7 @@ tests!(both [
     an_outdated_mark_is_looked_up_first,
     a_202_is_sent_again_after_a_5xx_and_no_other_request_is,
     a_202_that_was_handed_over_is_sent_again_after_a_5xx,
+    the_202_of_a_duplicate_is_kept_after_a_crash,
     a_restored_202_that_was_booked_again_is_not_sent,
     a_throttled_item_leaves_places_to_others,
 ] sqlite [
@@ -22,6 +23,7 @@ tests!(both [
     a_202_that_fails_for_too_long_is_released_and_reported,
     the_202_of_a_closed_order_is_not_sent_again,
     the_release_job_waits_for_a_rate_limit,
+    a_recheck_waits_for_a_rate_limit_without_another_lookup,
     a_marked_key_is_looked_up_once,
     closed_orders_leave_places_to_a_202,
     a_queue_that_was_taken_over_is_not_fed_into_failures,
@@ -364,6 +366,21 @@ async fn a_202_that_was_handed_over_is_sent_again_after_a_5xx(case: &Case) {
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
+async fn the_202_of_a_duplicate_is_kept_after_a_crash(case: &Case) {
+    let (upstream, key, body) = (case.upstream_with(false, true).await, case.key(), case.body());
+    upstream.on_post(&body, [vec![Gate("never"), Status(502)], vec![Answer]]);
+    let first = one_at_a_time(case, &upstream).set("LEASE", "120s").start().await;
+    let other = case.api(&upstream).start().await;
+    let caller = first.post(&key, &body).unchecked().in_flight();
+    upstream.wait_for_post(&body).await;
+    assert_eq!(other.post(&key, &body).prefer("respond-async").await.status, 202);
+    caller.abort();
+    first.kill_9();
+    case.lapse_leases().await;
+    other.wait_for_state(&key, "completed").await;
+    assert_eq!(upstream.bookings_of(&body).len(), 1);
+}
+
 async fn a_202_that_fails_for_too_long_is_released_and_reported(case: &Case) {
     let upstream = case.upstream_with(false, true).await;
     let service = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "3s").start().await;
@@ -433,6 +450,18 @@ async fn the_release_job_waits_for_a_rate_limit(case: &Case) {
     job.arguments(["--once", "--job", "release"]).run().await.expect_success();
     assert_eq!(upstream.bookings_of(&body).len(), 1);
     until_count(case, "idempotency_key WHERE attempt > 2", 0).await;
+}
+
+async fn a_recheck_waits_for_a_rate_limit_without_another_lookup(case: &Case) {
+    let (upstream, key, body) = (case.upstream_with(false, true).await, case.key(), case.body());
+    fail_once(case, &upstream, &key, &body).await.kill_9();
+    let is_due = "UPDATE idempotency_key SET state = 'outcome_unknown', lease_until_ms = NULL, \
+         lease_ended_at_ms = NULL, maybe_sent_until_ms = 1, next_look_at_ms = 1";
+    case.database.execute(is_due).await;
+    let lookups = upstream.requests("GET").len();
+    upstream.on_post(&body, [vec![Busy(429, "1")], vec![Busy(429, "1")], vec![Answer]]);
+    case.api(&upstream).start().await.wait_for_state(&key, "completed").await;
+    assert_eq!((upstream.requests("GET").len() - lookups, upstream.posts(&body).len()), (1, 4));
 }
 
 async fn a_marked_key_is_looked_up_once(case: &Case) {

@@ -10,6 +10,7 @@ tests!(both [
     the_supplier_may_decide_later,
     an_item_that_cannot_be_booked_is_refused_with_its_reason,
 ] sqlite [
+    a_202_that_the_supplier_still_decides_is_not_at_risk,
     a_mistake_in_the_items_stops_the_start,
     a_supplier_that_is_down_does_not_stop_the_start,
     the_command_to_try_names_an_item_of_the_supplier,
@@ -165,6 +166,18 @@ async fn the_supplier_may_decide_later(case: &Case) {
     let reply = service.settle(&key, &body).await;
     reply.expect_problem(422, "booking-rejected");
     assert_eq!(supplier.guests(&service).await["hanako"], (0, 0));
+}
+
+async fn a_202_that_the_supplier_still_decides_is_not_at_risk(case: &Case) {
+    let supplier = Supplier::start(case, SYSTEMS[1]).await;
+    let service = supplier.api(case).set("ANSWER_WITHIN", "1s").start().await;
+    let key = case.key();
+    assert_eq!(service.post(&key, &item("PENDING")).prefer("respond-async").await.status, 202);
+    // As after one failed call.
+    case.database.execute("UPDATE idempotency_key SET unsent_failed_at_ms = created_at_ms").await;
+    let failed = "SELECT count(unsent_failed_at_ms) AS n FROM idempotency_key";
+    let is_forgotten = async || (case.database.number(failed).await == 0).then_some(());
+    eventually("the failure is forgotten", is_forgotten).await;
 }
 
 async fn an_item_that_cannot_be_booked_is_refused_with_its_reason(case: &Case) {

@@ -38,6 +38,11 @@ statement!(
 );
 
 statement!(
+    FORGET_FAILURE = "forget failure",
+    "UPDATE idempotency_key SET unsent_failed_at_ms = NULL WHERE digest = $1 AND lease_token = $2"
+);
+
+statement!(
     READ = "read promise",
     "SELECT CASE WHEN {UNSENT} THEN attempt END, accepted_at_ms, {{now}} - unsent_failed_at_ms \
      FROM idempotency_key WHERE digest = $1 AND lease_token = $2"
@@ -91,6 +96,12 @@ impl Keys {
     pub async fn note_failure(&self, lease: &Lease) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into()];
         self.db.execute(&NOTE_FAILURE, values).await.map(drop)
+    }
+
+    /// Stops `RETRY_ACCEPTED_FOR`. The next failure starts it again.
+    pub async fn forget_failure(&self, lease: &Lease) -> Result<(), StoreError> {
+        let values = vec![lease.digest.into(), lease.token.clone().into()];
+        self.db.execute(&FORGET_FAILURE, values).await.map(drop)
     }
 
     /// A worker that has lost its lease finds no promise.

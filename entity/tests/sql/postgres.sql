@@ -21,6 +21,12 @@ WITH batch(leased_digest, leased_token) AS NOT MATERIALIZED (SELECT $1::bytea, $
   AND lease_token = leased_token
   RETURNING digest, lease_token;
 
+-- entity::lifecycle::accepted::FORGET_FAILURE
+UPDATE idempotency_key
+  SET unsent_failed_at_ms = NULL
+  WHERE digest = $1
+  AND lease_token = $2;
+
 -- entity::lifecycle::accepted::NOTE_FAILURE
 UPDATE idempotency_key
   SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint)

@@ -16,6 +16,12 @@ WITH given(leased_digest, leased_token) AS (VALUES {rows}), batch AS (SELECT * F
   AND lease_token = leased_token
   RETURNING digest, lease_token;
 
+-- entity::lifecycle::accepted::FORGET_FAILURE
+UPDATE idempotency_key
+  SET unsent_failed_at_ms = NULL
+  WHERE digest = $1
+  AND lease_token = $2;
+
 -- entity::lifecycle::accepted::NOTE_FAILURE
 UPDATE idempotency_key
   SET unsent_failed_at_ms = coalesce(unsent_failed_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER))

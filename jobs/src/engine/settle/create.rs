@@ -66,6 +66,9 @@ impl Attempt<'_> {
             }
             Lookup::Unknown(why) => {
                 self.log_unknown("look up", &why);
+                if why == Fault::Undecided {
+                    self.found_undecided().await;
+                }
                 self.call_failed(&why);
                 Continue(if self.looks_up_again() { Step::LookUp } else { self.next_step().await })
             }
@@ -111,7 +114,7 @@ impl Attempt<'_> {
         // `absent` is also set for a new reference, which was never used.
         let used_before =
             (self.absent || self.record.maybe_sent_until_ms.is_some()) && !self.has_new_reference;
-        self.absent = false;
+        let was_absent = std::mem::take(&mut self.absent);
         match self.send_creation(turn, details, used_before).await {
             Sent::Done { result: Created::Booked(booking), .. } => {
                 Break(self.store_booking(details.clone(), booking).await)
@@ -128,6 +131,11 @@ impl Attempt<'_> {
             }
             Sent::NoEffect(why) if before.may_unclaim() => {
                 self.after_no_effect(why).await.map_or(Continue(Step::Send), Break)
+            }
+            Sent::NoEffect(why) if self.origin == Origin::Recheck => {
+                // This send did nothing, so what the lookup showed still holds.
+                self.absent = was_absent;
+                Continue(if self.sends_again(&why).await { Step::Send } else { Step::Stop })
             }
             // An earlier request may still arrive there, so this response proves nothing.
             Sent::Refused(_) | Sent::NoEffect(_) => Continue(self.next_step().await),

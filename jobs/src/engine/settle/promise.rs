@@ -285,9 +285,23 @@ impl Attempt<'_> {
         self.promise.last_fault = Some(why.clone());
     }
 
+    /// The booking system has the request and may decide for days, so an earlier failure puts the
+    /// promise at risk no more.
+    pub(super) async fn found_undecided(&mut self) {
+        if self.promise.is_failing() && self.promise.give_up_at.take().is_some() {
+            self.repeat(|| self.settler.keys().forget_failure(&self.lease)).await;
+        }
+    }
+
     /// After a lookup that failed. The gate holds the next one back.
     pub(super) fn looks_up_again(&self) -> bool {
         self.trigger != Trigger::Request && self.facts().looks_up_again()
+    }
+
+    /// After a send of a recheck that had no effect. The gate holds the next one back.
+    pub(super) async fn sends_again(&mut self, why: &Fault) -> bool {
+        self.call_failed(why);
+        self.facts().sends_again() && self.is_order_closed().await == Some(false)
     }
 
     /// Acts on a send without an effect, when no earlier one may have had any. Returns the outcome

@@ -116,6 +116,12 @@ impl Facts {
         self.may_wait && self.stop() == Stop::HandOver
     }
 
+    /// Whether a recheck waits out a 429 for its send. The next recheck would begin with a lookup,
+    /// which uses up the call that a rate limit allows.
+    pub(super) const fn sends_again(&self) -> bool {
+        self.has_202 && self.may_wait && !self.is_overdue
+    }
+
     #[must_use]
     pub fn stop(&self) -> Stop {
         if !self.has_202 || self.effects != Effects::None {
