@@ -478,8 +478,10 @@ async fn a_throttled_item_leaves_places_to_others(case: &Case) {
     let (upstream, throttled, other) = (case.upstream().await, case.body(), case.body());
     upstream.on_post(&throttled, [vec![Busy(429, "1")]]);
     let keys = leave_marked(case, &upstream, &[&[&throttled; 60][..], &[&other]].concat()).await;
-    let service = one_at_a_time(case, &upstream).start().await;
+    let service = one_at_a_time(case, &upstream).set("RECOVERY_CALLS", 4).start().await;
     service.wait_for_state(&keys[60], "completed").await;
+    // Each further key of the throttled item would have cost a second.
+    assert!(upstream.posts(&throttled).len() < 40, "{}", upstream.posts(&throttled).len());
 }
 
 async fn closed_orders_leave_places_to_a_202(case: &Case) {
@@ -494,9 +496,10 @@ async fn closed_orders_leave_places_to_a_202(case: &Case) {
     service.kill_9();
     let keys = leave_marked(case, &upstream, &[&other]).await;
     case.database.execute("UPDATE closed_order SET next_check_at_ms = 1").await;
-    upstream.on_change([vec![Busy(429, "1")]]);
-    let setup = one_at_a_time(case, &upstream).set("RECOVERY_CALLS", 2).set("LEASE", "2s");
-    setup.start().await.wait_for_state(&keys[0], "completed").await;
+    upstream.on_change([vec![Silence]]);
+    let setup = one_at_a_time(case, &upstream).set("BOOKING_CONCURRENCY", 8);
+    let service = setup.set("RECOVERY_CALLS", 2).start().await;
+    service.wait_for_state(&keys[0], "completed").await;
 }
 
 async fn a_202_that_only_waits_through_a_pause_is_at_risk(case: &Case) {
