@@ -3,8 +3,8 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.4.0.
-RELEASED := f0040e5
+# The commit of the last version, 0.5.0.
+RELEASED := 7b09ca7
 
 CARGO_DENY_VERSION := 0.19.0
 

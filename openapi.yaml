@@ -1179,7 +1179,7 @@ info:
     name: "MIT"
     url: "https://opensource.org/license/mit"
   title: "Reservation API"
-  version: "0.5.0"
+  version: "0.6.0"
 openapi: "3.0.0"
 paths:
   /idempotency-keys/{key}:
