@@ -1,0 +1,12 @@
+//! The adapters, the sandbox and the gate.
+
+pub(crate) mod adapters;
+mod content_codings;
+mod mappings;
+mod octo;
+mod other_side;
+mod pretix;
+mod proxies;
+mod rush;
+mod sandbox;
+mod time_zones;

@@ -1,0 +1,15 @@
+//! Databases that fail, move, or come from an earlier release.
+
+mod backup;
+mod failover;
+mod forgotten_connections;
+mod move_account;
+mod pooler;
+mod postgres_addresses;
+mod released_databases;
+pub(crate) mod statements;
+mod storage;
+mod storage_postgres;
+mod storage_refuses;
+mod storage_replicas;
+mod write_ahead_log;

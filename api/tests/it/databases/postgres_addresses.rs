@@ -1,0 +1,158 @@
+//! The ways in which `DATABASE_URL` leads to PostgreSQL: passwords, certificates, schemas and
+//! versions.
+
+use std::os::unix::fs::PermissionsExt as _;
+
+use crate::common::database::Database;
+use crate::common::postgres::{Programs, Server};
+use crate::support::prelude::*;
+use crate::support::service::Exit;
+use tempfile::TempDir;
+
+tests!(postgres [
+    a_password_that_is_rotated_in_its_file_needs_no_restart,
+    the_certificate_is_checked_against_those_of_the_system,
+    without_tls_no_certificates_are_needed,
+    the_migrations_of_another_application_are_not_ours,
+    our_tables_in_a_later_schema_are_neither_used_nor_replaced,
+    a_server_that_is_too_old_is_named,
+]);
+
+/// A server that has not started yet.
+async fn private_server() -> (Server, Programs, TempDir) {
+    let programs = Programs::find().expect("PostgreSQL's server programs");
+    let folder = programs.owned_folder("reservation-addresses-");
+    let server = Server::new(&programs, folder.path(), "data", free_port(), 40);
+    server.init().await;
+    (server, programs, folder)
+}
+
+async fn migration(case: &Case, command: &str, parameters: &str) -> Exit {
+    case.program("migration")
+        .set("DATABASE_URL", format!("{}?{parameters}", case.database.url()))
+        .arguments([command])
+        .run()
+        .await
+}
+
+async fn a_password_that_is_rotated_in_its_file_needs_no_restart(case: &Case) {
+    let (server, _, _folder) = private_server().await;
+    let rules = "host all postgres 127.0.0.1/32 trust\nhost all app 127.0.0.1/32 scram-sha-256\n";
+    std::fs::write(format!("{}/pg_hba.conf", server.data()), rules).unwrap();
+    server.start().await;
+    let database = Database::create_on(format!("postgres://postgres@{}", server.address())).await;
+    database.execute("CREATE ROLE app LOGIN; GRANT ALL ON SCHEMA public TO app").await;
+    let file = case.folder().join("pgpass");
+    let rotate = async |password: &str| {
+        std::fs::write(&file, format!("*:*:*:app:{password}\n")).unwrap();
+        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).unwrap();
+        database.execute(&format!("ALTER ROLE app PASSWORD '{password}'")).await;
+        database.execute(
+            "SELECT pg_terminate_backend(pid, 10000) FROM pg_stat_activity WHERE usename = 'app'"
+        ).await;
+    };
+    rotate("first").await;
+    let (upstream, url) = (case.upstream().await, database.url(None).replace("postgres@", "app@"));
+    let service = case
+        .api(&upstream)
+        .set("DATABASE_URL", url)
+        .set("PGPASSFILE", file.display())
+        .start()
+        .await;
+    rotate("second").await;
+    assert_eq!(service.get("/reservations").await.status, 200);
+    service.post(&case.key(), &case.body()).await.expect_created();
+}
+
+async fn the_certificate_is_checked_against_those_of_the_system(case: &Case) {
+    let (server, programs, _folder) = private_server().await;
+    let certificate = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj \
+         /CN=database -keyout server.key -out server.crt -addext subjectAltName=IP:127.0.0.1 \
+         -addext basicConstraints=critical,CA:FALSE";
+    let mut openssl = programs.command_at("openssl".as_ref());
+    let made =
+        openssl.args(certificate.split_whitespace()).current_dir(server.data()).output().unwrap();
+    assert!(made.status.success(), "this test needs openssl: {made:?}");
+    std::fs::write(format!("{}/postgresql.auto.conf", server.data()), "ssl = on\n").unwrap();
+    server.start().await;
+    let trusted = case.folder().join("our roots.pem");
+    std::fs::copy(format!("{}/server.crt", server.data()), &trusted).unwrap();
+    for parameters in [
+        "sslmode=verify-full",
+        "sslrootcert=system",
+        "sslmode=verify-full&sslrootcert=system&connect_timeout=10",
+    ] {
+        let url = format!("postgres://postgres@{}/postgres?{parameters}", server.address());
+        let status = || case.program("migration").set("DATABASE_URL", &url).arguments(["status"]);
+        status().set("SSL_CERT_FILE", trusted.display()).run().await.expect_success();
+        let unknown = status().run().await;
+        assert!(
+            unknown.expect_refusal().stderr.contains("certificate"),
+            "{parameters}: {unknown:?}"
+        );
+    }
+}
+
+/// The variable may be set for another server. Every other mode that checks less than `verify-full`
+/// is refused, as in libpq.
+async fn without_tls_no_certificates_are_needed(case: &Case) {
+    let status = |mode: &str| {
+        let setup = case
+            .program("migration")
+            .set("DATABASE_URL", format!("{}?sslmode={mode}", case.database.url()));
+        setup.set("PGSSLROOTCERT", "system").arguments(["status"]).run()
+    };
+    status("disable").await.expect_success();
+    let weak = status("prefer").await;
+    assert!(weak.expect_refusal().stderr.contains("needs sslmode=verify-full"), "{weak:?}");
+}
+
+async fn the_migrations_of_another_application_are_not_ours(case: &Case) {
+    const PATH: &str = "options=-c%20search_path%3Dours,public";
+    let other = "CREATE SCHEMA ours; CREATE TABLE seaql_migrations (version text, \
+         applied_at bigint); INSERT INTO seaql_migrations \
+         VALUES ('m20200101_000001_of_the_shop', 0)";
+    case.database.execute(other).await;
+    for command in ["status", "up"] {
+        let ended = migration(case, command, PATH).await;
+        assert!(!ended.expect_success().stdout.contains("of_the_shop"), "{ended:?}");
+    }
+    assert_eq!(case.database.number("SELECT count(*) AS n FROM public.seaql_migrations").await, 1);
+    assert_eq!(case.database.number("SELECT count(*) AS n FROM ours.reservation").await, 0);
+}
+
+/// They may be another deployment's. Or they are ours, and somebody has made a schema with the name
+/// of the role.
+async fn our_tables_in_a_later_schema_are_neither_used_nor_replaced(case: &Case) {
+    migration(case, "up", "").await.expect_success();
+    case.database.execute("CREATE SCHEMA staging").await;
+    let ended = migration(case, "up", "options=-c%20search_path%3Dstaging,public").await;
+    assert!(
+        ended
+            .expect_refusal()
+            .stderr
+            .contains("set search_path to public to use them, or to staging alone"),
+        "{ended:?}"
+    );
+    assert_eq!(
+        case.database
+            .number("SELECT count(*) AS n FROM pg_tables WHERE schemaname = 'staging'")
+            .await,
+        0
+    );
+    migration(case, "up", "options=-c%20search_path%3Dstaging").await.expect_success();
+    migration(case, "up", "options=-c%20search_path%3Dstaging,public").await.expect_success();
+}
+
+/// A function that comes before PostgreSQL's own one makes the server report version 13.
+async fn a_server_that_is_too_old_is_named(case: &Case) {
+    let older = "CREATE FUNCTION public.current_setting(name text) RETURNS text \
+         LANGUAGE sql AS $$ SELECT CASE name WHEN 'server_version_num' THEN '130016' \
+         ELSE pg_catalog.current_setting(name) END $$";
+    case.database.execute(older).await;
+    let ended = migration(case, "up", "options=-c%20search_path%3Dpublic,pg_catalog").await;
+    assert!(
+        ended.expect_refusal().stderr.contains("PostgreSQL 13, but this service needs 14"),
+        "{ended:?}"
+    );
+}

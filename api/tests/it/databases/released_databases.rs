@@ -1,0 +1,185 @@
+//! Databases that earlier releases have written, with keys in every state, reservations and a
+//! token. They must open whole with this release.
+//!
+//! The files in `released` were written by the programs of these releases: `api` with
+//! `BOOKING_IDEMPOTENT=false`, `BOOKING_LOOKUP=false` and `KEY_RETENTION=3600d` served one request
+//! under each key below and was killed during the last one; `jobs keys release` released one key.
+//! Then `sqlite3 .dump` and `pg_dump --inserts` saved what was there. From 0.3.0 on, the account
+//! also got a webhook, and then booked with a `client_reference`. No job sent that event.
+//! From 0.4.0 on, there are two orders with `contact` and `metadata`: one booked, one unknown.
+//! From 0.5.0 on, there are two closed orders, and a request with a 202 that still waited.
+
+use crate::support::Engine;
+use crate::support::prelude::*;
+use crate::support::receiver::{Receiver, Then};
+use sea_orm::ConnectionTrait as _;
+
+tests!(both [
+    a_database_of_release_0_1_opens_whole,
+    a_database_of_release_0_2_opens_whole,
+    a_database_of_release_0_3_opens_whole,
+    a_database_of_release_0_4_opens_whole,
+    a_database_of_release_0_5_opens_whole,
+]);
+
+/// The token of the account `acme` in each of these databases.
+const TOKEN: &str = "Bearer sample-token-of-acme-0123456789abcdef";
+
+/// Each key, the item that its request wants, and the state of the key.
+const KEYS: [(&str, &str, &str); 6] = [
+    ("booked", "ROOM-101", "completed"),
+    ("cancelled", "ROOM-102", "completed"),
+    ("refused", "SOLD-OUT", "completed"),
+    ("unknown", "DROP", "outcome_unknown"),
+    ("released", "TIMEOUT", "released"),
+    ("working", "SLOW-60", "in_progress"),
+];
+
+async fn a_database_of_release_0_1_opens_whole(case: &Case) {
+    opens_whole(case, "0.1.0").await;
+}
+
+async fn a_database_of_release_0_2_opens_whole(case: &Case) {
+    opens_whole(case, "0.2.0").await;
+}
+
+async fn a_database_of_release_0_3_opens_whole(case: &Case) {
+    let (upstream, service) = opens_whole(case, "0.3.0").await;
+    its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
+}
+
+async fn a_database_of_release_0_4_opens_whole(case: &Case) {
+    let (upstream, service) = opens_whole(case, "0.4.0").await;
+    its_orders_are_known(&service).await;
+    assert_eq!(upstream.request_count(), 0);
+    its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
+}
+
+async fn a_database_of_release_0_5_opens_whole(case: &Case) {
+    let (upstream, service) = opens_whole(case, "0.5.0").await;
+    its_orders_are_known(&service).await;
+    let cancelled = ensure(&service, &order("ROOM-105", "order-cancelled")).await;
+    assert_eq!((cancelled.status, &cancelled.json()["status"]), (200, &json!("cancelled")));
+    let closed = ensure(&service, &order("ROOM-105", "order-closed")).await;
+    closed.expect_problem(422, "booking-rejected");
+    assert_eq!(upstream.request_count(), 0);
+    its_webhook_gets_old_and_new_events(case, &upstream, &service).await;
+
+    // The release job keeps the promise of the 202, and sends nothing else.
+    case.lapse_leases().await;
+    case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await.expect_success();
+    let waiting = json!({
+        "item_code": "ROOM-106", "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""
+    });
+    let replay = service.post("waiting", &waiting).header("Authorization", TOKEN).await;
+    assert_eq!((replay.status, replay.is_replay()), (201, true), "{replay:?}");
+    assert_eq!(upstream.request_count(), 2);
+}
+
+fn order(item: &str, number: &str) -> Value {
+    json!({
+        "item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\"",
+        "client_reference": number, "metadata": {"席": "12A"},
+        "contact": {"email": "hanako@example.com", "phone": "+81 3 0000 0000"},
+    })
+}
+
+async fn ensure(service: &Service, order: &Value) -> Reply {
+    service.request("POST", "/reservations/ensure").header("Authorization", TOKEN).json(order).await
+}
+
+async fn its_orders_are_known(service: &Service) {
+    let booked = order("ROOM-104", "order-booked");
+    let found = ensure(service, &booked).await;
+    assert_eq!((found.status, changed(&found.json(), booked)), (200, found.json()));
+    let unknown = ensure(service, &order("DROP", "order-unknown")).await;
+    assert_eq!(unknown.json()["code"], "outcome-unknown", "{unknown:?}");
+}
+
+async fn its_webhook_gets_old_and_new_events(case: &Case, upstream: &Upstream, service: &Service) {
+    let ordered = service
+        .get("/reservations?client_reference=order-17")
+        .header("Authorization", TOKEN)
+        .await
+        .json();
+    assert_eq!(
+        (ordered["items"].as_array().unwrap().len(), &ordered["items"][0]["item_code"]),
+        (1, &json!("ROOM-103")),
+        "{ordered}"
+    );
+
+    // The stored event and a new one reach the webhook, signed with the stored secret.
+    let receiver = Receiver::start(|_| Then::Say("204 Fine")).await;
+    receiver.verify_with(&case.database.texts("SELECT secret AS name FROM webhook").await[0]);
+    case.database.execute(&format!("UPDATE webhook SET url = '{}'", receiver.url())).await;
+    let body = changed(&case.body(), json!({"client_reference": "order-18"}));
+    service.post(&case.key(), &body).header("Authorization", TOKEN).await.expect_created();
+    case.jobs(upstream).arguments(["--once", "--job", "webhooks"]).run().await.expect_success();
+    let events: Vec<_> =
+        receiver.accepted().into_iter().map(|(_, event)| event.to_string()).collect();
+    assert_eq!((events.len(), receiver.forged()), (2, 0), "{events:?}");
+    for order in ["order-17", "order-18"] {
+        assert!(
+            events
+                .iter()
+                .any(|event| event.contains(order) && event.contains("reservation.confirmed")),
+            "{events:?}"
+        );
+    }
+}
+
+async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
+    let dump = format!(
+        "{}/tests/it/released/{release}.{}.sql",
+        env!("CARGO_MANIFEST_DIR"),
+        case.engine.name()
+    );
+    let database = case.database.connect_like_the_service().await;
+    database.execute_unprepared(&std::fs::read_to_string(dump).unwrap()).await.unwrap();
+    database.close().await.unwrap();
+    let mut written = case.database.columns().await;
+    // Each start notes the address of its booking system, and the test has another one.
+    written.retain(|(table, _)| table != "booking_system");
+    let rows = case.database.rows_of(&written).await;
+    assert!(rows.len() >= 15, "{rows:?}");
+    let as_text = |column: &str| match case.engine {
+        Engine::Sqlite => format!("CAST({column} AS TEXT)"),
+        Engine::Postgres => format!("convert_from({column}, 'UTF8')"),
+    };
+
+    let upstream = case.upstream_with(false, false).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    assert_eq!(case.database.rows_of(&written).await, rows);
+    for (key, item, state) in KEYS {
+        let body = json!({
+            "item_code": item, "quantity": 1, "reserved_by": "花子", "note": "late, \"quiet\""
+        });
+        let record = service
+            .get(&format!("/idempotency-keys/{key}?operation=createReservation"))
+            .header("Authorization", TOKEN)
+            .await;
+        assert_eq!((record.status, &record.json()["state"]), (200, &json!(state)), "{record:?}");
+        if state == "completed" {
+            let stored = format!(
+                "SELECT {} AS name FROM idempotency_key WHERE {} LIKE '%{item}%'",
+                as_text("answer_body"),
+                as_text("request")
+            );
+            let stored = case.database.texts(&stored).await;
+            let replay = service.post(key, &body).header("Authorization", TOKEN).await;
+            assert_eq!((replay.is_replay(), vec![replay.text()]), (true, stored), "{replay:?}");
+        }
+    }
+    let list = service.get("/reservations").header("Authorization", TOKEN).await.json();
+    let shown: Vec<_> = list["items"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|item| (&item["item_code"], &item["status"], &item["quantity"]))
+        .collect();
+    assert!(shown.contains(&(&json!("ROOM-101"), &json!("confirmed"), &json!(3))), "{list}");
+    assert!(shown.contains(&(&json!("ROOM-102"), &json!("cancelled"), &json!(1))), "{list}");
+    assert_eq!(service.get("/reservations").await.status, 401);
+    assert_eq!(upstream.request_count(), 0);
+    (upstream, service)
+}

@@ -1,0 +1,37 @@
+//! The write-ahead log of SQLite: the `-wal` file next to the database.
+
+use crate::support::prelude::*;
+use sea_orm::ConnectionTrait;
+
+tests!(sqlite [
+    the_write_ahead_log_shrinks_after_a_long_read,
+]);
+
+const MIB: u64 = 1 << 20;
+
+/// SQLite cannot shrink the log during a long read transaction.
+async fn the_write_ahead_log_shrinks_after_a_long_read(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let log = case.folder().join("reservations.db-wal");
+    let size = || std::fs::metadata(&log).map_or(0, |log| log.len());
+    service.post(&case.key(), &case.body()).await.expect_created();
+
+    let reader = case.database.connect().await;
+    reader.execute_unprepared("BEGIN; SELECT count(*) FROM idempotency_key").await.unwrap();
+    while size() < 9 * MIB {
+        let bodies: Vec<_> = (0..50)
+            .map(|_| (case.key(), changed(&case.body(), json!({"note": "n".repeat(900)}))))
+            .collect();
+        for reply in together(bodies.iter().map(|(key, body)| service.post(key, body))).await {
+            reply.expect_created();
+        }
+    }
+    reader.execute_unprepared("ROLLBACK").await.unwrap();
+    reader.close().await.unwrap();
+
+    eventually("the log is short again", async || {
+        service.post(&case.key(), &case.body()).await.expect_created();
+        (size() <= 4 * MIB).then_some(())
+    })
+    .await;
+}

@@ -1,0 +1,218 @@
+//! A cancellation that does not succeed shows in the history, and that of a closed order also on
+//! the list *Needs a person* and in its gauge.
+
+use super::desk::Desk;
+use crate::support::prelude::*;
+
+tests!(both [
+    a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled,
+    a_refusal_is_repeated_only_if_the_shop_asks_again,
+    a_refusal_keeps_its_reason_when_an_operator_fails_otherwise,
+    a_cancellation_that_keeps_failing_is_listed_and_cannot_be_dismissed,
+    orders_that_the_release_before_has_finished_are_found_without_a_call,
+    an_erasure_removes_the_words_of_a_refusal,
+    an_unknown_outcome_is_listed_once_only_a_person_can_settle_it,
+]);
+
+/// Books an order, and returns the id of its reservation.
+async fn book(case: &Case, service: &Service, number: &str) -> String {
+    let body = changed(&case.body(), json!({"client_reference": number, "reserved_by": number}));
+    service.post(&case.key(), &body).await.id()
+}
+
+async fn cancel(service: &Service, number: &str) -> u16 {
+    let order = json!({"client_reference": number});
+    service.request("POST", "/reservations/cancel").json(&order).await.status
+}
+
+/// The kind and the cause of each entry. The gauge must count those that are no keys.
+async fn listed(service: &Service) -> Vec<String> {
+    let list = Desk::at(service).await.call("attention", "", None).await.json();
+    let items = list["items"].as_array().unwrap();
+    let bookings = items.iter().filter(|item| item["key"].is_null()).count();
+    let gauge = format!("reservation_api_uncancelled_bookings {bookings}\n");
+    eventually(&gauge, async || {
+        service.get("/metrics").await.text().contains(&gauge).then_some(())
+    })
+    .await;
+    let words = |item: &Value| format!("{} {}", item["kind"], item["cause"]["code"]);
+    items.iter().map(|item| words(item).replace('"', "")).collect()
+}
+
+async fn dismiss(service: &Service, id: &str, body: Value) -> u16 {
+    Desk::at(service).await.call("reservations/{id}/dismiss", id, Some(body)).await.status
+}
+
+async fn clean_up(case: &Case, upstream: &Upstream) {
+    case.jobs(upstream).arguments(["--once", "--job", "cleanup"]).run().await.expect_success();
+}
+
+async fn a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (desk, id) = (Desk::at(&service).await, book(case, &service, "order-1").await);
+    let run = async |words: &str| {
+        let arguments = ["attention"].into_iter().chain(words.split(' '));
+        case.program("reservation-ctl").arguments(arguments).run().await
+    };
+    upstream.on_change([vec![Refuse(409, "Too late to cancel")]]);
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    assert_eq!(listed(&service).await, ["not_cancelled refused_because"]);
+    assert_eq!(desk.history(&id).await, ["create done", "close done", "cancel refused"]);
+    let step = desk.show(&id).await["history"][2].clone();
+    assert_eq!(
+        (&step["cause"]["value"], &step["booking_stands"]),
+        (&json!("Too late to cancel"), &json!(true))
+    );
+    let warns = |line: &str| line.contains("WARN") && line.contains(&id);
+    eventually("a warning", async || service.log().lines().any(warns).then_some(())).await;
+    let table = run("list").await.expect_success().stdout.clone();
+    assert!([&id, "order-1", "Too late"].iter().all(|words| table.contains(words)), "{table}");
+
+    assert_eq!(dismiss(&service, &id, json!({"reason": " "})).await, 400);
+    assert_eq!(dismiss(&service, &id, json!({"reason": "r", "dry_run": true})).await, 200);
+    let command = format!("dismiss {id} --reason paid");
+    run(&command).await.expect_success();
+    run(&command).await.expect_refusal();
+    clean_up(case, &upstream).await;
+    assert_eq!(listed(&service).await, [""; 0]);
+    assert_eq!(desk.history(&id).await[3..], ["operator dismissed"]);
+
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    assert_eq!(listed(&service).await.len(), 1, "the shop has asked again");
+    upstream.on_change([]);
+    service.delete(&id).await.expect_no_content();
+    assert_eq!(listed(&service).await, [""; 0]);
+    assert!(!desk.show(&id).await.to_string().contains("booking_stands"));
+    clean_up(case, &upstream).await;
+    assert_eq!(case.database.number("SELECT count(*) AS n FROM standing_booking").await, 0);
+}
+
+async fn a_refusal_is_repeated_only_if_the_shop_asks_again(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    book(case, &service, "order-1").await;
+    // This key keeps the checks going.
+    let body = changed(&case.body(), json!({"client_reference": "order-1"}));
+    upstream.on_post(&body, [vec![Close]]);
+    service.post(&case.key(), &body).await;
+    let unknown = "UPDATE idempotency_key SET lease_until_ms = 9e15, lease_ended_at_ms = NULL \
+         WHERE state = 'in_progress'";
+    case.database.execute(unknown).await;
+    upstream.on_change([vec![Status(409)]]);
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    // The shop's second request dies after it has closed the order.
+    for (closings, calls) in [(1, 1), (2, 2), (2, 2)] {
+        let due = format!("UPDATE closed_order SET next_check_at_ms = 1, closings = {closings}");
+        case.database.execute(&due).await;
+        let job = case.jobs(&upstream).arguments(["--once", "--job", "release"]).run().await;
+        job.expect_success();
+        let next = "SELECT next_check_at_ms AS n FROM closed_order";
+        assert!(case.database.number(next).await > 1, "it was checked, and will be again");
+        assert_eq!(upstream.requests("DELETE").len(), calls);
+        let warns = [&job.stdout, &job.stderr].iter().any(|log| log.contains("refused to cancel"));
+        assert!(closings == 2 || !warns, "the first refusal has had its warning");
+    }
+}
+
+async fn a_refusal_keeps_its_reason_when_an_operator_fails_otherwise(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (desk, id) = (Desk::at(&service).await, book(case, &service, "order-1").await);
+    upstream.on_change([vec![Refuse(409, "Too late to cancel")], vec![Status(403)]]);
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    let body = json!({"reason": "by phone", "version": 1});
+    desk.call("reservations/{id}/cancel", &id, Some(body)).await;
+    assert_eq!(desk.history(&id).await.last().unwrap(), "cancel failed");
+    assert_eq!(listed(&service).await, ["not_cancelled refused_because"]);
+}
+
+async fn a_cancellation_that_keeps_failing_is_listed_and_cannot_be_dismissed(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let (desk, id) = (Desk::at(&service).await, book(case, &service, "order-1").await);
+    upstream.on_change([vec![Status(403)]]);
+    assert_eq!(cancel(&service, "order-1").await, 502);
+    let waits = "SELECT count(*) AS n FROM standing_booking, closed_order \
+         WHERE listed_at_ms >= closed_at_ms + 60000";
+    assert_eq!(case.database.number(waits).await, 1, "a short failure needs nobody");
+    case.database.execute("UPDATE standing_booking SET listed_at_ms = 1").await;
+    assert_eq!(cancel(&service, "order-1").await / 100, 5);
+    assert_eq!(listed(&service).await, ["cancellation_failing call_not_accepted"]);
+    assert_eq!(dismiss(&service, &id, json!({"reason": "r"})).await, 400);
+    let failed = desk.history(&id).await.into_iter().filter(|step| step == "cancel failed");
+    assert_eq!(failed.count(), 1);
+    upstream.on_change([]);
+    eventually("the release job cancels", async || {
+        (desk.show(&id).await["reservation"]["status"] == "cancelled").then_some(())
+    })
+    .await;
+    assert_eq!(listed(&service).await, [""; 0]);
+}
+
+async fn orders_that_the_release_before_has_finished_are_found_without_a_call(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    let id = book(case, &service, "refused").await;
+    book(case, &service, "cancelled").await;
+    book(case, &service, "still-checked").await;
+    for (number, answer) in
+        [("cancelled", Answer), ("refused", Status(409)), ("still-checked", Status(403))]
+    {
+        upstream.on_change([vec![answer]]);
+        cancel(&service, number).await;
+    }
+    // More than one batch.
+    for number in 0..110 {
+        assert_eq!(cancel(&service, &number.to_string()).await, 204);
+    }
+    let unreviewed = "SELECT count(*) AS n FROM closed_order WHERE reviewed_closings = 0";
+    assert_eq!(case.database.number(unreviewed).await, 2);
+    for as_before in [
+        "UPDATE closed_order SET reviewed_closings = 0",
+        "DELETE FROM standing_booking",
+        "DELETE FROM failed_cancellation",
+    ] {
+        case.database.execute(as_before).await;
+    }
+    let calls = upstream.request_count();
+    clean_up(case, &upstream).await;
+    assert_eq!(listed(&service).await, ["not_cancelled reason_not_stored"]);
+    assert_eq!(Desk::at(&service).await.show(&id).await["history"][1]["booking_stands"], true);
+    assert_eq!(case.database.number(unreviewed).await, 1);
+    let checked = "SELECT count(next_check_at_ms) AS n FROM closed_order";
+    assert_eq!((case.database.number(checked).await, upstream.request_count()), (1, calls));
+
+    assert_eq!(dismiss(&service, &id, json!({"reason": "r"})).await, 200);
+    case.database.execute("UPDATE closed_order SET closings = closings + 1").await;
+    clean_up(case, &upstream).await;
+    assert_eq!(listed(&service).await.len(), 1, "a process of that release has closed it again");
+}
+
+async fn an_erasure_removes_the_words_of_a_refusal(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
+    book(case, &service, "order-1").await;
+    upstream.on_change([vec![Refuse(409, "Hanako has checked in")]]);
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    let refusals = "SELECT count(*) AS n FROM idempotency_key WHERE answer_status = 422";
+    assert!(case.database.rows_with("Hanako").await > 0);
+    let erase = ["person", "erase", "--reserved-by", "order-1", "--reason", "asked"];
+    case.program("reservation-ctl").arguments(erase).run().await.expect_success();
+    assert_eq!(case.database.number(refusals).await, 0);
+    assert_eq!(case.database.rows_with("Hanako").await, 0);
+    assert_eq!(cancel(&service, "order-1").await, 422);
+    clean_up(case, &upstream).await;
+    assert_eq!(case.database.rows_with("Hanako").await, 0, "a later refusal brings no name back");
+    assert_eq!(listed(&service).await, ["not_cancelled cancellation_refused"]);
+}
+
+async fn an_unknown_outcome_is_listed_once_only_a_person_can_settle_it(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let (service, key, body) = (case.api(&upstream).start().await, case.key(), case.body());
+    upstream.on_post(&body, [vec![Book, Close]]);
+    service.post(&key, &body).await;
+    service.wait_for_state(&key, "outcome_unknown").await;
+    assert_eq!(listed(&service).await, ["outcome_unknown cannot_find_out"]);
+    let id = &upstream.bookings()[0].reference;
+    assert_eq!(dismiss(&service, id, json!({"reason": "r"})).await, 400);
+    case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 9000000000000000").await;
+    assert_eq!(listed(&service).await, [""; 0]);
+}

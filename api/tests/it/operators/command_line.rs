@@ -1,0 +1,234 @@
+//! `reservation-ctl`: its help, its spellings, and its runs from cron.
+
+use crate::common::backlog;
+use crate::common::clock::Clock;
+use crate::support::Engine;
+use crate::support::prelude::*;
+use crate::support::service::Setup;
+use std::collections::BTreeSet;
+
+tests!(both [
+    a_command_creates_no_tables_in_an_empty_database, a_single_cleanup_deletes_all_and_says_so
+] sqlite [
+    one_tool_has_every_command_and_the_earlier_spellings_work,
+    a_group_without_a_command_lists_its_commands,
+    the_manual_has_an_example_of_every_command,
+    the_help_of_a_command_shows_only_its_settings,
+    a_command_in_another_folder_creates_no_database,
+    the_first_token_may_create_the_database,
+    a_single_run_that_runs_out_of_time_fails,
+    a_single_run_shows_its_progress_on_a_terminal,
+]);
+
+/// These need what a server has stored.
+const COMMANDS: [&str; 6] =
+    ["--once", "--once --job cleanup", "keys list", "report", "token list", "webhook list"];
+
+fn ctl(case: &Case, arguments: &str) -> Setup {
+    case.program("reservation-ctl").arguments(arguments.split_whitespace())
+}
+
+async fn with_expired_keys(case: &Case, count: usize) {
+    ctl(case, "migration up").run().await.expect_success();
+    case.database.execute(&backlog::expired_keys(case.engine == Engine::Postgres, count)).await;
+}
+
+async fn one_tool_has_every_command_and_the_earlier_spellings_work(case: &Case) {
+    ctl(case, "token create --account acme").run().await.expect_success();
+    ctl(case, "webhook create --account acme https://shop.example/").run().await.expect_success();
+    for (program, command, shown) in [
+        ("api", "token list", "acme"),
+        ("api", "webhook list", "shop.example"),
+        ("jobs", "keys list", "REFERENCE"),
+        ("jobs", "--once --job cleanup", "nothing was due"),
+    ] {
+        let direct = case.program(program).arguments(command.split(' '));
+        for setup in [ctl(case, command), ctl(case, &format!("{program} {command}")), direct] {
+            let ended = setup.run().await;
+            assert!(ended.expect_success().stdout.contains(shown), "{ended:?}");
+        }
+    }
+    assert!(
+        ctl(case, "migration status")
+            .set("BOOKING_URL", "")
+            .run()
+            .await
+            .expect_success()
+            .stdout
+            .starts_with("applied ")
+    );
+    assert!(
+        ctl(case, "migration --version")
+            .run()
+            .await
+            .expect_success()
+            .stdout
+            .starts_with("migration ")
+    );
+    assert!(
+        ctl(case, "octo check")
+            .run()
+            .await
+            .expect_refusal()
+            .stderr
+            .starts_with("reservation-ctl: BOOKING_URL is not set")
+    );
+    let scheduler = ctl(case, "").set("BOOKING_URL", case.upstream().await.url()).spawn();
+    case.wait_for_jobs().await;
+    assert!(!scheduler.has_exited());
+}
+
+async fn a_group_without_a_command_lists_its_commands(case: &Case) {
+    for (group, command) in
+        [("", "webhook"), ("keys", "resolve"), ("token", "revoke"), ("migration", "status")]
+    {
+        // A setting in the environment counts as an argument.
+        for setup in [ctl(case, group), ctl(case, group).unset("DATABASE_URL")] {
+            let ended = setup.run().await;
+            let lists = ended.stderr.contains(&format!("Usage: reservation-ctl {group}"))
+                && ended.stderr.contains(&format!("\n  {command} "));
+            assert!(
+                lists && !ended.stderr.contains("[env: ") && ended.status == Some(2),
+                "{ended:?}"
+            );
+        }
+    }
+}
+
+async fn the_help_of_a_command_shows_only_its_settings(case: &Case) {
+    let shown = async |setup: Setup| -> BTreeSet<String> {
+        let help = setup.run().await.expect_success().stdout.clone();
+        help.split("[env:")
+            .skip(1)
+            .map(|rest| rest.trim_start().split(['=', ']']).next().unwrap().to_owned())
+            .collect()
+    };
+    for setup in [
+        ctl(case, "token create --help"),
+        ctl(case, "api token create --help"),
+        ctl(case, "keys list --help"),
+    ] {
+        assert_eq!(
+            Vec::from_iter(shown(setup).await),
+            ["DATABASE_ACQUIRE_TIMEOUT", "DATABASE_URL"]
+        );
+    }
+    let resolve = shown(ctl(case, "keys resolve --help")).await;
+    assert!(
+        resolve.contains("BOOKING_URL")
+            && resolve.contains("ABSENT_AFTER")
+            && !resolve.contains("CLEANUP_SCHEDULE"),
+        "{resolve:?}"
+    );
+    assert!(shown(ctl(case, "jobs --help")).await.contains("CLEANUP_SCHEDULE"));
+    // A flag that the help leaves out is accepted, and one before the command counts.
+    ctl(case, "migration up").run().await.expect_success();
+    ctl(case, &format!("--database-url {} token list --lease 9s", case.database.url()))
+        .unset("DATABASE_URL")
+        .run()
+        .await
+        .expect_success();
+}
+
+/// An empty new database would answer every question with "nothing".
+async fn a_command_in_another_folder_creates_no_database(case: &Case) {
+    let file = case.folder().canonicalize().unwrap().join("data/reservations.db");
+    for command in COMMANDS {
+        let ended = ctl(case, command).unset("DATABASE_URL").run().await;
+        assert!(
+            ended
+                .expect_refusal()
+                .stderr
+                .contains(&format!("there is no database {};", file.display())),
+            "{ended:?}"
+        );
+        assert!(!case.folder().join("data").exists(), "{command}");
+    }
+}
+
+async fn a_command_creates_no_tables_in_an_empty_database(case: &Case) {
+    if case.engine == Engine::Sqlite {
+        std::fs::write(case.folder().join("reservations.db"), "").unwrap();
+    }
+    case.database.execute("CREATE TABLE of_another_program (n bigint)").await;
+    for command in COMMANDS {
+        let ended = ctl(case, command).run().await;
+        assert!(ended.expect_refusal().stderr.contains("no tables of this service"), "{ended:?}");
+    }
+    assert!(case.database.refuses("SELECT 1 FROM idempotency_key").await);
+}
+
+async fn the_first_token_may_create_the_database(case: &Case) {
+    let file = case.folder().canonicalize().unwrap().join("data/reservations.db");
+    for is_first in [true, false] {
+        let ended = ctl(case, "token create --account acme").unset("DATABASE_URL").run().await;
+        assert_eq!(
+            ended
+                .expect_success()
+                .stderr
+                .contains(&format!("created the database {};", file.display())),
+            is_first,
+            "{ended:?}"
+        );
+    }
+}
+
+async fn a_single_cleanup_deletes_all_and_says_so(case: &Case) {
+    with_expired_keys(case, 450).await;
+    let clock = Clock::new(case.folder(), "clock");
+    let ended =
+        ctl(case, "--once --job cleanup").clock(&clock).set("FAST_BOOT_CLOCK", 1).run().await;
+    assert_eq!(
+        case.database.number("SELECT count(*) AS n FROM idempotency_key").await,
+        0,
+        "{ended:?}"
+    );
+    assert_eq!(ended.expect_success().stdout, "delete-expired-keys: 450 deleted\n");
+    assert!(!ended.stderr.contains("so far"), "cron would mail it: {ended:?}");
+}
+
+async fn a_single_run_that_runs_out_of_time_fails(case: &Case) {
+    ctl(case, "migration up").run().await.expect_success();
+    let (upstream, clock) = (case.upstream().await, Clock::new(case.folder(), "clock"));
+    for job in ["release", "webhooks"] {
+        let ended = case
+            .jobs(&upstream)
+            .arguments(["--once", "--job", job])
+            .clock(&clock)
+            .set("FAST_BOOT_CLOCK", 1)
+            .run()
+            .await;
+        assert!(ended.status == Some(1) && ended.stderr.contains("more may be due"), "{ended:?}");
+    }
+}
+
+async fn a_single_run_shows_its_progress_on_a_terminal(case: &Case) {
+    with_expired_keys(case, 4000).await;
+    let ended = ctl(case, "--once --job cleanup")
+        .wrapped_by(r#"exec script -qec "$*" /dev/null"#)
+        .run()
+        .await;
+    assert!(
+        ended.expect_success().stdout.contains("00 deleted so far")
+            && ended.stdout.contains("4000 deleted\r\n"),
+        "{ended:?}"
+    );
+}
+
+async fn the_manual_has_an_example_of_every_command(case: &Case) {
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/commands.md");
+    let page = std::fs::read_to_string(page).unwrap();
+    let (mut commands, mut examples) = (vec![String::new()], 0);
+    while let Some(command) = commands.pop() {
+        let help = ctl(case, &format!("{command} --help")).run().await.stdout;
+        let Some((_, list)) = help.split_once("\nCommands:\n") else {
+            assert!(page.contains(&format!("| `reservation-ctl{command}")), "{command}");
+            examples += 1;
+            continue;
+        };
+        let names = list.lines().map_while(|line| line.strip_prefix("  ")?.split(' ').next());
+        let names = names.filter(|name| !["", "help"].contains(name));
+        commands.extend(names.map(|name| format!("{command} {name}")));
+    }
+    assert!(examples > 30, "{examples}");
+}

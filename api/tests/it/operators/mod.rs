@@ -1,0 +1,11 @@
+//! The commands and the API of operators.
+
+mod adopt;
+mod attention;
+mod command_line;
+mod desk;
+mod erase_ended;
+pub(crate) mod operator;
+mod operator_api;
+mod operator_many;
+mod operator_restore;

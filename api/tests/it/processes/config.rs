@@ -1,0 +1,233 @@
+//! A bad setting stops the start with one clear line.
+
+use crate::support::prelude::*;
+use crate::support::service::Setup;
+use std::collections::BTreeSet;
+
+tests!(sqlite [
+    a_bad_setting_stops_the_start_and_is_named,
+    a_misspelt_setting_stops_the_start,
+    a_failed_start_prints_no_secret,
+    a_port_in_use_stops_the_start,
+    help_lists_every_setting,
+    a_flag_overrides_the_environment,
+] postgres [
+    a_read_only_database_stops_the_start,
+]);
+
+async fn a_bad_setting_stops_the_start_and_is_named(case: &Case) {
+    let upstream = case.upstream().await;
+    for (name, value) in [
+        ("LEASE", "soon"),
+        ("LEASE", "0s"),
+        ("LEASE", "500ms"),         // less than twice the connect timeout
+        ("KEY_RETENTION", "2s"),    // less than LEASE + BOOKING_TIMEOUT
+        ("ANSWER_WITHIN", "500ms"), // less than BOOKING_TIMEOUT
+        ("BOOKING_TIMEOUT", "-1s"),
+        ("BOOKING_URL", "no address"),
+        ("BOOKING_URL", "ftp://127.0.0.1/"),
+        ("BOOKING_URL", "http:///bookings"),
+        ("BOOKING_URL", "http://127.0.0.1/ /"),
+        ("BOOKING_URL", "http://user@127.0.0.1/"),
+        ("BOOKING_URL", "http://127.0.0.1/?a=b"),
+        ("BOOKING_PROXY", "localhost:3128"),
+        ("WEBHOOK_PROXY", "socks5://127.0.0.1:1080"),
+        ("BOOKING_TOKEN", "two words"),
+        ("BOOKING_TOKEN", "ünsichtbar"),
+        ("BOOKING_KEY_RETENTION", "1s"), // not more than BOOKING_TIMEOUT + ABSENT_AFTER
+        ("BOOKING_IDEMPOTENT", "perhaps"),
+        ("ON_DUPLICATE", "perhaps"),
+        ("ON_ABSENT", "perhaps"),
+        ("KEY_SYNTAX", "loose"),
+        ("SCHEDULER", "sometimes"),
+        ("RELEASE_SCHEDULE", "often"),
+        ("RELEASE_SCHEDULE", "0 0 0 31 2 *"), // a date that never comes
+        ("CLEANUP_SCHEDULE", "61 * * * * *"),
+        ("DATABASE_URL", "mysql://127.0.0.1/x"),
+        ("DATABASE_URL", "sqlite::memory:"),
+        ("DATABASE_URL", "sqlite://x.db?mode=ro"),
+        ("DATABASE_POOL", "0"),
+        ("BODY_LIMIT", "much"),
+        ("RATE_LIMIT", "some"),
+        ("PUBLIC_URL", "no address"),
+        ("PUBLIC_URL", "http://book.example/b c"),
+        ("CORS_ORIGINS", ""),
+        ("CORS_ORIGINS", "https://a.example,,https://b.example"),
+        ("PUBLIC_URL", "https://user:word@book.example/"),
+        ("API_TOKENS", "no-colon"),
+        ("API_TOKENS", ","),
+        ("API_TOKENS", "acme:one-token,other:one-token"),
+        ("BOOKING_URL", "https://booking.example"), // the tests have no CA certificates
+        ("LISTEN", "no address"),
+        ("LISTEN", "localhost:8000"),
+        ("RUST_LOG", "jobs=loud"),
+    ] {
+        let ended = case.api(&upstream).set(name, value).run().await;
+        let flag = format!("--{}", name.to_lowercase().replace('_', "-"));
+        let stderr = &ended.expect_refusal().stderr;
+        assert!(
+            stderr.contains(name) || stderr.contains(&flag),
+            "{name}={value} is not named: {stderr}"
+        );
+    }
+    // A server without tokens may only listen on loopback.
+    let ended = case.api(&upstream).set("LISTEN", format!("0.0.0.0:{}", free_port())).run().await;
+    ended.expect_refusal();
+    let ended = case.jobs(&upstream).set("RELEASE_SCHEDULE", "often").run().await;
+    ended.expect_refusal();
+    let ended = case.jobs(&upstream).arguments(["--once", "keys", "list"]).run().await;
+    assert!(ended.expect_refusal().stderr.contains("--once"), "{ended:?}");
+}
+
+async fn a_failed_start_prints_no_secret(case: &Case) {
+    let upstream = case.upstream().await;
+    let unused_port = free_port();
+    for (name, value) in [
+        ("DATABASE_URL", "mysql://user:s3cret@127.0.0.1/x".to_owned()),
+        ("DATABASE_URL", "postgres://user:s3cret@127.0.0.1:port/x".to_owned()),
+        ("DATABASE_URL", format!("postgres://user:s3cret@127.0.0.1:{unused_port}/x")),
+        ("BOOKING_URL", "http://user:s3cret@127.0.0.1/".to_owned()),
+        ("BOOKING_URL", "s3cret".to_owned()),
+        ("BOOKING_PROXY", "http://user:s3cret#@127.0.0.1/".to_owned()),
+        ("PUBLIC_URL", "https://user:s3cret@book.example/".to_owned()),
+        ("PUBLIC_URL", "https://book.example/?token=s3cret".to_owned()),
+        ("DATABASE_URL", "postgres://127.0.0.1/x?pasword=s3cret".to_owned()),
+        ("BOOKING_TOKEN", "s3cret s3cret".to_owned()),
+        ("API_TOKENS", "s3cret".to_owned()),
+        ("API_TOKENS", "acme:s3 cret".to_owned()),
+    ] {
+        let quick = |setup: Setup| setup.set("DATABASE_ACQUIRE_TIMEOUT", "500ms").set(name, &value);
+        for setup in [
+            quick(case.api(&upstream)),
+            quick(case.jobs(&upstream).arguments(["keys", "list"])),
+            quick(case.program("migration").arguments(["up"])),
+        ] {
+            let ended = setup.run().await;
+            assert!(
+                !ended.stderr.contains("s3") && !ended.stdout.contains("s3"),
+                "{name}: {ended:?}"
+            );
+            if value.contains(&unused_port.to_string()) {
+                let stderr = &ended.expect_refusal().stderr;
+                assert!(
+                    stderr.contains(&format!("127.0.0.1:{unused_port}"))
+                        && stderr.contains("refused"),
+                    "{stderr}"
+                );
+            }
+        }
+        let help = case.program("api").set(name, &value).arguments(["--help"]).run().await;
+        assert!(!help.expect_success().stdout.contains("s3"), "{name} is shown by --help");
+    }
+}
+
+/// A standby is read-only, and so is a server that has run out of transaction ids.
+async fn a_read_only_database_stops_the_start(case: &Case) {
+    case.program("migration").arguments(["up"]).run().await.expect_success();
+    let url = format!("{}?options=-c%20default_transaction_read_only%3Don", case.database.url());
+    let upstream = case.upstream().await;
+    for setup in [case.api(&upstream), case.jobs(&upstream)] {
+        let ended = setup.set("DATABASE_URL", &url).run().await;
+        assert!(ended.expect_refusal().stderr.contains("read-only"), "{ended:?}");
+    }
+}
+
+async fn a_port_in_use_stops_the_start(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let ended =
+        case.api(&upstream).set("LISTEN", format!("127.0.0.1:{}", service.port())).run().await;
+    assert!(ended.expect_refusal().stderr.contains(&service.port().to_string()), "{ended:?}");
+    service.post(&case.key(), &case.body()).await.expect_created();
+}
+
+/// With `BOOKING_ULR` alone, the service would book in its sandbox.
+async fn a_misspelt_setting_stops_the_start(case: &Case) {
+    let upstream = case.upstream().await;
+    for (setting, misspelt) in [
+        ("BOOKING_URL", "BOOKING_ULR"),
+        ("ABSENT_AFTER", "ABSENT_AFTR"),
+        ("DATABASE_URL", "DATABASE_URI"),
+    ] {
+        let refused =
+            case.api(&upstream).unset(setting).set(misspelt, "http://127.0.0.1:1").run().await;
+        let line = format!("api: {misspelt} is not a setting; did you mean {setting}?");
+        assert_eq!(refused.expect_refusal().stderr.trim(), line);
+    }
+    // The right one counts, and other programs have variables, too.
+    case.api(&upstream)
+        .set("BOOKING_ULR", "x")
+        .set("RELEASE", "7")
+        .set("LISTEN_FDS", "1")
+        .start()
+        .await;
+    let service = case.api(&upstream).set("API_TOKEN", "s3cret").start().await;
+    assert!(
+        service.log().contains("API_TOKEN is not a setting and is ignored")
+            && !service.log().contains("s3cret"),
+        "{}",
+        service.log()
+    );
+    case.api(&upstream)
+        .unset("BOOKING_URL")
+        .set("API_TOKEN", "x")
+        .set("BOOKING_ULR", "x")
+        .run()
+        .await
+        .expect_refusal();
+}
+
+/// `--help` and the tables in `docs/settings.md` have the same settings and defaults.
+async fn help_lists_every_setting(case: &Case) {
+    let help = case.program("api").arguments(["--help"]).run().await;
+    help.expect_success();
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md"))
+        .unwrap();
+    let name = |text: &str| {
+        text.chars().take_while(|c| c.is_ascii_uppercase() || *c == '_').collect::<String>()
+    };
+    let mut rows: BTreeSet<String> = page.split("\n| `").map(name).collect();
+    for setting in help.stdout.split("[env: ").skip(1) {
+        let name = name(setting);
+        assert!(rows.remove(&name), "{name} is not in the page");
+        let default = setting
+            .split_once(']')
+            .and_then(|(_, rest)| rest.trim_start().strip_prefix("[default: ")?.split_once(']'));
+        if let Some((default, _)) = default.filter(|(default, _)| *default != "\"\"") {
+            let row = format!("| `{name}` | `{}` |", default.trim_matches('"'));
+            assert!(page.contains(&row), "the page lacks {row}");
+        }
+    }
+    // The settings of the log are no flags.
+    assert!(
+        rows.iter().eq(["", "LOG_FORMAT", "OTEL_EXPORTER_OTLP_ENDPOINT", "RUST_LOG"]),
+        "{rows:?}"
+    );
+    for program in ["jobs", "migration"] {
+        assert!(
+            case.program(program)
+                .arguments(["--help"])
+                .run()
+                .await
+                .expect_success()
+                .stdout
+                .contains("DATABASE_URL"),
+            "{program}"
+        );
+    }
+}
+
+async fn a_flag_overrides_the_environment(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case
+        .api(&upstream)
+        .set("KEY_SYNTAX", "lenient")
+        .arguments(["--key-syntax", "strict"])
+        .start()
+        .await;
+    service
+        .request("POST", "/reservations")
+        .raw_key("bare")
+        .json(&case.body())
+        .await
+        .expect_problem(400, "key-malformed");
+}

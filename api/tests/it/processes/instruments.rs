@@ -1,0 +1,48 @@
+//! Tests of the test helpers: a simulated fault must really occur.
+
+use crate::support::prelude::*;
+use sea_orm::ConnectionTrait;
+
+tests!(
+    both [blocked_writes_wait_until_the_release] postgres [
+        a_write_with_a_lost_acknowledgement_is_committed
+    ]
+);
+
+async fn blocked_writes_wait_until_the_release(case: &Case) {
+    let writer = case.database.connect_like_the_service().await;
+    writer.execute_unprepared("CREATE TABLE probe (n integer)").await.unwrap();
+    let blocked = case.database.block_writes().await;
+    let write = tokio::spawn(async move {
+        writer.execute_unprepared("INSERT INTO probe VALUES (4711)").await.unwrap();
+    });
+    sleep_ms(500).await;
+    assert!(!write.is_finished());
+    assert_eq!(case.database.rows_with("4711").await, 0);
+    blocked.release().await;
+    write.await.unwrap();
+    assert_eq!(case.database.rows_with("4711").await, 1);
+}
+
+async fn a_write_with_a_lost_acknowledgement_is_committed(case: &Case) {
+    let link = case.database.link().await;
+    let service = case.database.connect_like_the_service().await;
+    service.execute_unprepared("CREATE TABLE probe (n integer)").await.unwrap();
+    let insert = |n: i32| {
+        let statement = sea_orm::Statement::from_sql_and_values(
+            sea_orm::DbBackend::Postgres,
+            "INSERT INTO probe VALUES ($1)",
+            [n.into()],
+        );
+        service.execute_raw(statement)
+    };
+    insert(4711).await.unwrap();
+    link.lose_acknowledgement_after(1);
+    insert(4712).await.unwrap();
+    assert!(insert(4713).await.is_err());
+    link.wait_for_lost_acknowledgement().await;
+    assert_eq!(case.database.rows_with("4713").await, 1);
+    // Only one acknowledgement is lost. The next connection works normally.
+    insert(4714).await.unwrap();
+    assert_eq!(case.database.rows_with("471").await, 4);
+}

@@ -1,0 +1,11 @@
+//! Settings, starts and stops, and what a process shows of itself.
+
+mod config;
+mod draining;
+mod incidents;
+mod instruments;
+mod monitoring;
+mod shutdown;
+mod starts;
+mod systemd;
+mod telemetry;

@@ -1,0 +1,116 @@
+//! The programs as services of systemd.
+
+use crate::support::prelude::*;
+use crate::support::wait::TIMEOUT;
+use tokio::net::UnixDatagram;
+
+tests!(
+    sqlite [
+        systemd_learns_when_a_program_is_ready,
+        the_journal_learns_the_severity_of_each_line,
+        a_person_runs_commands_as_the_service
+    ]
+);
+
+/// So `systemctl start` returns when requests are served, and fails if a setting is wrong.
+async fn systemd_learns_when_a_program_is_ready(case: &Case) {
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("notify");
+    let socket = UnixDatagram::bind(&path).unwrap();
+    let upstream = case.upstream().await;
+    for setup in [case.api(&upstream), case.jobs(&upstream)] {
+        let is_api = setup.program() == "api";
+        let process = setup.set("NOTIFY_SOCKET", path.display()).spawn();
+        let mut message = [0; 100];
+        let length = tokio::time::timeout(TIMEOUT, socket.recv(&mut message))
+            .await
+            .expect("a message")
+            .unwrap();
+        assert_eq!(&message[..length], b"READY=1\n");
+        if is_api {
+            assert_eq!(process.get("/health/ready").await.status, 200);
+        }
+    }
+}
+
+/// `journalctl -p err` shows errors only.
+async fn the_journal_learns_the_severity_of_each_line(case: &Case) {
+    const TO_THE_JOURNAL: &str =
+        r#"export JOURNAL_STREAM="$(stat -L -c %d:%i /proc/self/fd/2)"; exec "$@""#;
+    let upstream = case.upstream().await;
+    let failed = case.api(&upstream).set("LEASE", "soon").wrapped_by(TO_THE_JOURNAL).run().await;
+    assert!(failed.expect_refusal().stderr.starts_with("<3>api: "), "{failed:?}");
+    for format in ["text", "json"] {
+        let service =
+            case.api(&upstream).set("LOG_FORMAT", format).wrapped_by(TO_THE_JOURNAL).start().await;
+        let body = case.body();
+        upstream.on_post(&body, [vec![Book, Status(500)], vec![Answer]]);
+        service.post(&case.key(), &body).await;
+        let log = eventually("a warning is logged", async || {
+            Some(service.log()).filter(|log| log.contains("<4>"))
+        })
+        .await;
+        assert!(
+            !log.is_empty()
+                && log.lines().all(|line| line.starts_with("<4>") || line.starts_with("<6>")),
+            "{log}"
+        );
+    }
+}
+
+/// The service's user may not read the person's files, and the audit must name the person. The
+/// journal must name no guest.
+async fn a_person_runs_commands_as_the_service(case: &Case) {
+    let script = std::path::Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("../docs/deployment/debian/reservation-ctl");
+    let shown = case.folder().join("systemd-run");
+    std::fs::write(&shown, "#!/bin/sh\necho \"$*\"\ncat\n").unwrap();
+    std::fs::set_permissions(&shown, std::os::unix::fs::PermissionsExt::from_mode(0o755)).unwrap();
+    std::fs::write(case.folder().join("list.csv"), "their list").unwrap();
+    std::fs::write(case.folder().join("r"), "a file that has the name of a reason").unwrap();
+    let run = |arguments: &str| {
+        let path = format!("{}:{}", case.folder().display(), std::env::var("PATH").unwrap());
+        let mut command = std::process::Command::new("sh");
+        command
+            .arg(&script)
+            .args(arguments.split(' '))
+            .current_dir(case.folder())
+            .env("PATH", path)
+            .env("SUDO_USER", "kim");
+        String::from_utf8(command.stdin(std::process::Stdio::null()).output().unwrap().stdout)
+            .unwrap()
+    };
+    for (arguments, passed, list) in [
+        (
+            "jobs bookings compare --complete list.csv",
+            "bookings compare --complete -\n",
+            "their list",
+        ),
+        (
+            "bookings compare --encoding utf-8 list.csv",
+            "bookings compare --encoding utf-8 -\n",
+            "their list",
+        ),
+        (
+            "keys settle --reason r --bookings list.csv",
+            "keys settle --reason r --bookings -\n",
+            "their list",
+        ),
+        ("keys list", "keys list\n", ""),
+        ("keys settle --reason $50,${HOME}$$", "keys settle --reason $$50,$${HOME}$$$$\n", ""),
+    ] {
+        let text = run(arguments);
+        let program = if arguments.starts_with("jobs") {
+            "/usr/bin/reservation-jobs"
+        } else {
+            "/usr/lib/reservation-api/reservation-ctl"
+        };
+        assert!(
+            text.contains("--setenv=SUDO_USER=kim ")
+                && text.contains(" --description=reservation-ctl ")
+                && text.ends_with(&format!("{program} {passed}{list}")),
+            "{text}"
+        );
+    }
+    assert!(run("api token list").contains("/usr/bin/reservation-api token list"));
+}

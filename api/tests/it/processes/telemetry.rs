@@ -1,0 +1,192 @@
+//! Traces and the log: they follow a request everywhere, hold nothing secret, and cost no request
+//! if the collector is away.
+
+use crate::common::mock;
+use crate::common::wire::Unframed;
+use crate::support::prelude::*;
+use std::sync::{Arc, Mutex};
+
+tests!(both [
+    neither_log_nor_traces_hold_personal_data_or_secrets,
+    a_take_over_links_to_the_trace_of_the_first_attempt
+] sqlite [
+    the_log_names_the_request_of_each_response,
+    a_trace_goes_from_the_caller_to_the_booking_system,
+    a_collector_that_hangs_delays_neither_requests_nor_the_stop,
+]);
+
+/// A collector of OpenTelemetry. It keeps what it gets; one that `hangs` never answers.
+async fn collector(hangs: bool) -> (String, Arc<Mutex<Vec<u8>>>) {
+    let seen = Arc::<Mutex<Vec<u8>>>::default();
+    let port = mock::serve(&(Arc::clone(&seen), hangs), |(spans, hangs), mut wire| async move {
+        while let Ok(request) = wire.read(Unframed::Empty).await {
+            spans.lock().unwrap().extend(request.body);
+            if hangs {
+                std::future::pending::<()>().await;
+            }
+            let _ = wire.write(
+                b"HTTP/1.1 200 OK\r\nContent-Type: application/x-protobuf\r\nContent-Length: 0\r\n\r\n"
+            ).await;
+        }
+    })
+    .await;
+    (format!("http://127.0.0.1:{port}"), seen)
+}
+
+fn contains(bytes: &[u8], text: &[u8]) -> bool {
+    bytes.windows(text.len()).any(|window| window == text)
+}
+
+async fn a_trace_goes_from_the_caller_to_the_booking_system(case: &Case) {
+    let (address, spans) = collector(false).await;
+    let upstream = case.upstream().await;
+    let service = case
+        .api(&upstream)
+        .set("OTEL_EXPORTER_OTLP_ENDPOINT", &address)
+        .set("OTEL_BSP_SCHEDULE_DELAY", "100")
+        .start()
+        .await;
+    let trace = "4bf92f3577b34da6a3ce929d0e0e4736";
+    let (key, body) = (case.key(), case.body());
+    let reply = service
+        .post(&key, &body)
+        .header("traceparent", format!("00-{trace}-00f067aa0ba902b7-01"))
+        .await;
+    reply.expect_created();
+    let sent = upstream.posts(&body)[0].head.header("traceparent").unwrap_or_default().to_owned();
+    assert!(sent.starts_with(&format!("00-{trace}-")), "{sent}");
+    eventually("the spans arrive", async || {
+        let spans = spans.lock().unwrap();
+        let all =
+            [reply.id().into_bytes(), b"reservation-api".to_vec(), hex::decode(trace).unwrap()];
+        all.iter().all(|part| contains(&spans, part)).then_some(())
+    })
+    .await;
+}
+
+/// The first process dies before it sends any span.
+async fn a_take_over_links_to_the_trace_of_the_first_attempt(case: &Case) {
+    let (address, spans) = collector(false).await;
+    let upstream = case.upstream().await;
+    let setup =
+        || case.api(&upstream).set("OTEL_EXPORTER_OTLP_ENDPOINT", &address).set("SCHEDULER", "off");
+    let service = setup().set("OTEL_BSP_SCHEDULE_DELAY", "3600000").start().await;
+    let (key, body, trace) = (case.key(), case.body(), "4bf92f3577b34da6a3ce929d0e0e4736");
+    upstream.on_post(&body, [vec![Silence], vec![Answer]]);
+    let first =
+        service.post(&key, &body).header("traceparent", format!("00-{trace}-00f067aa0ba902b7-01"));
+    let _connection = first.send().await.unwrap();
+    upstream.wait_for_post(&body).await;
+    service.kill_9();
+    let has_trace = || contains(&spans.lock().unwrap(), &hex::decode(trace).unwrap());
+    assert!(!has_trace());
+    case.lapse_leases().await;
+    let service = setup().set("OTEL_BSP_SCHEDULE_DELAY", "100").start().await;
+    service.settle(&key, &body).await.expect_created();
+    eventually("the link arrives", async || has_trace().then_some(())).await;
+}
+
+async fn the_log_names_the_request_of_each_response(case: &Case) {
+    let (_, service) = case.start_service().await;
+    let (key, body) = (case.key(), case.body());
+    let first = service.post(&key, &body).await;
+    let reused = service.post(&key, &changed(&body, json!({"quantity": 2}))).await;
+    let unknown = service.get("/nowhere").await;
+    let lines = |reply: &Reply| {
+        let id = format!("id=\"{}\"", reply.header("request-id").unwrap());
+        service
+            .log()
+            .lines()
+            .filter(|line| line.contains(&id))
+            .map(str::to_owned)
+            .collect::<Vec<_>>()
+    };
+    let has = |reply: &Reply, words: &[&str]| {
+        lines(reply).iter().any(|line| words.iter().all(|word| line.contains(word)))
+    };
+    // The log is written by a thread of its own.
+    eventually("the last line is written", async || has(&unknown, &["responded"]).then_some(()))
+        .await;
+    assert!(
+        has(&first, &["attempt ended", &first.id()]) && has(&first, &["responded", "status=201"]),
+        "{:?}",
+        lines(&first)
+    );
+    assert!(
+        has(&reused, &["responded", "path=\"/reservations\"", "status=422", "key-reused"]),
+        "{:?}",
+        lines(&reused)
+    );
+    assert!(has(&unknown, &["responded", "status=404"]), "{:?}", lines(&unknown));
+    assert_eq!(lines(&service.post(&key, &body).await), [""; 0], "replays are many");
+}
+
+async fn a_collector_that_hangs_delays_neither_requests_nor_the_stop(case: &Case) {
+    let (address, _) = collector(true).await;
+    let upstream = case.upstream().await;
+    let setup = case
+        .api(&upstream)
+        .set("OTEL_EXPORTER_OTLP_ENDPOINT", &address)
+        .set("OTEL_BSP_SCHEDULE_DELAY", "50");
+    // The exporter itself would wait for an hour.
+    let service = setup.set("OTEL_EXPORTER_OTLP_TIMEOUT", "3600000").start().await;
+    for _ in 0..20 {
+        service.post(&case.key(), &case.body()).await.expect_created();
+    }
+    service.terminate();
+    assert_eq!(service.wait_for_exit().await, Some(0));
+}
+
+/// Everything that a caller, an operator and the booking system say contains the word. Even the
+/// most talkative log does not.
+async fn neither_log_nor_traces_hold_personal_data_or_secrets(case: &Case) {
+    const SECRET: &str = "Sesame";
+    let (address, spans) = collector(false).await;
+    let upstream = case.upstream().await;
+    let setup = case
+        .api(&upstream)
+        .set("OTEL_EXPORTER_OTLP_ENDPOINT", &address)
+        .set("OTEL_BSP_SCHEDULE_DELAY", "100");
+    let setup = setup
+        .set("API_TOKENS", format!("acme:{SECRET}-token-1"))
+        .set("BOOKING_TOKEN", format!("{SECRET}-booking"));
+    let service = setup.set("RUST_LOG", "trace").start().await;
+    let mut body = case.body();
+    body["reserved_by"] = json!(format!("{SECRET} Yamada"));
+    body["note"] = json!(format!("{SECRET} note"));
+    let key = format!("{SECRET}-{}", case.key());
+    let first = service.post(&key, &body).await;
+    first.expect_created();
+    service
+        .post(&key, &changed(&body, json!({"quantity": 2})))
+        .await
+        .expect_problem(422, "key-reused");
+    let changed = service
+        .patch(
+            &first.id(),
+            &format!("{SECRET}-change"),
+            &first.etag(),
+            &json!({"note": format!("{SECRET} again")}),
+        )
+        .await;
+    assert_eq!(changed.status, 200, "{changed:?}");
+    service.get(&format!("/idempotency-keys/{key}?operation=createReservation")).await;
+    service
+        .post(&key, &json!({"item_code": SECRET, SECRET: SECRET}))
+        .await
+        .expect_problem(400, "request-invalid");
+    let metrics = service.get("/metrics").await.text();
+    service.terminate();
+    service.wait_for_exit().await;
+    assert!(service.log().len() > 10_000, "the log is talkative");
+    let leaks: Vec<_> = service
+        .log()
+        .lines()
+        .filter(|line| line.contains(SECRET))
+        .take(5)
+        .map(|line| line.chars().take(300).collect::<String>())
+        .collect();
+    assert!(leaks.is_empty(), "{leaks:#?}");
+    assert!(!metrics.contains(SECRET) && !contains(&spans.lock().unwrap(), SECRET.as_bytes()));
+    assert!(!spans.lock().unwrap().is_empty());
+}

@@ -1,0 +1,9 @@
+//! Crashes, leases and unknown outcomes, and the jobs that settle them.
+
+mod crash;
+mod crash_points;
+pub(crate) mod jobs;
+mod leases;
+mod sweeps;
+mod unknown_outcome;
+mod unknown_retried;

@@ -1,0 +1,13 @@
+//! Orders, changes, cancellations, reads and their events.
+
+mod after_staff;
+mod cancel_order;
+mod changes;
+mod ensure;
+mod extras;
+mod reads;
+mod refresh;
+mod refused_changes;
+mod scans;
+mod tickets;
+mod webhooks;
