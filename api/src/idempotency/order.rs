@@ -113,6 +113,10 @@ async fn show(
 
 /// Whether the reservation may show another value than the request that made it. That request is
 /// gone after its retention, so such a member does not count.
+///
+/// For example, a cancelled reservation of version 4 was altered twice. If `past` has noted one
+/// change and the name is erased, both are explained. If the name is still there, an earlier release
+/// made the other change without a note, so any member that a `PATCH` can change may differ.
 fn may_differ(member: &str, found: &Reservation, past: &Past, sent: &Value) -> bool {
     // Each change, cancellation and erasure adds one to the version.
     let alterations = found.version - 1 - i64::from(found.status == Status::Cancelled);

@@ -12,7 +12,10 @@ pub struct Migration;
 
 const CATCH_UP: [&str; 4] = [
     "CREATE FUNCTION webhook_event_count() RETURNS trigger LANGUAGE plpgsql SECURITY DEFINER
-        SET search_path FROM CURRENT AS $$ BEGIN
+        SET search_path = pg_catalog, pg_temp AS $$ BEGIN
+        PERFORM set_config('search_path', pronamespace::regnamespace || ', pg_temp', true)
+            FROM pg_trigger JOIN pg_proc ON pg_proc.oid = tgfoid
+            WHERE tgrelid = TG_RELID AND tgname = TG_NAME;
         PERFORM setval('webhook_event_id_seq', last.id)
             FROM (SELECT max(id) AS id FROM webhook_event) AS last, webhook_event_id_seq AS counter
             WHERE last.id > counter.last_value - (NOT counter.is_called)::int;
