@@ -160,13 +160,17 @@ impl Keys {
     }
 
     /// The order can book nothing any more, and each of its bookings is cancelled, or the booking
-    /// system has refused that. Unless the order `is_cancelled`, the cleanup job looks for bookings
-    /// that the check has not seen.
-    pub async fn end_order_checks(
-        &self,
-        check: &OrderCheck,
-        is_cancelled: bool,
-    ) -> Result<(), StoreError> {
+    /// system has refused that. The cleanup job then looks for bookings that the check has not seen.
+    pub async fn end_order_checks(&self, check: &OrderCheck) -> Result<(), StoreError> {
+        self.end_checks(check, false).await
+    }
+
+    /// As [`Keys::end_order_checks`], if no booking is left for the cleanup job to find.
+    pub async fn note_order_cancelled(&self, check: &OrderCheck) -> Result<(), StoreError> {
+        self.end_checks(check, true).await
+    }
+
+    async fn end_checks(&self, check: &OrderCheck, is_cancelled: bool) -> Result<(), StoreError> {
         let is_cancelled = i64::from(is_cancelled).into();
         let values = vec![check.order.digest().into(), check.closings.into(), is_cancelled];
         self.db.execute(&END_CHECKS, values).await.map(drop)

@@ -155,10 +155,10 @@ async fn only_the_latest_closing_ends_the_checks(fresh: Fresh) {
     let (keys, order) = (&fresh.keys, order_id("o"));
     let first = keys.close_order(&order, 0).await.unwrap();
     let second = keys.close_order(&order, 0).await.unwrap();
-    keys.end_order_checks(&first, true).await.unwrap();
+    keys.end_order_checks(&first).await.unwrap();
     let due = keys.take_closed_orders(-LONG_MS, 9).await.unwrap();
     assert_eq!(due, [second]);
-    keys.end_order_checks(&due[0], true).await.unwrap();
+    keys.end_order_checks(&due[0]).await.unwrap();
     assert_eq!(keys.take_closed_orders(0, 9).await.unwrap(), []);
 }
 

@@ -107,8 +107,8 @@ impl Settler {
             }
         }
         match Progress::of_order(bookings, left.may_book) {
-            Progress::Cancelled => self.keys().end_order_checks(check, true).await,
-            Progress::Refused => self.keys().end_order_checks(check, false).await,
+            Progress::Cancelled => self.keys().note_order_cancelled(check).await,
+            Progress::Refused => self.keys().end_order_checks(check).await,
             Progress::GoesOn => Ok(()),
         }
     }
