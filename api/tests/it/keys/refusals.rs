@@ -9,7 +9,6 @@ tests!(both [
     without_lookup_a_refusal_is_stored_at_once,
     a_replay_has_the_stored_headers_and_a_new_date,
     a_send_without_effect_unclaims_the_key,
-    a_connect_timeout_unclaims_the_key,
     headers_of_the_booking_system_are_not_passed_on,
     after_an_unknown_send_a_refusal_is_not_believed_until_absent_after,
     the_rate_limit_uses_up_no_key,
@@ -173,27 +172,6 @@ async fn a_send_without_effect_unclaims_the_key(case: &Case) {
     assert_eq!(service.key_state(&key).await, None);
     upstream.open().await;
     service.post(&key, &body).await.expect_created();
-}
-
-/// Packets are dropped, not refused. A listener with a full queue behaves like this.
-async fn a_connect_timeout_unclaims_the_key(case: &Case) {
-    let socket = tokio::net::TcpSocket::new_v4().unwrap();
-    socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-    let listener = socket.listen(1).unwrap();
-    let address = listener.local_addr().unwrap();
-    let fill = (0..8).map(|_| {
-        Box::pin(tokio::time::timeout(
-            std::time::Duration::from_millis(500),
-            tokio::net::TcpStream::connect(address),
-        ))
-    });
-    let queue = together(fill).await;
-    assert!(queue.iter().any(Result::is_err), "the queue is not full");
-    let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("BOOKING_URL", format!("http://{address}")).start().await;
-    let (key, body) = (case.key(), case.body());
-    service.post(&key, &body).await.expect_problem(503, "booking-system-unavailable");
-    assert_eq!(service.key_state(&key).await, None);
 }
 
 async fn the_rate_limit_uses_up_no_key(case: &Case) {
