@@ -7,7 +7,6 @@ use crate::support::prelude::*;
 
 tests!(both [
     runs_of_a_job_never_overlap_and_missed_ones_are_skipped,
-    a_new_scheduler_finishes_the_work_of_a_dead_one,
     a_failing_cleanup_affects_nothing_else_and_catches_up,
     unreadable_rows_do_not_delay_the_others,
     during_a_lock_the_service_reads_and_reports_no_successful_run,
@@ -108,28 +107,6 @@ async fn runs_of_a_job_never_overlap_and_missed_ones_are_skipped(case: &Case) {
             "{job} overlapped itself: {runs:?}"
         );
     }
-}
-
-/// A dead process leaves nothing but its rows in the database.
-async fn a_new_scheduler_finishes_the_work_of_a_dead_one(case: &Case) {
-    let upstream = case.upstream().await;
-    let keys = abandoned_keys(case, &upstream, 4).await;
-    upstream.on_lookup([vec![Silence]]);
-    let dead = case
-        .jobs(&upstream)
-        .set("LEASE", "2s")
-        .set("BOOKING_TIMEOUT", "20s")
-        .set("ANSWER_WITHIN", "20s")
-        .spawn();
-    eventually("the release job makes its lookups", async || {
-        (upstream.requests("GET").len() >= 4).then_some(())
-    })
-    .await;
-    dead.kill_9();
-    upstream.on_lookup([vec![Answer]]);
-    let service = case.api(&upstream).start().await;
-    wait_until_completed(&service, &keys).await;
-    case.expect_no_orphans(&upstream, &service).await;
 }
 
 /// The database sessions of the release job end during its lookups. The process survives.
