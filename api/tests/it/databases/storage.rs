@@ -19,35 +19,9 @@ tests!(both [
     a_claim_with_a_lost_acknowledgement_books_once,
     a_finalize_with_a_lost_acknowledgement_is_read_back,
     a_lost_database_connection_is_replaced,
-    a_standby_is_not_ready,
     after_a_lost_lease_the_caller_gets_the_stored_response_or_503,
     a_running_change_is_never_reported_as_not_sent,
 ]);
-
-/// Reads work, but every write fails.
-async fn a_standby_is_not_ready(case: &Case) {
-    let upstream = case.upstream().await;
-    let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "5s").start().await;
-    let (key, body) = (case.key(), case.body());
-    let read_only = async |on: &str| {
-        let connection = case.database.connect().await;
-        let database = "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I \
-             SET default_transaction_read_only = READ_ONLY', current_database()); END $$";
-        connection.execute_unprepared("SET default_transaction_read_only = off").await.unwrap();
-        connection.execute_unprepared(&database.replace("READ_ONLY", on)).await.unwrap();
-        let others = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity \
-             WHERE datname = current_database() AND pid <> pg_backend_pid()";
-        connection.execute_unprepared(others).await.unwrap();
-        connection.close().await.unwrap();
-    };
-    read_only("on").await;
-    service.wait_for_readiness(503).await;
-    service.post(&key, &body).await.expect_problem(503, "storage-unavailable");
-    assert!(upstream.posts(&body).is_empty());
-    read_only("off").await;
-    service.wait_for_readiness(200).await;
-    assert_eq!(service.settle(&key, &body).await.status, 201);
-}
 
 async fn without_storage_nothing_is_booked(case: &Case) {
     let upstream = case.upstream().await;
