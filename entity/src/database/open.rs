@@ -21,8 +21,9 @@ use super::{ConnectError, DatabaseSettings};
 /// table grows. It would also plan each batch anew, which takes as long as running it.
 /// Where no index fits, as for a list of all tokens, these settings make a plan look so expensive
 /// that PostgreSQL would compile it to machine code first, which takes up to a second. So the
-/// compiler (`jit`) is off.
-const SETTINGS: [(&str, &str); 7] = [
+/// compiler (`jit`) is off. So are parallel workers: such a plan does not know that a batch is
+/// small, and starting them takes ten times as long as reading it.
+const SETTINGS: [(&str, &str); 8] = [
     ("idle_in_transaction_session_timeout", "'10s'"),
     ("lock_timeout", "'5s'"),
     ("enable_seqscan", "off"),
@@ -30,6 +31,7 @@ const SETTINGS: [(&str, &str); 7] = [
     ("enable_mergejoin", "off"),
     ("plan_cache_mode", "force_generic_plan"),
     ("jit", "off"),
+    ("max_parallel_workers_per_gather", "0"),
 ];
 
 /// The server looks after connections that carry nothing. So it ends the sessions of a machine that

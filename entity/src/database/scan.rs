@@ -78,6 +78,33 @@ fn end_of_batch(table: &str, column: &str) -> String {
 statement!(END_OF_KEYS = "find batch", "{}", end_of_batch("idempotency_key", "reference"));
 statement!(END_OF_RESERVATIONS = "find batch", "{}", end_of_batch("reservation", "id"));
 
+/// Selects `columns` of the keys of a batch that meet `condition`, but may leave out a key that has
+/// made a reservation other than `spared`.
+///
+/// Most keys are such keys, and their rows are wide. Two indexes tell them from the others, so
+/// their rows stay on the disk. A batch of old keys may span any number of reservations, so only
+/// the first ones count.
+pub(crate) fn other_keys(name: &'static str, columns: &str, spared: &str, condition: &str) -> Sql {
+    let others = format!(
+        "SELECT reference{{by_bytes}} FROM idempotency_key WHERE reference{{by_bytes}} >= $1 \
+         AND reference{{by_bytes}} < $2 EXCEPT SELECT id{{by_bytes}} FROM (SELECT id \
+         FROM reservation WHERE id{{by_bytes}} >= $1 AND id{{by_bytes}} < $2 AND id <> {spared} \
+         ORDER BY id{{by_bytes}} DESC LIMIT {BATCH}) AS made ORDER BY 1 DESC"
+    );
+    let select = |among: String| {
+        format!(
+            "SELECT {columns} FROM idempotency_key WHERE reference{{by_bytes}} {among} \
+             AND {condition}"
+        )
+    };
+    // With `IN`, PostgreSQL may read a whole index and test each row.
+    Sql::for_each(
+        name,
+        &select(format!("= ANY (ARRAY({others}))")),
+        &select(format!("IN ({others})")),
+    )
+}
+
 /// Runs a statement for each batch of a table, newest first. A batch has the ids or references from
 /// `$1` to just below `$2`, and the statement's own values follow.
 pub(crate) struct Scan {

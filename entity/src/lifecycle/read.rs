@@ -11,7 +11,7 @@ use sea_orm::{
 use super::Keys;
 use crate::database::batch::{BatchSql, Kind};
 use crate::database::group_commit::Batched;
-use crate::database::scan::Scan;
+use crate::database::scan::{Scan, other_keys};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{COLUMNS, KeyDigest, KeyState, Operation, Record};
@@ -89,12 +89,7 @@ statement!(FIND_MANY as BatchSql<1>, {
     BatchSql::new("find", [("wanted", Kind::Bytes)], &select, &select)
 });
 
-statement!(
-    OF_RESERVATION = "find keys",
-    "SELECT {} FROM idempotency_key WHERE reference{{by_bytes}} >= $1 \
-     AND reference{{by_bytes}} < $2 AND reservation_id = $3",
-    *COLUMNS
-);
+statement!(OF_RESERVATION as Sql, other_keys("find keys", &COLUMNS, "$3", "reservation_id = $3"));
 
 /// Reads that arrive together share a statement.
 pub(super) struct Find(KeyDigest);

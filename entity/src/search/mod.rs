@@ -13,7 +13,7 @@ use std::sync::Arc;
 use sea_orm::{DbErr, QueryResult};
 use serde::Deserialize;
 
-use crate::database::scan::Scan;
+use crate::database::scan::{Scan, other_keys};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
@@ -32,12 +32,10 @@ statement!(
      FROM reservation WHERE id{{by_bytes}} >= $1 AND id{{by_bytes}} < $2"
 );
 // Pending, rejected and released reservations exist only in their key.
-statement!(
-    KEYS = "search keys",
-    "SELECT reference, request FROM idempotency_key WHERE reference{{by_bytes}} >= $1 \
-     AND reference{{by_bytes}} < $2 AND coalesce(answer_status, 0) <> 201 \
-     AND operation = 'createReservation'"
-);
+statement!(KEYS as Sql, {
+    let has_not_booked = "coalesce(answer_status, 0) <> 201 AND operation = 'createReservation'";
+    other_keys("search keys", "reference, request", "''", has_not_booked)
+});
 statement!(CLOSED as Sql, {
     let select =
         |is_it: &str| format!("SELECT DISTINCT account FROM closed_order WHERE {is_it} ORDER BY 1");

@@ -6,7 +6,7 @@ use crate::support::{
     Fresh, LONG_MS, change_of, confirmed, entry, lease, new_key, response, to_version, unknown,
 };
 use entity::key::KeyState;
-use entity::lifecycle::{Effect, KeyFilter, OrderId, Precondition, Transition};
+use entity::lifecycle::{Effect, KeyFilter, NewKey, OrderId, Precondition, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Filter, Reservation, Selection, Status};
 use entity::tables::{attempt_journal, booking_reference, standing_booking, webhook};
@@ -155,6 +155,44 @@ async fn the_batches_of_a_list_read_each_row_once() {
             assert!(read < 3 * rows, "{read} entries of indexes for {selection:?}");
         }
     }
+}
+
+/// The rows of the keys are most of a database. One old key makes its batch span all reservations.
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn the_desk_reads_no_key_that_has_booked_for_somebody_else() {
+    const ROWS: &str =
+        "SELECT idx_tup_fetch FROM pg_stat_user_tables WHERE relname = 'idempotency_key'";
+    const IDS: &str =
+        "SELECT sum(idx_tup_read)::bigint FROM pg_stat_user_indexes WHERE relname = 'reservation'";
+    let url = Fresh::postgres_database().await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    crate::search::fill(&fresh, 21_000).await;
+    let old = NewKey { reference: "0".into(), reservation_id: "0".into(), ..new_key("old") };
+    lease(&fresh.keys, &old).await;
+    let keys = "INSERT INTO idempotency_key SELECT (jsonb_populate_record(old, jsonb_build_object(\
+         'digest', sha256(id::bytea), 'reference', id, 'reservation_id', id))).* \
+         FROM idempotency_key AS old, reservation WHERE booking_id::int > 18000";
+    fresh.raw.execute_unprepared(keys).await.unwrap();
+    drop(fresh);
+    // Only a vacuum that no session outlasts lets an index answer alone.
+    counted(&url, ROWS).await;
+    let raw = sea_orm::Database::connect(&url).await.unwrap();
+    raw.execute_unprepared("VACUUM ANALYZE").await.unwrap();
+    let before = [counted(&url, ROWS).await, counted(&url, IDS).await];
+
+    let fresh = Fresh::connect(url.clone(), None).await;
+    let id = "00000000-0000-0000-0000-100000020000";
+    assert_eq!(fresh.keys.of_reservation(id).await.unwrap()[0].reference, id);
+    drop(fresh);
+    let ids = counted(&url, IDS).await - before[1];
+    assert!(ids < 5000, "{ids} entries of indexes");
+
+    let fresh = Fresh::connect(url.clone(), None).await;
+    assert_eq!(entity::search::search(&fresh.db, "0", 1).await.unwrap(), ["0"]);
+    drop(fresh);
+    let rows = counted(&url, ROWS).await - before[0];
+    assert!(rows < 100, "{rows} rows");
 }
 
 /// A session keeps the plans that it made while the table was empty.
@@ -325,17 +363,19 @@ async fn no_request_reads_a_whole_table() {
     assert_eq!(scans(&url).await, by_the_migrations);
 }
 
-/// PostgreSQL would compile the statements that no index serves, and each would take a second.
+/// PostgreSQL would compile the statements that no index serves, and each would take a second. For
+/// a page of a large table it would start further processes.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]
-async fn no_statement_is_compiled_to_machine_code() {
+async fn no_statement_is_compiled_or_run_in_parallel() {
     for fresh in [Fresh::postgres().await, Fresh::postgres_with_shared_sessions().await] {
-        let record = "CREATE TABLE seen (jit text); CREATE FUNCTION record_jit() RETURNS trigger \
+        let record = "CREATE TABLE seen (settings text); CREATE FUNCTION record_jit() RETURNS trigger \
              LANGUAGE plpgsql AS $$ BEGIN INSERT INTO seen \
-             VALUES (current_setting('jit')); RETURN NULL; END $$; CREATE TRIGGER record_jit \
+             VALUES (current_setting('jit') || ' ' || \
+             current_setting('max_parallel_workers_per_gather')); RETURN NULL; END $$; CREATE TRIGGER record_jit \
              AFTER INSERT ON idempotency_key EXECUTE FUNCTION record_jit()";
         fresh.raw.execute_unprepared(record).await.unwrap();
         lease(&fresh.keys, &new_key("k")).await;
-        assert_eq!(value::<String>(&fresh.raw, "SELECT jit FROM seen").await, "off");
+        assert_eq!(value::<String>(&fresh.raw, "SELECT settings FROM seen").await, "off 0");
     }
 }

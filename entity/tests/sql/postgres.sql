@@ -459,8 +459,13 @@ WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::bytea)
 
 -- entity::lifecycle::read::OF_RESERVATION
 SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key
   WHERE reference COLLATE "C" >= $1
-  AND reference COLLATE "C" < $2
+  AND reference COLLATE "C" < $2 EXCEPT
+  SELECT id COLLATE "C" FROM (SELECT id FROM reservation
+  WHERE id COLLATE "C" >= $1
+  AND id COLLATE "C" < $2
+  AND id <> $3 ORDER BY id COLLATE "C" DESC LIMIT 2000) AS made ORDER BY 1 DESC))
   AND reservation_id = $3;
 
 -- entity::lifecycle::read::UNDECIDABLE
@@ -660,8 +665,13 @@ SELECT DISTINCT account FROM closed_order
 
 -- entity::search::KEYS
 SELECT reference, request FROM idempotency_key
+  WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key
   WHERE reference COLLATE "C" >= $1
-  AND reference COLLATE "C" < $2
+  AND reference COLLATE "C" < $2 EXCEPT
+  SELECT id COLLATE "C" FROM (SELECT id FROM reservation
+  WHERE id COLLATE "C" >= $1
+  AND id COLLATE "C" < $2
+  AND id <> '' ORDER BY id COLLATE "C" DESC LIMIT 2000) AS made ORDER BY 1 DESC))
   AND coalesce(answer_status, 0) <> 201
   AND operation = 'createReservation';
 

@@ -451,8 +451,13 @@ WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
 
 -- entity::lifecycle::read::OF_RESERVATION
 SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  WHERE reference IN (SELECT reference FROM idempotency_key
   WHERE reference >= $1
-  AND reference < $2
+  AND reference < $2 EXCEPT
+  SELECT id FROM (SELECT id FROM reservation
+  WHERE id >= $1
+  AND id < $2
+  AND id <> $3 ORDER BY id DESC LIMIT 2000) AS made ORDER BY 1 DESC)
   AND reservation_id = $3;
 
 -- entity::lifecycle::read::UNDECIDABLE
@@ -599,8 +604,13 @@ SELECT DISTINCT account FROM closed_order
 
 -- entity::search::KEYS
 SELECT reference, request FROM idempotency_key
+  WHERE reference IN (SELECT reference FROM idempotency_key
   WHERE reference >= $1
-  AND reference < $2
+  AND reference < $2 EXCEPT
+  SELECT id FROM (SELECT id FROM reservation
+  WHERE id >= $1
+  AND id < $2
+  AND id <> '' ORDER BY id DESC LIMIT 2000) AS made ORDER BY 1 DESC)
   AND coalesce(answer_status, 0) <> 201
   AND operation = 'createReservation';
 
