@@ -12,7 +12,7 @@ use entity::lifecycle::{
 };
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Acceptance, Ended, Outcome, Promise};
-use jobs::gate::Ticket;
+use jobs::gate::Place;
 use jobs::process::boot_clock::{BootInstant, millis};
 use jobs::process::telemetry::{REQUEST_ID, traceparent};
 use tokio::sync::oneshot;
@@ -24,7 +24,7 @@ use super::keyed::{Intent, KeyedRequest};
 use super::precondition::{NewClaim, refuse_if_busy};
 use super::response::KeyedResponse;
 use super::wait_policy::WaitPolicy;
-use super::waiting_room::Seat;
+use super::waiting_room::Permit;
 use super::{accepted, problems, stored};
 use crate::problem::Problem;
 use crate::server::memory;
@@ -57,14 +57,14 @@ pub(super) async fn claim(
     request: &KeyedRequest,
     policy: &WaitPolicy,
     new: Option<NewClaim>,
-    ticket: Option<Ticket>,
-    seat: Option<Seat>,
+    place: Option<Place>,
+    permit: Option<Permit>,
 ) -> Result<Claimed, Problem> {
     let read_at = BootInstant::now();
     let mode = if new.is_some() { ClaimMode::Insert } else { ClaimMode::Existing };
     let NewClaim { precondition, before } = new.unwrap_or_default();
     // The reservation may have changed while the request waited. Then the worker reads it again.
-    let before = before.filter(|_| seat.is_none());
+    let before = before.filter(|_| permit.is_none());
     let promise = Promise::default();
     let acceptance = promise.acceptance.clone();
     if policy.accepts_at_once() {
@@ -76,8 +76,8 @@ pub(super) async fn claim(
         key: Arc::new(new_key(service, request, precondition)),
         order: request.intent.order_number().map(str::to_owned),
         mode,
-        ticket,
-        seat,
+        place,
+        permit,
         promise,
     };
     let (tell_result, result) = oneshot::channel();
@@ -145,8 +145,8 @@ struct Claim {
     key: Arc<NewKey>,
     order: Option<String>,
     mode: ClaimMode,
-    ticket: Option<Ticket>,
-    seat: Option<Seat>,
+    place: Option<Place>,
+    permit: Option<Permit>,
     promise: Promise,
 }
 
@@ -157,7 +157,7 @@ impl Claim {
         &mut self,
         caller: oneshot::Sender<Result<ClaimResult, Problem>>,
     ) -> Option<(LeasedKey, BootInstant)> {
-        let Self { service, key, order, mode, ticket, seat, promise } = self;
+        let Self { service, key, order, mode, place, permit, promise } = self;
         let (keys, settings) = (&service.keys, service.settler.settings());
         let refuse_at = Instant::now() + service.storage_timeout;
         // If this process dies before it has undone a late claim, the release job finds it. Would
@@ -175,12 +175,12 @@ impl Claim {
         if let Ok(Ok((ClaimResult::Leased(leased), sent_at))) = claimed {
             // The mark and the 202 are stored after the claim, so neither belongs to a caller who
             // was told that nothing was done.
-            let is_stored = if let Some(ticket) = ticket
-                && !ticket.has_turn()
+            let is_stored = if let Some(place) = place
+                && !place.has_turn()
                 && leased.origin == Origin::First
             {
                 // The caller gets its 202 before the turn.
-                ticket.keep_through_stop();
+                place.keep_through_stop();
                 promise.mark(keys, &leased.lease, Instant::now() + service.storage_timeout).await
             } else {
                 !promise.acceptance.is_accepted() || accepted::store(service, &leased.record).await
@@ -196,7 +196,7 @@ impl Claim {
             service.waiting_room.storage_failed.notify_waiters();
         }
         // The request may line up again at once, and must not find itself in the queue.
-        (*ticket, *seat) = (None, None);
+        (*place, *permit) = (None, None);
         let error = match claimed {
             Ok(Ok((result, _))) => {
                 let _ = caller.send(Ok(result));
@@ -220,12 +220,12 @@ impl Claim {
     }
 
     async fn work(self, leased: LeasedKey, claim_sent_at: BootInstant) -> (Ended, bool) {
-        let Self { service, key, order, ticket, mut seat, promise, .. } = self;
-        seat.iter_mut().for_each(Seat::forget_key);
+        let Self { service, key, order, place, mut permit, promise, .. } = self;
+        permit.iter_mut().for_each(Permit::forget_key);
         let (settler, record) = (&service.settler, Arc::clone(&leased.record));
         let ended =
-            settler.run_claim(leased, claim_sent_at, Trigger::Request, ticket, promise).await;
-        drop(seat);
+            settler.run_claim(leased, claim_sent_at, Trigger::Request, place, promise).await;
+        drop(permit);
         // The next line wakes the duplicates, so they are counted first.
         let has_duplicate = matches!(ended.outcome, Outcome::Unclaimed(_))
             && (service.waiting_room.has(&key.digest) || service.waiting.has(&key.digest));

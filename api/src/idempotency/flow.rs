@@ -106,15 +106,15 @@ async fn try_to_answer(
         },
     };
 
-    // 3. The request waits for its turn at the gate. Nothing is stored meanwhile. Its ticket is its
-    // place in that queue, and its seat is the memory that it may take while it waits.
-    let mut ticket = turn::line_up(service, request, new.as_ref());
-    let (ticket, seat) = match ticket.has_turn() {
-        true => (Some(ticket), None),
+    // 3. The request waits for its turn at the gate. Nothing is stored meanwhile. It has a place
+    // in that queue, and a permit for the memory that it takes while it waits.
+    let mut place = turn::line_up(service, request, new.as_ref());
+    let (place, permit) = match place.has_turn() {
+        true => (Some(place), None),
         // Replays and conflicts need no turn, so nobody waits with a key that was not read.
         false if assumes_new => return Ok(None),
-        false => match turn::wait(service, request, policy, ticket, unfinished.as_deref()).await? {
-            Waited::MayClaim(ticket, seat) => (ticket, Some(seat)),
+        false => match turn::wait(service, request, policy, place, unfinished.as_deref()).await? {
+            Waited::MayClaim(place, permit) => (place, Some(permit)),
             Waited::Answered(response) => return Ok(Some(response)),
         },
     };
@@ -122,7 +122,7 @@ async fn try_to_answer(
     // 4. The claim is committed, and the work begins in a task of its own. Its statement makes all
     // checks that protect a booking, so step 1 may be skipped (`entity/src/lifecycle/claim.rs`).
     // That task sends the booking, in `jobs/src/engine/settle/create.rs`.
-    match claim(service, request, policy, new, ticket, seat).await? {
+    match claim(service, request, policy, new, place, permit).await? {
         // 5. The request only waits for the outcome.
         Claimed::Work(work) => outcome::wait(service, request, policy, work).await.map(Some),
         Claimed::Replay(response) => Ok(Some(response)),

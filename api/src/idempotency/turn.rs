@@ -6,7 +6,7 @@
 
 use entity::key::{Record, State};
 use jobs::booking::adapter::Fault;
-use jobs::gate::{Kind, Lane, Priority, Ticket};
+use jobs::gate::{Kind, Lane, Place, Priority};
 use tokio::time::{Instant, timeout_at};
 
 use super::keyed::{Intent, KeyedRequest};
@@ -15,20 +15,20 @@ use super::problems;
 use super::response::KeyedResponse;
 use super::stored::{self, Stored};
 use super::wait_policy::WaitPolicy;
-use super::waiting_room::Seat;
+use super::waiting_room::Permit;
 use crate::problem::Problem;
 use crate::server::memory;
 use crate::state::Service;
 use crate::storage::storage_unavailable;
 
 pub(super) enum Waited {
-    /// The ticket still waits if the caller is to get a 202. `None`: the worker lines up itself.
-    MayClaim(Option<Ticket>, Seat),
+    /// The turn has not come yet if the caller is to get a 202. `None`: the worker lines up itself.
+    MayClaim(Option<Place>, Permit),
     /// There was no turn, but a duplicate has done the work meanwhile.
     Answered(KeyedResponse),
 }
 
-pub(super) fn line_up(service: &Service, request: &KeyedRequest, new: Option<&NewClaim>) -> Ticket {
+pub(super) fn line_up(service: &Service, request: &KeyedRequest, new: Option<&NewClaim>) -> Place {
     let item_code = match &request.intent {
         Intent::Create { item_code } | Intent::Order { item_code, .. } => item_code,
         Intent::Change { .. } | Intent::Cancel { .. } => {
@@ -55,7 +55,7 @@ pub(super) async fn wait(
     service: &Service,
     request: &KeyedRequest,
     policy: &WaitPolicy,
-    mut ticket: Ticket,
+    mut place: Place,
     unfinished: Option<&Record>,
 ) -> Result<Waited, Problem> {
     precondition::refuse_if_busy(service, request).await?;
@@ -66,26 +66,26 @@ pub(super) async fn wait(
     }
     let share = memory::share().filter(|_| !is_cancellation(request));
     let bytes = share.map_or(0, |share| share.num_permits());
-    let Some(seat) = room.seat(&request.account, request.digest, bytes) else {
+    let Some(permit) = room.permit(&request.account, request.digest, bytes) else {
         return Err(no_turn(service, request, is_duplicate || unfinished.is_some()));
     };
     if unfinished.is_some_and(may_have_been_sent) {
         // The outcome is unknown already, so a crash loses nothing. The lease keeps other retries
         // out while the worker waits.
-        return Ok(Waited::MayClaim(None, seat));
+        return Ok(Waited::MayClaim(None, permit));
     }
     let has_turn = tokio::select! {
         biased;
         () = room.storage_failed.notified() => return Err(storage_unavailable()),
-        has_turn = timeout_at(policy.answer_at, ticket.wait()) => has_turn,
+        has_turn = timeout_at(policy.answer_at, place.wait()) => has_turn,
     };
     // A 202 names a reservation, so it needs the claim now.
     if has_turn.unwrap_or(policy.accepts_202()) {
         // The disk may have filled up meanwhile.
         service.check_suspect_storage().await?;
-        return Ok(Waited::MayClaim(Some(ticket), seat));
+        return Ok(Waited::MayClaim(Some(place), permit));
     }
-    drop((ticket, seat));
+    drop((place, permit));
     // "Nothing was booked" would be untrue if a duplicate still waits here, or has claimed the key
     // meanwhile, also in another process. One that leaves the room has claimed by then, so the room
     // is asked first.

@@ -22,13 +22,13 @@ pub(crate) struct WaitingRoom {
 struct Taken {
     bytes: usize,
     bytes_by_account: HashMap<String, usize>,
-    seats_by_key: HashMap<KeyDigest, usize>,
+    permits_by_key: HashMap<KeyDigest, usize>,
 }
 
-/// The room of one request. Its work keeps it until the end, because a request that got a 202 goes
+/// The memory that one request may take. Its work keeps it until the end, because a request that got a 202 goes
 /// on waiting there.
 #[derive(Debug)]
-pub(super) struct Seat {
+pub(super) struct Permit {
     room: Arc<WaitingRoom>,
     account: String,
     /// `None` once the key is claimed.
@@ -47,12 +47,12 @@ impl WaitingRoom {
     }
 
     /// `None`: the room is full.
-    pub(super) fn seat(
+    pub(super) fn permit(
         self: &Arc<Self>,
         account: &str,
         key: KeyDigest,
         bytes: usize,
-    ) -> Option<Seat> {
+    ) -> Option<Permit> {
         let mut taken = self.taken();
         let of_account = taken.bytes_by_account.get(account).copied().unwrap_or(0) + bytes;
         if taken.bytes + bytes > self.limit_bytes || of_account > self.account_limit_bytes {
@@ -60,13 +60,13 @@ impl WaitingRoom {
         }
         taken.bytes += bytes;
         taken.bytes_by_account.insert(account.to_owned(), of_account);
-        *taken.seats_by_key.entry(key).or_default() += 1;
-        Some(Seat { room: Arc::clone(self), account: account.to_owned(), key: Some(key), bytes })
+        *taken.permits_by_key.entry(key).or_default() += 1;
+        Some(Permit { room: Arc::clone(self), account: account.to_owned(), key: Some(key), bytes })
     }
 
-    /// Whether a request with this key has a seat, and has not claimed the key yet.
+    /// Whether a request with this key has a permit, and has not claimed the key yet.
     pub(super) fn has(&self, key: &KeyDigest) -> bool {
-        self.taken().seats_by_key.contains_key(key)
+        self.taken().permits_by_key.contains_key(key)
     }
 
     fn taken(&self) -> MutexGuard<'_, Taken> {
@@ -74,17 +74,17 @@ impl WaitingRoom {
     }
 }
 
-impl Seat {
+impl Permit {
     /// From its claim on, the stored key speaks for the request. A cancellation may withdraw that
     /// key long before the worker gets its turn and notices.
     pub(super) fn forget_key(&mut self) {
         if let Some(key) = self.key.take() {
-            subtract(&mut self.room.taken().seats_by_key, &key, 1);
+            subtract(&mut self.room.taken().permits_by_key, &key, 1);
         }
     }
 }
 
-impl Drop for Seat {
+impl Drop for Permit {
     fn drop(&mut self) {
         self.forget_key();
         let mut taken = self.room.taken();
@@ -93,7 +93,7 @@ impl Drop for Seat {
     }
 }
 
-/// Callers choose the keys, so an entry must not outlive its last seat.
+/// Callers choose the keys, so an entry must not outlive its last permit.
 fn subtract<K: std::hash::Hash + Eq>(counts: &mut HashMap<K, usize>, key: &K, amount: usize) {
     match counts.get_mut(key) {
         Some(count) if *count > amount => *count -= amount,

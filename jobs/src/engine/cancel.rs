@@ -146,8 +146,8 @@ impl Settler {
         let Reservation { account, id, version, .. } = reservation;
         // As for a request, the turn comes before the claim. So no key waits without a send.
         let lane = Lane::of_cancellations(account, &reservation.details.item_code);
-        let mut ticket = self.gate().line_up(lane, Priority::Settling);
-        if timeout(self.settings().answer_within, ticket.wait()).await != Ok(true) {
+        let mut place = self.gate().line_up(lane, Priority::Settling);
+        if timeout(self.settings().answer_within, place.wait()).await != Ok(true) {
             let retry_after_s = self.gate().retry_after_s();
             return Ok(self.noted(id, Cancelled::NotSent(Fault::NoTurn { retry_after_s })).await);
         }
@@ -178,7 +178,7 @@ impl Settler {
             _ => return Ok(Cancelled::Pending),
         };
         let ended = self
-            .run_claim(leased, sent_at, Trigger::Request, Some(ticket), Promise::default())
+            .run_claim(leased, sent_at, Trigger::Request, Some(place), Promise::default())
             .await;
         Ok(Cancelled::of(&ended))
     }

@@ -69,7 +69,7 @@ struct State {
     /// When a timer gives turns next.
     wakes_at: Option<Duration>,
     is_closed: bool,
-    /// How long the last ticket waited for its turn.
+    /// How long the last call waited for its turn.
     last_wait: Duration,
     warns_at: Duration,
 }
@@ -78,7 +78,7 @@ struct State {
 struct Waiter {
     sender: oneshot::Sender<()>,
     since: Instant,
-    /// See [`Ticket::keep_through_stop`].
+    /// See [`Place::keep_through_stop`].
     is_kept: bool,
 }
 
@@ -96,21 +96,21 @@ impl Gate {
         Self(Arc::new(Inner { started: Instant::now(), waited, long_wait, state }))
     }
 
-    /// Joins the queue. The ticket may have its turn at once.
+    /// Joins the queue. The turn may come at once.
     #[must_use]
-    pub fn line_up(&self, lane: Lane, priority: Priority) -> Ticket {
+    pub fn line_up(&self, lane: Lane, priority: Priority) -> Place {
         self.line_up_since(lane, priority, Instant::now())
     }
 
     /// Joins the queue ahead of those in its lane who came after `arrived`.
     #[doc(hidden)]
     #[must_use]
-    pub fn line_up_since(&self, lane: Lane, priority: Priority, arrived: Instant) -> Ticket {
+    pub fn line_up_since(&self, lane: Lane, priority: Priority, arrived: Instant) -> Place {
         let (sender, receiver) = oneshot::channel();
         let since = Instant::now();
         let waiter = Waiter { sender, since, is_kept: false };
         let id = self.change(|state, _| state.schedule.queue.push(lane, priority, arrived, waiter));
-        Ticket { gate: self.clone(), id, since, receiver, waited: None, call: None }
+        Place { gate: self.clone(), id, since, receiver, waited: None, call: None }
     }
 
     /// Waits for a turn. `None`: there was none in time, or the process stops.
@@ -119,7 +119,7 @@ impl Gate {
     }
 
     /// The process stops: from now on only calls that settle something wait for their turn, and
-    /// they do not wait for the end of a pause. Kept tickets wait on.
+    /// they do not wait for the end of a pause. Kept places stay.
     pub fn close(&self) {
         self.change(|state, _| state.is_closed = true);
     }
@@ -165,7 +165,7 @@ impl Gate {
     fn give_turns(&self, state: &mut State, now: Duration) {
         while let Some((waiter, _)) = state.schedule.next(now) {
             state.last_wait = waiter.since.elapsed();
-            // A ticket leaves the queue before it drops its receiver.
+            // A place leaves the queue before it drops its receiver.
             let _ = waiter.sender.send(());
         }
         if self.is_too_narrow(state) && now >= state.warns_at {
@@ -246,9 +246,12 @@ impl Source for Gate {
     }
 }
 
+/// The name of [`Place`] in 0.5.0.
+pub use self::Place as Ticket;
+
 /// A place in the queue. Dropping it gives up the place, or the turn.
 #[derive(Debug)]
-pub struct Ticket {
+pub struct Place {
     gate: Gate,
     id: PlaceId,
     since: Instant,
@@ -258,7 +261,7 @@ pub struct Ticket {
     call: Option<Call>,
 }
 
-impl Ticket {
+impl Place {
     pub(crate) const fn since(&self) -> Instant {
         self.since
     }
@@ -279,8 +282,8 @@ impl Ticket {
         self.waited.is_some()
     }
 
-    /// Keeps the place although the process stops, also during a pause. A ticket that the stop has
-    /// dismissed already gets its place back. Its owner must drop it when the grace ends.
+    /// Keeps the place although the process stops, also during a pause. A place that the stop has
+    /// dismissed already is given back. Its owner must drop it when the grace ends.
     #[doc(hidden)]
     pub fn keep_through_stop(&mut self) {
         self.gate.clone().change(|state, _| {
@@ -294,13 +297,13 @@ impl Ticket {
         });
     }
 
-    /// As [`Ticket::wait`].
+    /// As [`Place::wait`].
     pub async fn turn(mut self) -> Option<Turn> {
         self.wait().await.then_some(Turn(self))
     }
 }
 
-impl Drop for Ticket {
+impl Drop for Place {
     fn drop(&mut self) {
         let fall = self.gate.change(|state, now| state.schedule.ended(self.id, self.call, now));
         match fall {
@@ -328,7 +331,7 @@ impl Drop for Ticket {
 
 /// The right to make one call now.
 #[derive(Debug)]
-pub struct Turn(Ticket);
+pub struct Turn(Place);
 
 impl Turn {
     /// Whether this call goes through a pause, so that it will probably fail.
@@ -348,10 +351,10 @@ impl Turn {
     }
 
     async fn make<R: CallResult>(mut self, call: impl Future<Output = R>, may_book: bool) -> R {
-        let ticket = &mut self.0;
-        ticket.gate.0.waited.observe(ticket.waited.unwrap_or_default().as_secs_f64());
+        let place = &mut self.0;
+        place.gate.0.waited.observe(place.waited.unwrap_or_default().as_secs_f64());
         // A call that is dropped half-way has used its turn too.
-        ticket.call = Some(Call { kind: R::KIND, ending: Ending::Silent, requests: 1 });
+        place.call = Some(Call { kind: R::KIND, ending: Ending::Silent, requests: 1 });
         let began = Instant::now();
         let (result, traffic) = crate::booking::traffic::of(call).await;
         let ending = match (traffic.retry_after, Ending::of(&result, began.elapsed())) {
@@ -359,7 +362,7 @@ impl Turn {
             (None, Ending::Booked(took)) if !may_book => Ending::Answered(took),
             (None, ending) => ending,
         };
-        ticket.call = Some(Call { kind: R::KIND, ending, requests: traffic.requests });
+        place.call = Some(Call { kind: R::KIND, ending, requests: traffic.requests });
         result
     }
 }

@@ -838,7 +838,7 @@ fn a_rate_needs_its_unit() {
 }
 
 #[tokio::test]
-async fn a_dropped_ticket_passes_its_turn_on() {
+async fn a_dropped_place_passes_its_turn_on() {
     let gate = Gate::new(&settings("1", "off"));
     let [mut first, gone, unaware, mut last] =
         [(); 4].map(|()| gate.line_up(lane("seat"), Priority::New));
@@ -863,7 +863,7 @@ async fn a_closed_gate_keeps_only_calls_that_settle() {
 }
 
 #[tokio::test]
-async fn a_kept_ticket_is_served_after_the_stop_in_its_order_of_arrival() {
+async fn a_kept_place_is_served_after_the_stop_in_its_order_of_arrival() {
     let gate = Gate::new(&settings("1", "off"));
     let earlier = Instant::now() - ms(1);
     let [first, mut kept] = [(); 2].map(|()| gate.line_up(lane("a"), Priority::New));

@@ -15,7 +15,7 @@ use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::engine::settle::policy::Trigger;
-use crate::engine::settle::{Outcome, Places, Promise, Settler};
+use crate::engine::settle::{Outcome, Promise, Settler, Slots};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
@@ -51,10 +51,10 @@ pub struct ReleaseReport {
     pub unknown: u64,
 }
 
-/// Keeps one kind of work from taking every place of a run.
+/// Keeps one kind of work from taking every slot of a run.
 struct Shares {
-    keys: Arc<Places>,
-    /// Half of the places. The cancellations of an order may wait long for their turn.
+    keys: Arc<Slots>,
+    /// Half of the slots. The cancellations of an order may wait long for their turn.
     orders: Arc<Semaphore>,
 }
 
@@ -75,7 +75,7 @@ impl ReleaseStaleLeases {
         let mut running = JoinSet::new();
         let mut failed = None;
         let shares = Shares {
-            keys: Arc::new(Places::new(self.settler.gate().clone(), self.calls, self.time_limit)),
+            keys: Arc::new(Slots::new(self.settler.gate().clone(), self.calls, self.time_limit)),
             orders: Arc::new(Semaphore::new((self.calls / 2).max(1))),
         };
         // When the last batch was taken, and how long the next one may wait for calls to end.
@@ -160,9 +160,9 @@ impl ReleaseStaleLeases {
         {
             for check in keys.take_closed_orders(lease_ms.min(CHECK_ORDER_AGAIN_MS), left).await? {
                 let settler = self.settler.clone();
-                let place = Arc::clone(&shares.orders).try_acquire_owned();
+                let slot = Arc::clone(&shares.orders).try_acquire_owned();
                 running.spawn(self.settler.tasks().track_future(async move {
-                    let _place = place;
+                    let _slot = slot;
                     if let Err(error) = settler.cancel_order(&check).await {
                         tracing::warn!(%error, "cannot cancel a closed order; it comes up again");
                     }

@@ -20,10 +20,10 @@ fn block_the_gate(world: &mut World) {
         rate: None,
         timeout: Duration::from_secs(10),
     });
-    let ticket = gate.line_up(Lane::new("other", "item", Kind::Send), Priority::New);
+    let place = gate.line_up(Lane::new("other", "item", Kind::Send), Priority::New);
     tokio::spawn(async move {
         tokio::time::sleep(Duration::from_secs(2)).await;
-        drop(ticket);
+        drop(place);
     });
     world.gate = Some(gate);
 }

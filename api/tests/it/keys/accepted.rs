@@ -15,7 +15,7 @@ tests!(both [
     a_202_that_was_handed_over_is_sent_again_after_a_5xx,
     the_202_of_a_duplicate_is_kept_after_a_crash,
     a_restored_202_that_was_booked_again_is_not_sent,
-    a_throttled_item_leaves_places_to_others,
+    a_throttled_item_leaves_slots_to_others,
 ] sqlite [
     a_stopping_process_serves_its_queue,
     a_promise_ends_after_its_time,
@@ -25,7 +25,7 @@ tests!(both [
     the_release_job_waits_for_a_rate_limit,
     a_recheck_waits_for_a_rate_limit_without_another_lookup,
     a_marked_key_is_looked_up_once,
-    closed_orders_leave_places_to_a_202,
+    closed_orders_leave_slots_to_a_202,
     a_queue_that_was_taken_over_is_not_fed_into_failures,
     a_paused_item_does_not_keep_the_release_job_from_others,
     an_unanswered_lookup_unclaims_nothing,
@@ -468,13 +468,13 @@ async fn a_marked_key_is_looked_up_once(case: &Case) {
     let (upstream, body) = (case.upstream().await, case.body());
     let keys = leave_marked(case, &upstream, &[&body]).await;
     upstream.on_post(&body, [vec![Busy(429, "1")], vec![Busy(429, "1")], vec![Answer]]);
-    // With one place, the job leaves the key after each 429.
+    // With one slot, the job leaves the key after each 429.
     let service = one_at_a_time(case, &upstream).set("RECOVERY_CALLS", 1).start().await;
     service.wait_for_state(&keys[0], "completed").await;
     assert_eq!((upstream.requests("GET").len(), upstream.posts(&body).len()), (1, 3));
 }
 
-async fn a_throttled_item_leaves_places_to_others(case: &Case) {
+async fn a_throttled_item_leaves_slots_to_others(case: &Case) {
     let (upstream, throttled, other) = (case.upstream().await, case.body(), case.body());
     upstream.on_post(&throttled, [vec![Busy(429, "1")]]);
     let keys = leave_marked(case, &upstream, &[&[&throttled; 60][..], &[&other]].concat()).await;
@@ -484,7 +484,7 @@ async fn a_throttled_item_leaves_places_to_others(case: &Case) {
     assert!(upstream.posts(&throttled).len() < 40, "{}", upstream.posts(&throttled).len());
 }
 
-async fn closed_orders_leave_places_to_a_202(case: &Case) {
+async fn closed_orders_leave_slots_to_a_202(case: &Case) {
     let (upstream, throttled, other) = (case.upstream().await, case.body(), case.body());
     let service = case.api(&upstream).set("SCHEDULER", "off").set("LEASE", "2s").start().await;
     upstream.on_change([vec![Status(403)]]);

@@ -12,13 +12,13 @@ use entity::tables::reservation_past::Past;
 use tokio::time::{Instant, timeout};
 
 use super::heartbeat::LiveLease;
-use super::places::Item;
 use super::policy::{self, Leave, Situation, Timing, Trigger};
 use super::promise::{Promise, PromiseState};
+use super::slots::Item;
 use super::{Outcome, SettleSettings, Settler};
 use crate::booking::adapter::{Fault, FaultClass};
 use crate::engine::representation::{self, UnreadableRequest};
-use crate::gate::{Kind, Lane, Ticket, Turn};
+use crate::gate::{Kind, Lane, Place, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 use crate::process::telemetry::REQUEST_ID;
 
@@ -37,10 +37,10 @@ pub(super) struct Attempt<'a> {
     /// Those of the reservation that this key creates.
     pub(super) extras: Extras,
     pub(super) started: BootInstant,
-    /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn of the `ticket`.
+    /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn of the `place`.
     answer_from: BootInstant,
     /// The place at the gate that the request took before its claim.
-    pub(super) ticket: Option<Ticket>,
+    pub(super) place: Option<Place>,
     /// A request that lines up again goes before those that came after this time.
     pub(super) arrived: Instant,
     pub(super) promise: PromiseState,
@@ -68,7 +68,7 @@ impl<'a> Attempt<'a> {
         leased: LeasedKey,
         trigger: Trigger,
         live_lease: &'a LiveLease,
-        ticket: Option<Ticket>,
+        place: Option<Place>,
         promise: Promise,
     ) -> Self {
         let LeasedKey { lease, origin, record, before } = leased;
@@ -87,9 +87,9 @@ impl<'a> Attempt<'a> {
             extras: Extras::NONE,
             started,
             answer_from: started,
-            arrived: ticket.as_ref().map_or_else(Instant::now, Ticket::since),
+            arrived: place.as_ref().map_or_else(Instant::now, Place::since),
             promise: PromiseState::new(promise, origin),
-            ticket,
+            place,
             last_sent: None,
             absent: false,
             replacement_reference: None,
@@ -128,7 +128,7 @@ impl<'a> Attempt<'a> {
             let pause = policy::pause_before_takeover(self.record.attempt)
                 .min(self.settings().answer_within / 4);
             if !pause.is_zero() {
-                self.ticket = None;
+                self.place = None;
                 tokio::time::sleep(pause).await;
             }
         }
@@ -257,8 +257,8 @@ impl<'a> Attempt<'a> {
     /// Waits for a turn at the gate. Minutes may pass, so everything that depends on the time is
     /// decided afterwards.
     async fn turn(&mut self, kind: Kind) -> Option<Turn> {
-        if let Some(ticket) = self.ticket.take() {
-            let turn = self.turn_of(ticket).await;
+        if let Some(place) = self.place.take() {
+            let turn = self.turn_of(place).await;
             self.answer_from = BootInstant::now();
             return turn;
         }
@@ -267,8 +267,8 @@ impl<'a> Attempt<'a> {
             .answer_left_ms()
             .filter(|_| kind == Kind::Send)
             .map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
-        let ticket = self.line_up(kind);
-        timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(ticket)).await.ok()?
+        let place = self.line_up(kind);
+        timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(place)).await.ok()?
     }
 
     pub(super) fn item(&self) -> Item {

@@ -19,11 +19,11 @@ mod heartbeat;
 pub mod journal;
 mod looked_up;
 mod outranked;
-mod places;
 pub mod policy;
 mod promise;
 #[doc(hidden)]
 pub mod promise_policy;
+mod slots;
 mod store;
 
 use std::sync::Arc;
@@ -41,7 +41,7 @@ use crate::booking::adapter::{Adapter, Fault};
 use crate::booking::{NoEffect, Reason, Refusal};
 use crate::engine::cancel::Cancelled;
 use crate::engine::representation;
-use crate::gate::{Gate, Priority, Ticket};
+use crate::gate::{Gate, Place, Priority};
 use crate::process::boot_clock::BootInstant;
 use crate::process::health::Health;
 use crate::process::log_limiter::LogLimiter;
@@ -56,9 +56,9 @@ use policy::{Capabilities, Timing, Trigger};
 use promise::Promises;
 
 pub(crate) use create::booked;
-pub(crate) use places::{Places, SHORT_PAUSE};
 #[doc(hidden)]
 pub use promise::{Acceptance, Promise};
+pub(crate) use slots::{SHORT_PAUSE, Slots};
 
 /// What a worker needs from the configuration.
 #[derive(Debug, Clone)]
@@ -165,7 +165,7 @@ impl Settler {
         self.run_claim(leased, claim_sent_at, trigger, None, Promise::default()).await.outcome
     }
 
-    /// As [`Settler::run`]. The first call uses the `ticket`, and waits for its turn however long
+    /// As [`Settler::run`]. The first call uses the `place`, and waits for its turn however long
     /// that takes: its caller may have got a 202.
     #[doc(hidden)]
     pub async fn run_claim(
@@ -173,7 +173,7 @@ impl Settler {
         leased: LeasedKey,
         claim_sent_at: BootInstant,
         trigger: Trigger,
-        ticket: Option<Ticket>,
+        place: Option<Place>,
         promise: Promise,
     ) -> Ended {
         let Record { reference, attempt, operation, .. } = &*leased.record;
@@ -191,7 +191,7 @@ impl Settler {
             link_trace(&span, first);
         }
         let lease = LiveLease::new(&leased, claim_sent_at, self.0.settings.lease);
-        let mut attempt = Attempt::new(self, leased, trigger, &lease, ticket, promise);
+        let mut attempt = Attempt::new(self, leased, trigger, &lease, place, promise);
         let work = async {
             tokio::select! {
                 biased;

@@ -21,13 +21,13 @@ use tokio_util::sync::CancellationToken;
 
 use super::attempt::Attempt;
 use super::looked_up::LookedUp;
-use super::places::Places;
 use super::policy::{self, Trigger};
 use super::promise_policy::{AfterNoEffect, Effects, Facts, Inherited, Stop};
+use super::slots::Slots;
 use super::{Outcome, counts, store};
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
-use crate::gate::{Kind, Priority, Ticket, Turn};
+use crate::gate::{Kind, Place, Priority, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The release job takes a key again after this time, so it does not spin on one that cannot go.
@@ -70,12 +70,12 @@ pub struct Promise {
     pub acceptance: Acceptance,
     /// The mark was written, whether or not that was acknowledged.
     may_be_marked: bool,
-    places: Option<Arc<Places>>,
+    slots: Option<Arc<Slots>>,
 }
 
 impl Promise {
-    pub(crate) fn of_release_job(places: Arc<Places>) -> Self {
-        Self { places: Some(places), ..Self::default() }
+    pub(crate) fn of_release_job(slots: Arc<Slots>) -> Self {
+        Self { slots: Some(slots), ..Self::default() }
     }
 
     /// Marks a key that was claimed for the first time, and still waits for its turn. Returns false
@@ -121,12 +121,12 @@ pub(super) struct PromiseState {
     pub(super) is_looked_up: bool,
     /// The order is closed or has a reservation, so a release breaks no promise.
     pub(super) is_waived: bool,
-    places: Option<Arc<Places>>,
+    slots: Option<Arc<Slots>>,
 }
 
 impl PromiseState {
     pub(super) fn new(
-        Promise { acceptance, may_be_marked, places }: Promise,
+        Promise { acceptance, may_be_marked, slots }: Promise,
         origin: Origin,
     ) -> Self {
         Self {
@@ -139,7 +139,7 @@ impl PromiseState {
             last_fault: None,
             is_looked_up: false,
             is_waived: false,
-            places,
+            slots,
         }
     }
 
@@ -206,19 +206,19 @@ impl Attempt<'_> {
         Some(self.repeat(|| self.settler.keys().order_closed_at_ms(&order)).await?.is_some())
     }
 
-    /// Waits for the turn of the ticket. `None`: the process stops, the release job needs the
-    /// place, or the promise is given up.
-    pub(super) async fn turn_of(&mut self, ticket: Ticket) -> Option<Turn> {
+    /// Waits at this place for the turn. `None`: the process stops, the release job needs the
+    /// slot, or the promise is given up.
+    pub(super) async fn turn_of(&mut self, place: Place) -> Option<Turn> {
         let is_marked = self.promise.may_be_marked;
         // Any other key would become unknown if it left.
         if !is_marked && self.origin != Origin::Recheck {
-            return ticket.turn().await;
+            return place.turn().await;
         }
         tokio::select! {
             biased;
             () = self.settler.promises().hand_over.cancelled(), if is_marked => None,
-            turn = ticket.turn() => turn,
-            () = self.must_leave_place() => None,
+            turn = place.turn() => turn,
+            () = self.must_leave_slot() => None,
             why = self.pause_lasts_too_long(), if self.origin == Origin::First => {
                 self.promise.given_up_for = Some(why);
                 None
@@ -226,9 +226,9 @@ impl Attempt<'_> {
         }
     }
 
-    async fn must_leave_place(&self) {
-        match &self.promise.places {
-            Some(places) => places.must_leave(&self.item()).await,
+    async fn must_leave_slot(&self) {
+        match &self.promise.slots {
+            Some(slots) => slots.must_leave(&self.item()).await,
             None => std::future::pending().await,
         }
     }
@@ -250,14 +250,14 @@ impl Attempt<'_> {
 
     /// Lines up for the next call. The first send of a marked key is a new request, whoever sends
     /// it: it keeps its order of arrival, and its failure counts towards a pause.
-    pub(super) fn line_up(&self, kind: Kind) -> Ticket {
+    pub(super) fn line_up(&self, kind: Kind) -> Place {
         let (gate, lane) = (self.settler.gate(), self.lane(kind));
         if kind == Kind::Lookup || !self.promise.may_be_marked {
             return gate.line_up(lane, Priority::Settling);
         }
-        let mut ticket = gate.line_up_since(lane, Priority::New, self.arrived);
-        ticket.keep_through_stop();
-        ticket
+        let mut place = gate.line_up_since(lane, Priority::New, self.arrived);
+        place.keep_through_stop();
+        place
     }
 
     /// Commits "sending" if the key may be marked. Returns false if nothing may be sent: the key is
@@ -330,7 +330,7 @@ impl Attempt<'_> {
         let pause = sleep(Duration::from_millis(policy::pause_ms(1, self.pauses)));
         self.pauses += 1;
         self.settler.promises().hand_over.run_until_cancelled(pause).await;
-        self.ticket = Some(self.line_up(Kind::Send));
+        self.place = Some(self.line_up(Kind::Send));
         None
     }
 
@@ -364,13 +364,13 @@ impl Attempt<'_> {
             effects: self.promise.effects,
             has_202: self.promise.acceptance.decide(),
             is_overdue: self.promise.given_up_for.is_some(),
-            may_wait: got_429 && self.promise.places.as_deref().is_some_and(Places::has_time),
+            may_wait: got_429 && self.promise.slots.as_deref().is_some_and(Slots::has_time),
         }
     }
 
     async fn hand_over(&mut self) -> Outcome {
         let item = self.item();
-        let is_paused = self.promise.places.as_ref().is_some_and(|places| places.leaves(&item));
+        let is_paused = self.promise.slots.as_ref().is_some_and(|slots| slots.leaves(&item));
         if is_paused {
             self.repeat(|| self.settler.keys().note_item(&self.lease, &item.1)).await;
         }

@@ -1,4 +1,4 @@
-//! A run of the release job has `RECOVERY_CALLS` places. The keys of paused items may wait in only
+//! A run of the release job has `RECOVERY_CALLS` slots. The keys of paused items may wait in only
 //! a quarter of them, so that the keys of other items still get one.
 
 use std::collections::HashMap;
@@ -19,7 +19,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(250);
 pub(super) type Item = (String, String);
 
 #[derive(Debug)]
-pub(crate) struct Places {
+pub(crate) struct Slots {
     gate: Gate,
     for_paused: Semaphore,
     /// When the run stops taking keys. No key may hold up the next run.
@@ -28,7 +28,7 @@ pub(crate) struct Places {
     paused: Mutex<HashMap<String, String>>,
 }
 
-impl Places {
+impl Slots {
     pub(crate) fn new(gate: Gate, calls: usize, time_limit: Duration) -> Self {
         Self {
             gate,
@@ -53,7 +53,7 @@ impl Places {
         !self.until.left().is_zero()
     }
 
-    /// Returns when a key that waits for its turn has to give up its place.
+    /// Returns when a key that waits for its turn has to give up its slot.
     pub(super) async fn must_leave(&self, (account, code): &Item) {
         let mut permit = None;
         loop {
