@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use entity::key::{Record, State};
+use entity::key::{Record, State, StoredResponse};
 use entity::tables::reservation::{self, Reservation};
 use jobs::engine::representation::UnreadableRequest;
 
@@ -31,7 +31,8 @@ impl Found {
             }
             let Some(record) = keys.find_creation(&account, &id).await? else { return Ok(None) };
             // The key was finalized between the two reads.
-            if matches!(&record.state, State::Completed { response, .. } if response.status == 201)
+            if let State::Completed { response, .. } = &record.state
+                && response.status == StoredResponse::BOOKED
             {
                 return Ok(reservation::find(keys.db(), &account, &id)
                     .await?

@@ -24,7 +24,7 @@ use crate::state::Service;
 const HEAD_START_MS: i64 = 2000;
 
 /// 204 if no booking of the order stands, and `ensure` can never make one.
-pub(crate) async fn answer(
+pub(crate) async fn close_and_cancel(
     service: &Arc<Service>,
     order: OrderId,
 ) -> Result<KeyedResponse, Problem> {

@@ -18,6 +18,7 @@ pub mod prefer;
 pub(crate) mod problems;
 pub mod response;
 mod stored;
+mod take;
 mod turn;
 mod wait_policy;
 pub mod waiters;

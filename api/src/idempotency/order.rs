@@ -28,7 +28,7 @@ const IMPERSONAL: [&str; 5] =
 ///
 /// The reservation is read after the key, so a key that has booked always has one. This read only
 /// chooses a response: the claim makes its own check.
-pub(super) async fn answer(
+pub(super) async fn overrule_key(
     service: &Service,
     request: &KeyedRequest,
     number: &str,
@@ -48,7 +48,7 @@ pub(super) async fn answer(
     }
     match key {
         Some(Meaning::Answers(ClaimResult::Completed { response, .. }))
-            if response.status == 410 =>
+            if response.status == StoredResponse::ERASED =>
         {
             Err(erased_refusal())
         }

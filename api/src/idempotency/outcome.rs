@@ -6,7 +6,7 @@ use jobs::engine::settle::{Ended, Outcome};
 use tokio::time::timeout_at;
 
 use super::accepted;
-use super::claim::Work;
+use super::claim::{Finished, Work};
 use super::keyed::{Intent, KeyedRequest};
 use super::problems::{self, after_claim};
 use super::response::{Content, KeyedResponse};
@@ -32,12 +32,12 @@ pub(super) async fn wait(
     let is_stored = acceptance.is_accepted();
     match timeout_at(policy.answer_at, outcome).await {
         // The key of an order may hold the response to another body by now.
-        Ok(Ok((Ended { outcome: Outcome::LeaseLost, .. }, _)))
+        Ok(Ok(Finished { ended: Ended { outcome: Outcome::LeaseLost, .. }, .. }))
             if matches!(request.intent, Intent::Order { .. }) =>
         {
             Err(problems::outcome_pending(record, intent))
         }
-        Ok(Ok((ended, has_duplicate))) => {
+        Ok(Ok(Finished { ended, has_duplicate })) => {
             let response = first_response(service, record, intent, ended).await;
             if has_duplicate { response.map_err(problems::duplicate_goes_on) } else { response }
         }

@@ -43,7 +43,10 @@ impl Content {
         let StoredResponse { status, content_type, location, etag, body } = response;
         // Like every problem, a stored one links to the page that explains it. Its status tells a
         // refusal from an erased response.
-        let code = if *status == 410 { Code::AnswerErased } else { Code::BookingRejected };
+        let code = match *status {
+            StoredResponse::ERASED => Code::AnswerErased,
+            _ => Code::BookingRejected,
+        };
         let link =
             (content_type.as_deref() == Some(PROBLEM_JSON)).then(|| link(&kind(public_base, code)));
         let stored = [

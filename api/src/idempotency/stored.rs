@@ -39,7 +39,7 @@ pub(super) async fn read(
             .map(|record| Meaning::of(record, &request.fingerprints, order_number.is_some()));
         if let Some(number) = order_number
             && let Some(response) =
-                order::answer(service, request, number, meaning.as_ref()).await?
+                order::overrule_key(service, request, number, meaning.as_ref()).await?
         {
             return Ok(Stored::Answers(response));
         }
@@ -54,7 +54,7 @@ pub(super) async fn read(
                 wait_for_the_other(service, &request.digest, policy.duplicate_until).await?;
             }
             Some(Meaning::Answers(result)) => {
-                return answer(service, request, policy, result, read_at)
+                return response_to(service, request, policy, result, read_at)
                     .await
                     .map(Stored::Answers);
             }
@@ -62,7 +62,7 @@ pub(super) async fn read(
     }
 }
 
-async fn answer(
+async fn response_to(
     service: &Service,
     request: &KeyedRequest,
     policy: &WaitPolicy,

@@ -25,8 +25,8 @@ struct Taken {
     permits_by_key: HashMap<KeyDigest, usize>,
 }
 
-/// The memory that one request may take. Its work keeps it until the end, because a request that got a 202 goes
-/// on waiting there.
+/// The memory that one request may take. Its work keeps it until the end, because a request
+/// that got a 202 goes on waiting there.
 #[derive(Debug)]
 pub(super) struct Permit {
     room: Arc<WaitingRoom>,

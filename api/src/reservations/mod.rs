@@ -1,6 +1,7 @@
 //! The operations on reservations: create, ensure, change, cancel, refresh, read and list.
 
 pub(crate) mod booking;
+mod cancel;
 mod change;
 mod create;
 pub mod fields;
@@ -103,7 +104,7 @@ impl ReservationsApi {
         caller: Caller,
         body: StrictJson<OrderNumber>,
     ) -> Result<KeyedResponse> {
-        Ok(change::cancel_order(request, caller, body.0).await?)
+        Ok(cancel::cancel_order(request, caller, body.0).await?)
     }
 
     /// Change a reservation
@@ -149,7 +150,7 @@ impl ReservationsApi {
         #[oai(name = "If-Match")]
         if_match: Header<EntityTags>,
     ) -> Result<KeyedResponse> {
-        Ok(change::cancel(request, caller, &id.0, if_match.0).await?)
+        Ok(cancel::cancel(request, caller, &id.0, if_match.0).await?)
     }
 
     /// Refresh a reservation

@@ -225,6 +225,21 @@ impl Record {
 }
 
 impl StoredResponse {
+    /// The status of a creation that has made its reservation.
+    pub const BOOKED: u16 = 201;
+    pub const CHANGED: u16 = 200;
+    pub const CANCELLED: u16 = 204;
+    /// The booking system refused the request, or its caller withdrew it.
+    pub const REFUSED: u16 = 422;
+    /// The response held data of a person who was erased. It may have had any other status.
+    pub const ERASED: u16 = 410;
+
+    /// Whether it says that the request was carried out. An erased response does not say.
+    #[must_use]
+    pub const fn is_success(&self) -> bool {
+        self.status < 400
+    }
+
     /// The schema refuses an empty response. If one is there all the same, somebody else wrote it,
     /// and no caller may get it.
     fn read(
@@ -241,7 +256,7 @@ impl StoredResponse {
             etag,
             body: body?,
         };
-        let has_content = response.status == 204
+        let has_content = response.status == Self::CANCELLED
             || (response.content_type.is_some() && !response.body.is_empty());
         has_content.then_some(response)
     }

@@ -25,7 +25,7 @@ pub(super) fn has_no_reservation(account: &str, order: &str) -> String {
 pub const fn gives_way(record: &Record) -> bool {
     match &record.state {
         // An erased response may have been a booking. Then its reservation stops the next claim.
-        State::Completed { response, .. } => response.status >= 400,
+        State::Completed { response, .. } => !response.is_success(),
         State::Released { next_check_at_ms, .. } => next_check_at_ms.is_none(),
         State::InProgress { .. } | State::OutcomeUnknown { .. } => false,
     }

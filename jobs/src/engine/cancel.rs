@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use entity::database::StoreError;
-use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
+use entity::key::{Fingerprint, KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, Precondition, Transition,
 };
@@ -96,7 +96,7 @@ pub fn refusal_in(status: u16, body: &[u8]) -> Option<Refusal> {
         reason: Option<Reason>,
         reason_text: Option<String>,
     }
-    (status != 204).then(|| {
+    (status != StoredResponse::CANCELLED).then(|| {
         let Stored { reason, reason_text } = serde_json::from_slice(body).unwrap_or_default();
         Refusal { reason, reason_text, ..Refusal::default() }
     })
@@ -132,9 +132,10 @@ impl Settler {
             return Ok(true);
         }
         // Another cancellation may have stored its refusal first.
-        Ok(keys.find_by_reference(&creation.reference).await?.is_some_and(
-            |now| matches!(now.state, State::Completed { response, .. } if response.status == 422),
-        ))
+        Ok(match keys.find_by_reference(&creation.reference).await?.map(|now| now.state) {
+            Some(State::Completed { response, .. }) => response.status == StoredResponse::REFUSED,
+            Some(_) | None => false,
+        })
     }
 
     /// Cancels a confirmed reservation as `DELETE` does, under the same key. Run it in a task of its

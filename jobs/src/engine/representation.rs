@@ -275,7 +275,7 @@ impl ReservationListBody {
 pub fn created(public_base: &str, reservation: &Reservation) -> Arc<StoredResponse> {
     let representation = represent(reservation);
     Arc::new(StoredResponse {
-        status: 201,
+        status: StoredResponse::BOOKED,
         content_type: Some(JSON.into()),
         location: Some(location(public_base, &reservation.id)),
         etag: Some(representation.etag),
@@ -288,7 +288,7 @@ pub fn created(public_base: &str, reservation: &Reservation) -> Arc<StoredRespon
 pub fn changed(reservation: &Reservation) -> Arc<StoredResponse> {
     let representation = represent(reservation);
     Arc::new(StoredResponse {
-        status: 200,
+        status: StoredResponse::CHANGED,
         content_type: Some(JSON.into()),
         location: None,
         etag: Some(representation.etag),
@@ -300,7 +300,7 @@ pub fn changed(reservation: &Reservation) -> Arc<StoredResponse> {
 #[must_use]
 pub fn cancelled() -> Arc<StoredResponse> {
     Arc::new(StoredResponse {
-        status: 204,
+        status: StoredResponse::CANCELLED,
         content_type: None,
         location: None,
         etag: None,
@@ -340,7 +340,7 @@ fn rejection(
     let problem = Problem {
         r#type: format!("{public_base}/problems/booking-rejected"),
         title: "Booking rejected",
-        status: 422,
+        status: StoredResponse::REFUSED,
         detail,
         instance: Some(location(public_base, reservation_id)),
         code: "booking-rejected",
@@ -349,7 +349,7 @@ fn rejection(
         reason_text: refusal.reason_text.clone(),
     };
     Arc::new(StoredResponse {
-        status: 422,
+        status: StoredResponse::REFUSED,
         content_type: Some(PROBLEM_JSON.into()),
         location: None,
         etag: None,
@@ -364,7 +364,9 @@ pub fn reason(response: &StoredResponse) -> Option<Reason> {
     struct Stored {
         reason: Option<Reason>,
     }
-    (response.status == 422).then(|| serde_json::from_slice::<Stored>(&response.body).ok())??.reason
+    (response.status == StoredResponse::REFUSED)
+        .then(|| serde_json::from_slice::<Stored>(&response.body).ok())??
+        .reason
 }
 
 /// 410: the stored response held data of a person who was erased. It is replayed in place of the
@@ -374,14 +376,14 @@ pub fn erased(public_base: &str) -> StoredResponse {
     let problem = Problem {
         r#type: format!("{public_base}/problems/answer-erased"),
         title: "Answer erased",
-        status: 410,
+        status: StoredResponse::ERASED,
         detail: "The response to this request held personal data that was erased since.".into(),
         code: "answer-erased",
         retry: "never",
         ..Problem::default()
     };
     StoredResponse {
-        status: 410,
+        status: StoredResponse::ERASED,
         content_type: Some(PROBLEM_JSON.into()),
         location: None,
         etag: None,

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
-use entity::key::{KeyDigest, Operation, Record, State};
+use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::OrderId;
 use entity::tables::failed_cancellation::{self, Failure, REFUSED};
 use entity::tables::reservation::{self, Reservation, Status};
@@ -313,8 +313,10 @@ impl Step {
         let result = match &key.state {
             State::InProgress { .. } | State::OutcomeUnknown { .. } => "pending",
             State::Released { .. } => "released",
-            State::Completed { response, .. } if response.status < 300 => "done",
-            State::Completed { response, .. } if response.status == 410 => "erased",
+            State::Completed { response, .. } if response.is_success() => "done",
+            State::Completed { response, .. } if response.status == StoredResponse::ERASED => {
+                "erased"
+            }
             State::Completed { response, .. } => {
                 refusal = serde_json::from_slice(&response.body).unwrap_or_default();
                 "refused"

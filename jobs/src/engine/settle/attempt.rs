@@ -37,7 +37,7 @@ pub(super) struct Attempt<'a> {
     /// Those of the reservation that this key creates.
     pub(super) extras: Extras,
     pub(super) started: BootInstant,
-    /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn of the `place`.
+    /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn at `place`.
     answer_from: BootInstant,
     /// The place at the gate that the request took before its claim.
     pub(super) place: Option<Place>,

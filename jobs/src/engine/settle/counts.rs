@@ -45,7 +45,7 @@ impl Counts {
     /// `was_unknown`: the key was `outcome_unknown` before.
     pub(crate) fn ended(&self, operation: Operation, outcome: &Outcome, was_unknown: bool) {
         let (name, result) = match outcome {
-            Outcome::Completed(response) if response.status < 300 => match operation {
+            Outcome::Completed(response) if response.is_success() => match operation {
                 Operation::Create => (Some(BOOKINGS.into()), "booked"),
                 Operation::Change => (Some(CHANGES.into()), "changed"),
                 Operation::Cancel => (Some(CANCELLATIONS.into()), "cancelled"),

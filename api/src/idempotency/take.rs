@@ -1,0 +1,108 @@
+//! Sends the statement of a claim, and cleans up after one that failed.
+//!
+//! A claim that fails or takes too long may be stored all the same, even after its caller has got
+//! a 503.
+
+use std::sync::Arc;
+
+use backon::Retryable as _;
+use entity::database::StoreError;
+use entity::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Lease, NewKey};
+use futures_util::future::BoxFuture;
+use jobs::process::boot_clock::BootInstant;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::problems;
+use crate::problem::Problem;
+use crate::state::Service;
+use crate::storage::{backoff, storage_problem, until};
+
+/// The result of a claim, and when it was sent.
+type Taken = (ClaimResult, BootInstant);
+
+pub(super) struct FailedClaim {
+    service: Arc<Service>,
+    key: Arc<NewKey>,
+    error: StoreError,
+    /// The caller may be told that nothing was done, so nobody may carry the claim out.
+    is_refused: bool,
+    /// The statement, if it took too long.
+    under_way: Option<BoxFuture<'static, Result<Taken, StoreError>>>,
+    /// By then the lease has lapsed.
+    leave_until: Instant,
+}
+
+/// Returns within `DATABASE_ACQUIRE_TIMEOUT`.
+///
+/// # Errors
+/// [`FailedClaim::leave`] must follow.
+pub(super) async fn take(
+    service: &Arc<Service>,
+    key: &Arc<NewKey>,
+    order: Option<String>,
+    mode: ClaimMode,
+) -> Result<Taken, Box<FailedClaim>> {
+    let settings = service.settler.settings();
+    let refuse_at = Instant::now() + service.storage_timeout;
+    // If this process dies before it has undone a late claim, the release job finds it. Would the
+    // job send the booking by itself?
+    let decision = CommitDecision::new(settings.rebook || !settings.capabilities.lookup);
+    let mut claiming = Box::pin({
+        let (service, key, decision) = (Arc::clone(service), Arc::clone(key), decision.clone());
+        async move {
+            let claim = || async {
+                let sent_at = BootInstant::now();
+                let result = service.keys.claim_key(&key, order.as_deref(), mode, &decision).await;
+                result.map(|result| (result, sent_at))
+            };
+            // The token stays the same, so a repeated claim finds an earlier one whose
+            // acknowledgement was lost.
+            claim.retry(backoff()).when(until(refuse_at)).await
+        }
+    });
+    let (error, under_way) = match timeout_at(refuse_at, &mut claiming).await {
+        Ok(Ok(taken)) => return Ok(taken),
+        Ok(Err(error)) => (error, None),
+        Err(_elapsed) => (StoreError::timed_out(), Some(claiming as BoxFuture<'_, _>)),
+    };
+    if matches!(error, StoreError::Unavailable(_)) {
+        service.waiting_room.storage_failed.notify_waiters();
+    }
+    Err(Box::new(FailedClaim {
+        service: Arc::clone(service),
+        key: Arc::clone(key),
+        error,
+        is_refused: decision.refuse(),
+        under_way,
+        leave_until: refuse_at + settings.lease,
+    }))
+}
+
+impl FailedClaim {
+    pub(super) fn problem(&self) -> Problem {
+        match self.is_refused {
+            true => storage_problem(&self.error),
+            false => problems::outcome_pending_soon(),
+        }
+    }
+
+    /// After a refusal, the claim is undone. Otherwise its lease ends, so that the next worker can
+    /// start at once.
+    pub(super) async fn leave(self) {
+        let Self { service, key, is_refused, under_way, leave_until, .. } = self;
+        if let Some(statement) = under_way {
+            // A statement that has begun is not cut short.
+            let _ = timeout(service.settler.settings().lease, statement).await;
+        }
+        let (keys, lease) =
+            (&service.keys, Lease { digest: key.digest, token: key.lease_token.clone() });
+        let leave = || async {
+            if is_refused { keys.unclaim(&lease).await } else { keys.end_lease(&lease, None).await }
+        };
+        if let Err(error) = leave.retry(backoff()).when(until(leave_until)).await {
+            let reference = &key.reference;
+            tracing::warn!(%error, %reference, "cannot undo a late claim; the release job settles it");
+        }
+        service.waiting.settled(&key.digest);
+    }
+}
