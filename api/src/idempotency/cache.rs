@@ -124,8 +124,8 @@ mod tests {
     }
 
     /// The time counts from before the read, however late the response arrives here.
-    #[tokio::test]
-    async fn an_expired_response_is_never_served() {
+    #[test]
+    fn an_expired_response_is_never_served() {
         let (cache, read_at) = (ResponseCache::new(Some(1 << 20)), BootInstant::now());
         let is_served = |expires_in_ms| {
             let key = KeyDigest::of("a", Operation::Create, "k");
@@ -133,8 +133,8 @@ mod tests {
             cache.get(&key, FINGERPRINT).is_some()
         };
         assert!(!is_served(0) && is_served(60_000));
-        tokio::time::sleep(std::time::Duration::from_millis(60)).await;
-        assert!(!is_served(50));
+        jobs::process::boot_clock::skip_for_test(std::time::Duration::from_secs(60));
+        assert!(!is_served(60_000));
     }
 
     #[test]

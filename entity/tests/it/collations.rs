@@ -11,7 +11,7 @@ use entity::tables::job_run;
 use entity::tables::reservation::{self, Filter};
 use sea_orm::{ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait};
 
-use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response};
+use crate::support::{Fresh, LONG_MS, booked, lease, new_key, response, until_a_session};
 
 /// The migrations of the release before the change.
 const BEFORE: u32 = 6;
@@ -113,25 +113,32 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
         .await
         .unwrap();
     let over = Arc::new(AtomicBool::new(false));
+    let (booking, mut bookings) = tokio::sync::watch::channel(0);
     let load = {
         let (db, keys, over) = (db.clone(), keys.clone(), Arc::clone(&over));
         tokio::spawn(async move {
             let mut booked = Vec::new();
-            while !over.load(Ordering::SeqCst) || booked.is_empty() {
+            while !over.load(Ordering::SeqCst) {
                 booked.push(book(&keys, &format!("load{}", booked.len())).await);
                 reservation::find(&db, "local", &booked[0]).await.unwrap().unwrap();
                 keys.find_by_reference(&booked[0]).await.unwrap().unwrap();
+                booking.send_replace(booked.len());
             }
             booked
         })
     };
     let upgrade = async { migration::up(&raw, migration::session::Sessions::Own).await.unwrap() };
+    let mut two_more_bookings = async || {
+        let before = *bookings.borrow();
+        bookings.wait_for(|count| *count >= before + 2).await.expect("no booking fails");
+    };
     let dumped = async {
-        tokio::time::sleep(Duration::from_millis(1500)).await;
+        until_a_session(&raw, "wait_event_type = 'Lock'").await;
+        two_more_bookings().await;
         dump.execute_unprepared("COMMIT").await.unwrap();
     };
     tokio::join!(upgrade, dumped);
-    tokio::time::sleep(Duration::from_millis(200)).await;
+    two_more_bookings().await;
     over.store(true, Ordering::SeqCst);
     booked.extend(load.await.unwrap());
 

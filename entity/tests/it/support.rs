@@ -11,9 +11,7 @@ use entity::lifecycle::{
 };
 use entity::tables::attempt_journal;
 use entity::tables::reservation::{self, Details, Reservation};
-use sea_orm::{
-    ConnectionTrait, DatabaseBackend, DatabaseConnection, Statement, TransactionTrait as _,
-};
+use sea_orm::{ConnectionTrait, DatabaseBackend, DatabaseConnection, TransactionTrait as _};
 use uuid::Uuid;
 
 pub const LONG_MS: i64 = 60_000;
@@ -216,26 +214,26 @@ pub const COMPLETED: &str = "state = 'completed', lease_until_ms = NULL, next_lo
      9000000000000000";
 
 /// Returns when a session waits for another one's lock. SQLite does not show that, so there this
-/// waits for long enough.
+/// sleeps. If that is too short, the statements do not meet, and a test shows less but passes.
 pub async fn until_one_waits(fresh: &Fresh) {
     if fresh.raw.get_database_backend() == DatabaseBackend::Sqlite {
         return tokio::time::sleep(Duration::from_millis(500)).await;
     }
-    let sql = "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() \
-         AND wait_event_type = 'Lock'";
+    until_a_session(&fresh.raw, "wait_event_type = 'Lock'").await;
+}
+
+/// Returns when a row of `pg_stat_activity` meets the condition.
+pub async fn until_a_session(raw: &DatabaseConnection, condition: &str) {
+    let sql = format!(
+        "SELECT 1 FROM pg_stat_activity WHERE datname = current_database() AND {condition}"
+    );
     for _ in 0..6000 {
-        if fresh
-            .raw
-            .query_one_raw(Statement::from_string(DatabaseBackend::Postgres, sql))
-            .await
-            .unwrap()
-            .is_some()
-        {
+        if raw.execute_unprepared(&sql).await.unwrap().rows_affected() > 0 {
             return;
         }
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
-    panic!("nobody waits");
+    panic!("no session with {condition}");
 }
 
 /// Fails if `change` holds the second row while it waits for the first: a statement that locks them

@@ -105,8 +105,11 @@ async fn an_index_is_built_beside_bookings_by_one_process_and_repaired_by_the_ne
         .await
         .unwrap();
     migration::up(raw, Sessions::Own).await.unwrap();
-    // The others have had time to look again.
-    tokio::time::sleep(std::time::Duration::from_secs(2)).await;
+    // Only a process that has its turn takes so long to look.
+    let has_looked_again = "state = 'idle' AND query LIKE 'SELECT pg_sleep%' \
+         AND state_change - query_start >= '0.5 s' AND query_start > (SELECT min(query_start) \
+         FROM pg_stat_activity WHERE datname = current_database() AND query LIKE 'CREATE INDEX%')";
+    crate::support::until_a_session(raw, has_looked_again).await;
     let interrupt = "SELECT pg_cancel_backend(pid)::text FROM pg_stat_activity \
          WHERE datname = current_database() AND query ~ '^(CREATE|DROP) INDEX CONCURRENTLY'";
     assert_eq!(texts(raw, valid).await, ["false"]);

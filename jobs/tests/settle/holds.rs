@@ -17,6 +17,7 @@ use jobs::booking::{
 };
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
+use jobs::process::boot_clock::skip_for_test;
 use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
 use sea_orm::ConnectionTrait as _;
 use tokio_util::sync::CancellationToken;
@@ -39,7 +40,7 @@ enum Turn {
     LookUpLate(LookupResult),
 }
 
-const LATE: Duration = Duration::from_millis(3500);
+const LATE: Duration = Duration::from_millis(19_500);
 
 #[derive(Debug, Default)]
 struct Supplier {
@@ -74,7 +75,7 @@ impl BookingSystem for Supplier {
         match (self.next(new.reference), new.used_before) {
             (Turn::Create(result), false) | (Turn::CreateAgain(result), true) => result,
             (Turn::CreateLate, false) => {
-                tokio::time::sleep(LATE).await;
+                skip_for_test(LATE);
                 assert!(!(new.lease_lasts)());
                 SendResult::NoEffect(NoEffect::NoConnection)
             }
@@ -107,7 +108,7 @@ impl BookingSystem for Supplier {
         match self.next(reference) {
             Turn::LookUp(result) => result,
             Turn::LookUpLate(result) => {
-                tokio::time::sleep(LATE).await;
+                skip_for_test(LATE);
                 result
             }
             turn => panic!("an unexpected lookup: {turn:?}"),
@@ -331,7 +332,7 @@ async fn nothing_is_sent_after_a_question_that_outlasts_the_lease() {
     let late_lookup = Turn::LookUpLate(LookupResult::Held);
     for turns in [vec![Turn::CreateLate], vec![held(), Turn::Confirm(refused()), late_lookup]] {
         let world = World::with_short_lock_timeout().await;
-        let leased = ends_in(world.claim().await, 4000);
+        let leased = ends_in(world.claim().await, 20_000);
         let writer = world.connect().await;
         writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
         assert_eq!(run(&world, leased, Trigger::Request, turns).await.0, Outcome::Pending);

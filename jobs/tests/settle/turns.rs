@@ -2,30 +2,51 @@
 
 use std::time::Duration;
 
+use entity::lifecycle::LeasedKey;
 use entity::tables::operator_action::OperatorAction;
-use jobs::engine::settle::Outcome;
 use jobs::engine::settle::policy::Trigger;
-use jobs::gate::{Gate, GateSettings, Kind, Lane, Priority};
+use jobs::engine::settle::{Outcome, Settler};
+use jobs::gate::{Gate, GateSettings, Kind, Lane, Place, Priority};
 use jobs::operator::{Finding, Operator};
+use jobs::process::boot_clock::skip_for_test;
+use jobs::process::metrics::Exposition;
 use sea_orm::ConnectionTrait as _;
+use tokio::task::JoinHandle;
 
 use super::world::{
     DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, ends_in, start_worker,
 };
 
-/// Gives the world a gate whose only turn is taken for two seconds.
-fn block_the_gate(world: &mut World) {
+/// Less than `ANSWER_WITHIN`.
+const WAIT: Duration = Duration::from_millis(19_500);
+
+/// Gives the world a gate, and returns its only turn.
+fn block_the_gate(world: &mut World) -> Place {
     let gate = Gate::new(&GateSettings {
         concurrency: "1".parse().unwrap(),
         rate: None,
         timeout: Duration::from_secs(10),
     });
-    let place = gate.line_up(Lane::new("other", "item", Kind::Send), Priority::New);
-    tokio::spawn(async move {
-        tokio::time::sleep(Duration::from_secs(2)).await;
-        drop(place);
-    });
-    world.gate = Some(gate);
+    world.gate.insert(gate).line_up(Lane::new("other", "item", Kind::Send), Priority::New)
+}
+
+/// Starts a worker, and lets it wait for its turn until its clock has moved by `wait`.
+async fn start_after(
+    wait: Duration,
+    other: Place,
+    settler: Settler,
+    leased: LeasedKey,
+    trigger: Trigger,
+) -> JoinHandle<Outcome> {
+    let metrics = Exposition::new(settler.keys().clone(), settler.metrics().clone());
+    let worker = start_worker(settler, leased, trigger);
+    while !metrics.text(|_| ()).await.contains("booking_gate_waiting 1\n") {
+        assert!(!worker.is_finished(), "it did not line up");
+        tokio::task::yield_now().await;
+    }
+    skip_for_test(wait);
+    drop(other);
+    worker
 }
 
 #[tokio::test]
@@ -34,8 +55,8 @@ async fn a_lease_that_ended_during_the_wait_sends_nothing() {
     let leased = world.claim().await;
     let writer = world.connect().await;
     writer.execute_unprepared("BEGIN IMMEDIATE").await.unwrap();
-    block_the_gate(&mut world);
-    let worker = start_worker(world.settler(LOOKUP), ends_in(leased, 2000), Trigger::Request);
+    let (other, leased) = (block_the_gate(&mut world), ends_in(leased, 20_000));
+    let worker = start_after(WAIT, other, world.settler(LOOKUP), leased, Trigger::Request).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), [""; 0]);
 }
@@ -45,24 +66,22 @@ async fn a_lease_that_ended_during_the_wait_sends_nothing() {
 async fn a_send_counts_from_its_turn() {
     let mut world = World::new().await;
     let leased = world.claim().await;
-    block_the_gate(&mut world);
-    let worker = start_worker(world.settler(NEITHER), leased.clone(), Trigger::Request);
+    let (other, settler) = (block_the_gate(&mut world), world.settler(NEITHER));
+    let worker = start_after(WAIT, other, settler, leased.clone(), Trigger::Request).await;
     world.booking.respond(&[(500, "{}")]).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     let record = world.record(&leased).await.unwrap();
-    assert!(record.maybe_sent_until_ms.unwrap() >= record.created_at_ms + 1900, "{record:?}");
+    // The clock of the database has not moved, so there the wait would lie before the claim.
+    assert!(record.maybe_sent_until_ms.unwrap() >= record.created_at_ms - 1, "{record:?}");
 }
 
 #[tokio::test]
 async fn nothing_is_sent_if_the_key_is_forgotten_during_the_wait() {
     let mut world = World::new().await;
     let leased = world.claim_and_take_over(100).await;
-    block_the_gate(&mut world);
-    let worker = start_worker(
-        world.settler_with_key_retention(DEDUPLICATION, SETTLES_AFTER_MS + 1500),
-        leased,
-        JOB,
-    );
+    let other = block_the_gate(&mut world);
+    let settler = world.settler_with_key_retention(DEDUPLICATION, SETTLES_AFTER_MS + 19_000);
+    let worker = start_after(WAIT, other, settler, leased, JOB).await;
     assert_eq!(worker.await.unwrap(), Outcome::Pending);
     assert_eq!(world.booking.methods(), [""; 0]);
 }
@@ -74,7 +93,7 @@ async fn an_operator_is_not_believed_if_the_check_got_no_turn() {
     let leased = world.claim().await;
     world.keys.mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS * 2), None).await.unwrap();
     let seen = world.record(&leased).await.unwrap();
-    block_the_gate(&mut world);
+    let _other = block_the_gate(&mut world);
     let operator = Operator::of(
         &world.settler_with(NEITHER, |settings| settings.answer_within = Duration::from_millis(10)),
     );

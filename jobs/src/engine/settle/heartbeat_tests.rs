@@ -1,18 +1,18 @@
 use std::sync::Arc;
 
 use entity::database::{Database, DatabaseSettings};
-use entity::key::{Fingerprint, KeyDigest, Operation, State};
+use entity::key::{Fingerprint, KeyDigest, Operation};
 use entity::lifecycle::{ClaimMode, ClaimResult, NewKey};
-use sea_orm::ConnectionTrait as _;
 
 use super::*;
+use crate::process::boot_clock::skip_for_test;
 
-const LEASE: Duration = Duration::from_secs(3);
+/// So long that only a moved clock makes a renewal due.
+const LEASE: Duration = Duration::from_secs(3600);
 
 /// A leased key in a database of its own.
 struct Leased {
     keys: Keys,
-    file: String,
     key: LeasedKey,
     claim_sent_at: BootInstant,
     _folder: tempfile::TempDir,
@@ -45,7 +45,7 @@ async fn leased() -> Leased {
     let claim_sent_at = BootInstant::now();
     let claimed = keys.claim(&Arc::new(new), ClaimMode::Insert).await.expect("a result");
     let ClaimResult::Leased(key) = claimed else { panic!("not leased: {claimed:?}") };
-    Leased { keys, file, key, claim_sent_at, _folder: folder }
+    Leased { keys, key, claim_sent_at, _folder: folder }
 }
 
 impl Leased {
@@ -60,23 +60,17 @@ impl Leased {
         LiveLease::new(&theirs, self.claim_sent_at, LEASE)
     }
 
-    /// Runs the heartbeat of `lease` beside `work`, as a worker does. `None` if the lease is lost
-    /// first.
+    /// Runs the heartbeat of `lease` beside `work`, as a worker does. A renewal that is due is
+    /// sent before `work` begins. `None` if the lease is lost first.
     async fn beside<T>(&self, lease: &LiveLease, work: impl Future<Output = T>) -> Option<T> {
-        let work = async { tokio::time::timeout(LEASE * 20, work).await.expect("the work ends") };
+        let work = async {
+            tokio::time::timeout(Duration::from_secs(60), work).await.expect("the work ends")
+        };
         tokio::select! {
             biased;
             () = lease.renew_until_lost(&self.keys) => None,
             done = work => Some(done),
         }
-    }
-
-    async fn lock(&self) -> sea_orm::DatabaseConnection {
-        let writer = sea_orm::Database::connect(format!("sqlite://{}", self.file))
-            .await
-            .expect("a connection");
-        writer.execute_unprepared("BEGIN IMMEDIATE").await.expect("a lock");
-        writer
     }
 }
 
@@ -89,22 +83,21 @@ async fn renewed(lease: &LiveLease) {
 #[tokio::test]
 async fn a_renewal_counts_from_before_it_was_sent() {
     let leased = leased().await;
-    let (writer, lease) = (leased.lock().await, leased.lease());
+    let lease = leased.lease();
+    skip_for_test(LEASE / 2);
     let work = async {
-        // The heartbeat sends the renewal after a third of the lease; it waits for the lock.
-        tokio::time::sleep(LEASE * 5 / 6).await;
-        let (released, ()) = tokio::join!(writer.execute_unprepared("ROLLBACK"), renewed(&lease));
-        released.expect("the lock is released");
+        skip_for_test(LEASE / 4);
+        renewed(&lease).await;
     };
     leased.beside(&lease, work).await.expect("the lease is not lost");
-    assert!(lease.left() < LEASE * 5 / 6, "{:?} left", lease.left());
+    assert!((LEASE / 2..=LEASE * 3 / 4).contains(&lease.left()), "{:?} left", lease.left());
 }
 
 /// The claim may have waited for the database, and the lease runs meanwhile.
 #[tokio::test]
 async fn a_lease_counts_from_before_its_claim_was_sent() {
     let leased = leased().await;
-    tokio::time::sleep(LEASE / 4).await;
+    skip_for_test(LEASE / 4);
     let lease = leased.lease();
     assert!(lease.left() <= LEASE * 3 / 4, "{:?} left", lease.left());
 }
@@ -112,36 +105,24 @@ async fn a_lease_counts_from_before_its_claim_was_sent() {
 #[tokio::test]
 async fn a_lease_is_renewed_beside_the_work() {
     let leased = leased().await;
-    let lease = leased.lease();
-    assert!(lease.left() <= LEASE);
-    leased.beside(&lease, renewed(&lease)).await.expect("the lease is not lost");
-    assert!(
-        lease.left() > LEASE * 2 / 3 && lease.has_left(LEASE / 2).await,
-        "{:?} left",
-        lease.left()
-    );
-    let stored = leased
-        .keys
-        .find(&leased.key.lease.digest)
-        .await
-        .expect("a result")
-        .expect("a record")
-        .state;
-    let (
-        State::InProgress { lease_until_ms: first, .. },
-        State::InProgress { lease_until_ms: now, .. },
-    ) = (&leased.key.record.state, stored)
-    else {
-        panic!("not in progress")
+    // The heartbeat of a short lease looks at the clock often.
+    let lease = LiveLease::new(&leased.key, leased.claim_sent_at, Duration::from_secs(3));
+    let work = async {
+        skip_for_test(LEASE);
+        let due = BootInstant::now();
+        renewed(&lease).await;
+        assert!(*lease.deadline.borrow() >= due.plus_ms(3000));
     };
-    assert!(now > *first);
+    leased.beside(&lease, work).await.expect("the lease is not lost");
+    let stored = leased.keys.find(&leased.key.lease.digest).await.expect("a result");
+    assert_ne!(stored.expect("a record").state, leased.key.record.state);
 }
 
 #[tokio::test]
 async fn a_lost_lease_stops_its_worker() {
     let leased = leased().await;
-    let lease = leased.lost_lease();
-    assert_eq!(leased.beside(&lease, std::future::pending::<()>()).await, None);
+    skip_for_test(LEASE / 2);
+    assert_eq!(leased.beside(&leased.lost_lease(), std::future::pending::<()>()).await, None);
 }
 
 /// A renewal was under way when the worker began to store its outcome. The statement that stores it
@@ -149,15 +130,13 @@ async fn a_lost_lease_stops_its_worker() {
 #[tokio::test]
 async fn a_late_renewal_does_not_interrupt_a_worker_that_stores_its_outcome() {
     let leased = leased().await;
-    let (writer, lease) = (leased.lock().await, leased.lost_lease());
+    let lease = leased.lost_lease();
+    skip_for_test(LEASE / 2);
     let work = async {
-        // The renewal is sent after a third of the lease, and waits for the lock.
-        tokio::time::sleep(LEASE / 2).await;
         lease.close();
-        writer.execute_unprepared("ROLLBACK").await.expect("the lock is released");
         // The renewals use the same queue, so after this one the first has its result.
         leased.keys.renew(&leased.key.lease, 1000).await.expect("a result");
-        tokio::time::sleep(LEASE / 6).await;
+        tokio::task::yield_now().await;
     };
     assert_eq!(leased.beside(&lease, work).await, Some(()));
 }
