@@ -17,19 +17,21 @@ use crate::state::Service;
 /// key. Returns false if that is not stored in time: then the caller gets no 202.
 pub(super) async fn store(service: &Service, claimed: &Record) -> bool {
     // The job never releases a change or a cancellation.
-    if claimed.operation != Operation::Create {
-        return true;
-    }
+    claimed.operation != Operation::Create || write(service, claimed).await
+}
+
+async fn write(service: &Service, claimed: &Record) -> bool {
     let stored = timeout(service.storage_timeout, service.keys.accept(&lease_of(claimed))).await;
     matches!(stored, Ok(Ok(Transition::Applied)))
 }
 
-/// As [`store`], for a duplicate. The request that has the claim may have died before its own 202.
+/// As [`store`], for a duplicate, also of a change. The request that has the claim may have no 202,
+/// and its worker would unclaim the key.
 /// Mostly the 202 is stored already, so a caller who polls costs no commit.
 pub(super) async fn store_for_duplicate(service: &Service, found: &Record) -> bool {
     let read = timeout(service.storage_timeout, service.keys.promise(&lease_of(found))).await;
     match read {
-        Ok(Ok(promise)) => promise.is_accepted || store(service, found).await,
+        Ok(Ok(promise)) => promise.is_accepted || write(service, found).await,
         Ok(Err(_)) | Err(_) => false,
     }
 }

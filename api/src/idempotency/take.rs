@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use backon::Retryable as _;
 use entity::database::StoreError;
-use entity::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Lease, NewKey};
+use entity::lifecycle::{ClaimMode, ClaimResult, CommitDecision, Lease, NewKey, Transition};
 use futures_util::future::BoxFuture;
 use jobs::process::boot_clock::BootInstant;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -86,8 +86,8 @@ impl FailedClaim {
         }
     }
 
-    /// After a refusal, the claim is undone. Otherwise its lease ends, so that the next worker can
-    /// start at once.
+    /// After a refusal, the claim is undone, unless a duplicate has got a 202 for it. The lease of a
+    /// claim that stays ends, so that the next worker can start at once.
     pub(super) async fn leave(self) {
         let Self { service, key, is_refused, under_way, leave_until, .. } = self;
         if let Some(statement) = under_way {
@@ -97,7 +97,10 @@ impl FailedClaim {
         let (keys, lease) =
             (&service.keys, Lease { digest: key.digest, token: key.lease_token.clone() });
         let leave = || async {
-            if is_refused { keys.unclaim(&lease).await } else { keys.end_lease(&lease, None).await }
+            if is_refused && keys.unclaim_unless_accepted(&lease).await? == Transition::Applied {
+                return Ok(());
+            }
+            keys.end_lease(&lease, None).await.map(drop)
         };
         if let Err(error) = leave.retry(backoff()).when(until(leave_until)).await {
             let reference = &key.reference;

@@ -12,13 +12,16 @@ statement!(
     Event::Unclaim.state_filter()
 );
 
+/// `$3`: the worker knows that a caller has a 202.
+const MAY_GIVE_UP: &str = "($3 OR accepted_at_ms IS NULL)";
+
 // A webhook is told if a creation is unclaimed, because its caller may have got 202 and may be
 // waiting for an event.
 statement!(
     UNCLAIM_WITHOUT_EVENT = Event::Unclaim.as_str(),
     "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 \
      AND {} AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook \
-     WHERE webhook.account = idempotency_key.account))",
+     WHERE webhook.account = idempotency_key.account)) AND {MAY_GIVE_UP}",
     Event::Unclaim.state_filter(),
     Operation::Create.as_str()
 );
@@ -29,7 +32,7 @@ statement!(
     TELL_NOT_BOOKED = "tell not booked",
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
      lease_ended_at_ms = NULL, expires_at_ms = {{now}}, next_look_at_ms = NULL \
-     WHERE digest = $1 AND lease_token = $2 AND {}",
+     WHERE digest = $1 AND lease_token = $2 AND {} AND {MAY_GIVE_UP}",
     Event::Unclaim.state_filter()
 );
 statement!(DELETE_TOLD = Event::Unclaim.as_str(), "DELETE FROM idempotency_key WHERE digest = $1");
@@ -60,7 +63,18 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
     pub async fn unclaim(&self, lease: &Lease) -> Result<Transition, StoreError> {
-        let values = || vec![lease.digest.into(), lease.token.clone().into()];
+        self.delete_claim(lease, true).await
+    }
+
+    /// As [`Keys::unclaim`], but a key with a 202 stays. A duplicate may store one at any moment,
+    /// and its worker does not hear of that.
+    #[doc(hidden)]
+    pub async fn unclaim_unless_accepted(&self, lease: &Lease) -> Result<Transition, StoreError> {
+        self.delete_claim(lease, false).await
+    }
+
+    async fn delete_claim(&self, lease: &Lease, knows_202: bool) -> Result<Transition, StoreError> {
+        let values = || vec![lease.digest.into(), lease.token.clone().into(), knows_202.into()];
         if self.db.execute(&UNCLAIM_WITHOUT_EVENT, values()).await? > 0 {
             return Ok(Transition::Applied);
         }

@@ -414,7 +414,8 @@ UPDATE idempotency_key
   SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, next_look_at_ms = NULL
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress');
+  AND state IN ('in_progress')
+  AND ($3 OR accepted_at_ms IS NULL);
 
 -- entity::lifecycle::outcomes::UNCLAIM
 DELETE FROM idempotency_key
@@ -429,7 +430,8 @@ DELETE FROM idempotency_key
   AND state IN ('in_progress')
   AND NOT (operation = 'createReservation'
   AND EXISTS (SELECT 1 FROM webhook
-  WHERE webhook.account = idempotency_key.account));
+  WHERE webhook.account = idempotency_key.account))
+  AND ($3 OR accepted_at_ms IS NULL);
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key

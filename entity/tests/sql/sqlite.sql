@@ -409,7 +409,8 @@ UPDATE idempotency_key
   SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), next_look_at_ms = NULL
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress');
+  AND state IN ('in_progress')
+  AND ($3 OR accepted_at_ms IS NULL);
 
 -- entity::lifecycle::outcomes::UNCLAIM
 DELETE FROM idempotency_key
@@ -424,7 +425,8 @@ DELETE FROM idempotency_key
   AND state IN ('in_progress')
   AND NOT (operation = 'createReservation'
   AND EXISTS (SELECT 1 FROM webhook
-  WHERE webhook.account = idempotency_key.account));
+  WHERE webhook.account = idempotency_key.account))
+  AND ($3 OR accepted_at_ms IS NULL);
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key

@@ -1,5 +1,6 @@
 //! A 202 is a promise: its request is sent although nobody asks again.
 
+use crate::support::client::Request;
 use crate::support::prelude::*;
 use crate::support::service::Setup;
 
@@ -14,6 +15,7 @@ tests!(both [
     a_202_is_sent_again_after_a_5xx_and_no_other_request_is,
     a_202_that_was_handed_over_is_sent_again_after_a_5xx,
     the_202_of_a_duplicate_is_kept_after_a_crash,
+    the_202_of_a_duplicate_is_kept_if_the_first_request_fails,
     a_restored_202_that_was_booked_again_is_not_sent,
     a_throttled_item_leaves_slots_to_others,
 ] sqlite [
@@ -379,6 +381,31 @@ async fn the_202_of_a_duplicate_is_kept_after_a_crash(case: &Case) {
     case.lapse_leases().await;
     other.wait_for_state(&key, "completed").await;
     assert_eq!(upstream.bookings_of(&body).len(), 1);
+}
+
+/// Alone, the first request would be unclaimed. The system offers neither lookups nor deduplication.
+async fn the_202_of_a_duplicate_is_kept_if_the_first_request_fails(case: &Case) {
+    let (upstream, body) = (case.upstream_with(false, false).await, case.body());
+    let service = one_at_a_time(case, &upstream).start().await;
+    let is_kept = async |request: Request, gate| {
+        let sent = upstream.request_count();
+        let first = request.clone().in_flight();
+        eventually("it is sent", async || (upstream.request_count() > sent).then_some(())).await;
+        assert_eq!(request.prefer("respond-async").await.status, 202);
+        upstream.open_gate(gate);
+        first.await.unwrap().expect_problem(503, "outcome-pending");
+        until_count(case, "idempotency_key WHERE state <> 'completed'", 0).await;
+        assert_eq!(upstream.request_count(), sent + 2);
+    };
+    upstream.on_post(&body, [vec![Gate("book"), Busy(429, "1")], vec![Answer]]);
+    let key = case.key();
+    is_kept(service.post(&key, &body), "book").await;
+    let id = service.post(&key, &body).await.id();
+    assert_eq!(upstream.bookings_of(&body).len(), 1);
+
+    upstream.on_change([vec![Gate("change"), Busy(429, "1")], vec![Answer]]);
+    is_kept(service.patch(&id, &case.key(), "*", &json!({"quantity": 2})), "change").await;
+    assert_eq!(service.reservation(&id).await.json()["quantity"], 2);
 }
 
 async fn a_202_that_fails_for_too_long_is_released_and_reported(case: &Case) {

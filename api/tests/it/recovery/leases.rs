@@ -17,6 +17,7 @@ tests!(both [
     many_duplicates_retry_at_different_times_and_delay_no_other_caller,
 ] postgres [
     a_claim_that_waits_for_a_lock_ends_with_its_process,
+    a_late_claim_with_the_202_of_a_duplicate_is_not_undone,
 ]);
 
 const IN_PROGRESS: &str = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress'";
@@ -167,6 +168,19 @@ async fn a_claim_that_commits_after_its_caller_was_refused_is_undone(case: &Case
             assert_eq!(request.until_final().await.status, status);
         }
     }
+}
+
+/// A duplicate has only a moment between the commit and its undoing, so a trigger stores its 202.
+async fn a_late_claim_with_the_202_of_a_duplicate_is_not_undone(case: &Case) {
+    let (upstream, body) = (case.upstream_with(true, true).await, case.body());
+    let service = case.api(&upstream).set("DATABASE_ACQUIRE_TIMEOUT", "2s").start().await;
+    let late = "CREATE FUNCTION late() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN \
+         PERFORM pg_sleep(3); NEW.accepted_at_ms := 1; RETURN NEW; END'; CREATE TRIGGER late \
+         BEFORE INSERT ON idempotency_key FOR EACH ROW WHEN (NEW.account <> 'write-check') \
+         EXECUTE FUNCTION late()";
+    case.database.execute(late).await;
+    service.post(&case.key(), &body).unchecked().await.expect_problem(503, "storage-unavailable");
+    upstream.wait_for_booking(&body).await;
 }
 
 /// PostgreSQL goes on with a statement whose client is gone.

@@ -309,7 +309,16 @@ impl Attempt<'_> {
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
         self.call_failed(&why);
         self.promise.effects = self.promise.effects.without_last_send();
-        match self.facts().after_no_effect(why.class()) {
+        let facts = self.facts();
+        match facts.after_no_effect(why.class()) {
+            AfterNoEffect::Unclaim if !facts.has_202 => {
+                return Some(match self.unclaim_unless_accepted(why).await {
+                    Some(outcome) => outcome,
+                    // The release job keeps the promise to the duplicate.
+                    None if facts.effects == Effects::None => self.hand_over().await,
+                    None => self.end_lease().await,
+                });
+            }
             AfterNoEffect::Unclaim => return Some(self.unclaim(why).await),
             AfterNoEffect::Stop => return Some(self.stop().await),
             AfterNoEffect::MarkAndLineUp => {

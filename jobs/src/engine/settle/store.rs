@@ -58,6 +58,15 @@ impl Attempt<'_> {
         )
     }
 
+    /// As [`Attempt::unclaim`], for a worker that knows of no 202. `None`: the key stays, because a
+    /// duplicate has got one, or the lease is lost.
+    pub(super) async fn unclaim_unless_accepted(&mut self, why: Fault) -> Option<Outcome> {
+        self.unclaimed_for = Some(why.clone());
+        let stored = self.store(|| self.settler.keys().unclaim_unless_accepted(&self.lease)).await;
+        (stored != Some(Transition::NotApplied))
+            .then(|| ended(stored, Outcome::Unclaimed(why.into())))
+    }
+
     /// There is no booking. With lookup the release becomes final only after a final check.
     pub(super) async fn release(&mut self) -> Outcome {
         let final_check =
