@@ -46,6 +46,19 @@ pub(super) fn fold(text: &str, marks: Marks) -> Folded {
     Folded { spelt_out: plain.has_umlaut.then(|| write(true).text), plain: plain.text }
 }
 
+fn usual_kanji(c: char) -> char {
+    // These stand in common family names, and the library lacks them.
+    let c = match c {
+        '栁' => '柳',
+        '桒' => '桑',
+        '舘' => '館',
+        '槗' => '橋',
+        '黑' => '黒',
+        _ => c,
+    };
+    *kaiji::variants::variant_map().get(&c).unwrap_or(&c)
+}
+
 struct Writer {
     text: String,
     marks: Marks,
@@ -85,7 +98,7 @@ impl Writer {
             _ if !c.is_alphanumeric() => self.is_in_gap = self.marks == Marks::AsGaps,
             'ァ'..='ヶ' | 'ヽ' => self.push(char::from_u32(u32::from(c) - 0x60).unwrap_or(c)),
             '\u{3000}'.. if !c.is_lowercase() && !c.is_uppercase() => {
-                self.push(*kaiji::variants::variant_map().get(&c).unwrap_or(&c));
+                self.push(usual_kanji(c));
             }
             'ς' => self.push('σ'),
             // The tatweel only stretches an Arabic word.
