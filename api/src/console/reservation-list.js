@@ -40,7 +40,7 @@ function cell({ account, reservation: one }, column, isOfDay) {
             ];
         case "starts_at":
             if (isOfDay) return [when(one.starts_at ?? "", CLOCK)];
-            return [one.starts_at ? when(one.starts_at) : "", ...small(one.item_code)];
+            return [one.starts_at ? when(one.starts_at) : "–", ...small(one.item_code)];
         case "contact":
             return [one.contact?.email ?? "", ...small(one.contact?.phone)];
         case "status":
