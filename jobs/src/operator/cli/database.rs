@@ -29,9 +29,8 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
             });
             Ok(format!(
                 "the database is restored from {}\n{kept}\
-                 it knows nothing newer than the backup, and has erased names and deleted webhooks \
-                 again: \
-                 read \"After a restore\" in docs/backups.md before callers return",
+                 it knows nothing newer than the backup, and erased names and deleted webhooks \
+                 are back: read \"After a restore\" in docs/backups.md before callers return",
                 file.display()
             ))
         }
