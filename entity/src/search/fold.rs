@@ -1,5 +1,5 @@
 //! Removes the differences between texts that a person at a desk does not hear: case, accents,
-//! width, the kind of kana, and the old forms of kanji.
+//! width, the kind and size of kana, and the old forms of kanji.
 
 use unicode_normalization::char::{
     canonical_combining_class, compose, decompose_compatible, is_combining_mark,
@@ -44,6 +44,20 @@ pub(super) fn fold(text: &str, marks: Marks) -> Folded {
     };
     let plain = write(false);
     Folded { spelt_out: plain.has_umlaut.then(|| write(true).text), plain: plain.text }
+}
+
+/// Many systems store only large kana, as in `ﾊﾂﾄﾘ`, and `ヶ` in a name is written `ケ` too.
+fn large_hiragana(kana: char) -> char {
+    let shifted = |c: char, by: i32| char::from_u32(u32::from(c).wrapping_add_signed(by));
+    let hiragana = if kana >= 'ァ' { shifted(kana, -0x60).unwrap_or(kana) } else { kana };
+    match hiragana {
+        'ゕ' => 'か',
+        'ゖ' => 'け',
+        'ぁ' | 'ぃ' | 'ぅ' | 'ぇ' | 'ぉ' | 'っ' | 'ゃ' | 'ゅ' | 'ょ' | 'ゎ' => {
+            shifted(hiragana, 1).unwrap_or(hiragana)
+        }
+        _ => hiragana,
+    }
 }
 
 fn usual_kanji(c: char) -> char {
@@ -96,7 +110,7 @@ impl Writer {
             // Unicode counts these apostrophes as letters.
             'ʹ'..='ʿ' => self.is_in_gap = true,
             _ if !c.is_alphanumeric() => self.is_in_gap = self.marks == Marks::AsGaps,
-            'ァ'..='ヶ' | 'ヽ' => self.push(char::from_u32(u32::from(c) - 0x60).unwrap_or(c)),
+            'ぁ'..='ゖ' | 'ァ'..='ヶ' | 'ヽ' => self.push(large_hiragana(c)),
             '\u{3000}'.. if !c.is_lowercase() && !c.is_uppercase() => {
                 self.push(usual_kanji(c));
             }
