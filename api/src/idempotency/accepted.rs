@@ -1,6 +1,6 @@
 //! The response 202.
 
-use entity::key::{Operation, Record, StoredResponse};
+use entity::key::{Record, StoredResponse};
 use entity::lifecycle::{Lease, Transition};
 use jobs::engine::representation;
 use tokio::time::timeout;
@@ -13,25 +13,19 @@ use crate::found::{Found, unreadable};
 use crate::problem::Problem;
 use crate::state::Service;
 
-/// Stores that the caller of this claim gets a 202, so that the release job does not release its
-/// key. Returns false if that is not stored in time: then the caller gets no 202.
+/// Stores that the caller of this claim gets a 202, so that no worker gives its key up in
+/// silence. Returns false if that is not stored in time: then the caller gets no 202.
 pub(super) async fn store(service: &Service, claimed: &Record) -> bool {
-    // The job never releases a change or a cancellation.
-    claimed.operation != Operation::Create || write(service, claimed).await
-}
-
-async fn write(service: &Service, claimed: &Record) -> bool {
     let stored = timeout(service.storage_timeout, service.keys.accept(&lease_of(claimed))).await;
     matches!(stored, Ok(Ok(Transition::Applied)))
 }
 
-/// As [`store`], for a duplicate, also of a change. The request that has the claim may have no 202,
-/// and its worker would unclaim the key.
+/// As [`store`], for a duplicate. The request that has the claim may have no 202.
 /// Mostly the 202 is stored already, so a caller who polls costs no commit.
 pub(super) async fn store_for_duplicate(service: &Service, found: &Record) -> bool {
     let read = timeout(service.storage_timeout, service.keys.promise(&lease_of(found))).await;
     match read {
-        Ok(Ok(promise)) => promise.is_accepted || write(service, found).await,
+        Ok(Ok(promise)) => promise.is_accepted || store(service, found).await,
         Ok(Err(_)) | Err(_) => false,
     }
 }

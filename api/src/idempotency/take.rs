@@ -97,7 +97,7 @@ impl FailedClaim {
         let (keys, lease) =
             (&service.keys, Lease { digest: key.digest, token: key.lease_token.clone() });
         let leave = || async {
-            if is_refused && keys.unclaim_unless_accepted(&lease).await? == Transition::Applied {
+            if is_refused && keys.try_unclaim(&lease, false).await? == Transition::Applied {
                 return Ok(());
             }
             keys.end_lease(&lease, None).await.map(drop)

@@ -22,12 +22,13 @@ pub struct StoredPromise {
     pub first_failure_ms_ago: Option<i64>,
 }
 
-// The token is still that of the claim, so no other worker has decided without this.
+// The token is still that of the claim, so no other worker has decided without this. A release
+// keeps the token.
 statement!(ACCEPT as BatchSql<2>, {
     let columns = [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text)];
     let template = " UPDATE idempotency_key SET accepted_at_ms = coalesce(accepted_at_ms, {now}) \
          FROM batch WHERE digest = leased_digest AND lease_token = leased_token \
-         RETURNING digest, lease_token";
+         AND state <> 'released' RETURNING digest, lease_token";
     BatchSql::new("accept", columns, template, template)
 });
 

@@ -1,4 +1,7 @@
 //! The ways in which a worker leaves a key without a final response.
+//!
+//! A duplicate may store a 202 at any moment, and the worker does not hear of that. So a statement
+//! that gives a key up is told whether the worker knows of a 202. If not, a key with one stays.
 
 use super::fragments::later_of;
 use super::{Keys, Lease, Transition};
@@ -12,16 +15,13 @@ statement!(
     Event::Unclaim.state_filter()
 );
 
-/// `$3`: the worker knows that a caller has a 202.
-const MAY_GIVE_UP: &str = "($3 OR accepted_at_ms IS NULL)";
-
 // A webhook is told if a creation is unclaimed, because its caller may have got 202 and may be
 // waiting for an event.
 statement!(
     UNCLAIM_WITHOUT_EVENT = Event::Unclaim.as_str(),
     "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 \
      AND {} AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook \
-     WHERE webhook.account = idempotency_key.account)) AND {MAY_GIVE_UP}",
+     WHERE webhook.account = idempotency_key.account)) AND ($3 OR accepted_at_ms IS NULL)",
     Event::Unclaim.state_filter(),
     Operation::Create.as_str()
 );
@@ -32,7 +32,7 @@ statement!(
     TELL_NOT_BOOKED = "tell not booked",
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
      lease_ended_at_ms = NULL, expires_at_ms = {{now}}, next_look_at_ms = NULL \
-     WHERE digest = $1 AND lease_token = $2 AND {} AND {MAY_GIVE_UP}",
+     WHERE digest = $1 AND lease_token = $2 AND {} AND ($3 OR accepted_at_ms IS NULL)",
     Event::Unclaim.state_filter()
 );
 statement!(DELETE_TOLD = Event::Unclaim.as_str(), "DELETE FROM idempotency_key WHERE digest = $1");
@@ -42,7 +42,7 @@ statement!(
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
      lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = {}, \
      next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5 \
-     WHERE digest = $1 AND lease_token = $2 AND {}",
+     WHERE digest = $1 AND lease_token = $2 AND {} AND ($6 OR accepted_at_ms IS NULL)",
     later_of("maybe_sent_until_ms", "$3"),
     Event::Release.state_filter()
 );
@@ -63,17 +63,16 @@ impl Keys {
     /// # Errors
     /// [`StoreError`]: the key may or may not be gone.
     pub async fn unclaim(&self, lease: &Lease) -> Result<Transition, StoreError> {
-        self.delete_claim(lease, true).await
+        self.try_unclaim(lease, true).await
     }
 
-    /// As [`Keys::unclaim`], but a key with a 202 stays. A duplicate may store one at any moment,
-    /// and its worker does not hear of that.
+    /// As [`Keys::unclaim`], but a key with a 202 stays unless the worker `knows_202`.
     #[doc(hidden)]
-    pub async fn unclaim_unless_accepted(&self, lease: &Lease) -> Result<Transition, StoreError> {
-        self.delete_claim(lease, false).await
-    }
-
-    async fn delete_claim(&self, lease: &Lease, knows_202: bool) -> Result<Transition, StoreError> {
+    pub async fn try_unclaim(
+        &self,
+        lease: &Lease,
+        knows_202: bool,
+    ) -> Result<Transition, StoreError> {
         let values = || vec![lease.digest.into(), lease.token.clone().into(), knows_202.into()];
         if self.db.execute(&UNCLAIM_WITHOUT_EVENT, values()).await? > 0 {
             return Ok(Transition::Applied);
@@ -103,6 +102,19 @@ impl Keys {
         final_check_in_ms: Option<i64>,
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
+        self.try_release(lease, last_sent_ms_ago, final_check_in_ms, retention_ms, true).await
+    }
+
+    /// As [`Keys::release`], but a key with a 202 stays unless the worker `knows_202`.
+    #[doc(hidden)]
+    pub async fn try_release(
+        &self,
+        lease: &Lease,
+        last_sent_ms_ago: Option<i64>,
+        final_check_in_ms: Option<i64>,
+        retention_ms: i64,
+        knows_202: bool,
+    ) -> Result<Transition, StoreError> {
         let expires_in_ms = if final_check_in_ms.is_some() { None } else { Some(retention_ms) };
         let values = vec![
             lease.digest.into(),
@@ -110,6 +122,7 @@ impl Keys {
             last_sent_ms_ago.into(),
             final_check_in_ms.into(),
             expires_in_ms.into(),
+            knows_202.into(),
         ];
         Ok(Transition::from_rows(self.db.execute(&RELEASE, values).await?))
     }

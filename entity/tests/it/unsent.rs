@@ -96,6 +96,7 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: Fresh) {
     assert!(found.is_accepted && !found.is_marked && found.first_failure_ms_ago.is_some());
 
     keys.release(&next, None, None, LONG_MS).await.unwrap();
+    assert_eq!(keys.accept(&next).await.unwrap(), NotApplied);
     assert_eq!(keys.oldest_promise_at_risk_ms().await.unwrap(), None);
     let retry = lease(keys, &new_key("k")).await.lease;
     assert_eq!(keys.promise(&retry).await.unwrap(), Default::default());

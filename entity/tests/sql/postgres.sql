@@ -13,12 +13,14 @@ WITH batch(leased_digest, leased_token) AS (SELECT item.* FROM set_config('lock_
   SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint) FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
+  AND state <> 'released'
   RETURNING digest, lease_token;
 -- for one row
 WITH batch(leased_digest, leased_token) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text) UPDATE idempotency_key
   SET accepted_at_ms = coalesce(accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint) FROM set_config('lock_timeout', '1s', true), batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
+  AND state <> 'released'
   RETURNING digest, lease_token;
 
 -- entity::lifecycle::accepted::FORGET_FAILURE
@@ -407,7 +409,8 @@ UPDATE idempotency_key
   SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $5
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress', 'outcome_unknown');
+  AND state IN ('in_progress', 'outcome_unknown')
+  AND ($6 OR accepted_at_ms IS NULL);
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key

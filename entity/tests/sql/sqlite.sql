@@ -14,6 +14,7 @@ WITH given(leased_digest, leased_token) AS (VALUES {rows}), batch AS (SELECT * F
   SET accepted_at_ms = coalesce(accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) FROM batch
   WHERE digest = leased_digest
   AND lease_token = leased_token
+  AND state <> 'released'
   RETURNING digest, lease_token;
 
 -- entity::lifecycle::accepted::FORGET_FAILURE
@@ -402,7 +403,8 @@ UPDATE idempotency_key
   SET state = 'released', lease_until_ms = NULL, lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $5
   WHERE digest = $1
   AND lease_token = $2
-  AND state IN ('in_progress', 'outcome_unknown');
+  AND state IN ('in_progress', 'outcome_unknown')
+  AND ($6 OR accepted_at_ms IS NULL);
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key

@@ -16,6 +16,8 @@ tests!(both [
     a_202_that_was_handed_over_is_sent_again_after_a_5xx,
     the_202_of_a_duplicate_is_kept_after_a_crash,
     the_202_of_a_duplicate_is_kept_if_the_first_request_fails,
+    the_202_of_a_duplicate_is_kept_if_the_release_job_has_the_key,
+    a_202_whose_order_is_closed_during_a_send_is_not_sent_again,
     a_restored_202_that_was_booked_again_is_not_sent,
     a_throttled_item_leaves_slots_to_others,
 ] sqlite [
@@ -24,6 +26,8 @@ tests!(both [
     a_202_that_only_waits_through_a_pause_is_at_risk,
     a_202_that_fails_for_too_long_is_released_and_reported,
     the_202_of_a_closed_order_is_not_sent_again,
+    the_202_of_a_duplicate_is_reported_as_broken_after_a_401,
+    the_202_of_a_change_is_stored,
     the_release_job_waits_for_a_rate_limit,
     a_recheck_waits_for_a_rate_limit_without_another_lookup,
     a_marked_key_is_looked_up_once,
@@ -406,6 +410,67 @@ async fn the_202_of_a_duplicate_is_kept_if_the_first_request_fails(case: &Case) 
     upstream.on_change([vec![Gate("change"), Busy(429, "1")], vec![Answer]]);
     is_kept(service.patch(&id, &case.key(), "*", &json!({"quantity": 2})), "change").await;
     assert_eq!(service.reservation(&id).await.json()["quantity"], 2);
+}
+
+/// The job has read that there is no 202, and is about to release the key.
+async fn the_202_of_a_duplicate_is_kept_if_the_release_job_has_the_key(case: &Case) {
+    let (upstream, key, body) = (case.upstream_with(true, true).await, case.key(), case.body());
+    upstream.on_post(&body, [vec![Gate("never"), Status(502)], vec![Answer]]);
+    upstream.on_lookup([vec![Gate("look"), Answer], vec![Answer]]);
+    let service = one_at_a_time(case, &upstream).start().await;
+    let caller = service.post(&key, &body).unchecked().in_flight();
+    upstream.wait_for_post(&body).await;
+    caller.abort();
+    service.kill_9();
+    case.lapse_leases().await;
+    let sent = upstream.request_count();
+    service.restart().await;
+    eventually("the job asks", async || (upstream.request_count() > sent).then_some(())).await;
+    assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+    upstream.open_gate("look");
+    service.wait_for_state(&key, "completed").await;
+    assert_eq!(upstream.bookings_of(&body).len(), 1);
+}
+
+async fn the_202_of_a_duplicate_is_reported_as_broken_after_a_401(case: &Case) {
+    let (upstream, key, body) = (case.upstream().await, case.key(), case.body());
+    upstream.on_post(&body, [vec![Gate("answer"), Status(401)]]);
+    let service = one_at_a_time(case, &upstream).start().await;
+    let first = service.post(&key, &body).in_flight();
+    upstream.wait_for_post(&body).await;
+    assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+    upstream.open_gate("answer");
+    assert_eq!(first.await.unwrap().status, 502);
+    until_broken(&service, 1).await;
+}
+
+/// The worker that takes the key over would unclaim it after a 429.
+async fn the_202_of_a_change_is_stored(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let made = service.post(&case.key(), &case.body()).await.expect_reserved();
+    let change = service.patch(&made.id(), &case.key(), "*", &json!({"quantity": 2}));
+    assert_eq!(change.prefer("respond-async").await.status, 202);
+    let accepted = "SELECT count(*) AS n FROM idempotency_key WHERE accepted_at_ms IS NOT NULL";
+    assert_eq!(case.database.number(accepted).await, 1);
+}
+
+/// A request that comes after the cancellation is a new wish.
+async fn a_202_whose_order_is_closed_during_a_send_is_not_sent_again(case: &Case) {
+    let (upstream, order) = (case.upstream().await, json!({"client_reference": "17"}));
+    let service = one_at_a_time(case, &upstream).set("SCHEDULER", "off").start().await;
+    for is_later in [false, true] {
+        let (key, body) = (case.key(), changed(&case.body(), order.clone()));
+        upstream.on_post(&body, [vec![Gate("answer"), Busy(429, "1")], vec![Answer]]);
+        assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
+        if !is_later {
+            upstream.wait_for_post(&body).await;
+            let cancel = service.request("POST", "/reservations/cancel").json(&order);
+            cancel.await.expect_problem(503, "outcome-pending");
+            upstream.open_gate("answer");
+        }
+        service.wait_for_state(&key, "completed").await;
+        assert_eq!(upstream.bookings_of(&body).len(), usize::from(is_later));
+    }
 }
 
 async fn a_202_that_fails_for_too_long_is_released_and_reported(case: &Case) {

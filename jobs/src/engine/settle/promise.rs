@@ -143,6 +143,11 @@ impl PromiseState {
         }
     }
 
+    /// From now on, a caller without a 202 gets none.
+    pub(super) fn has_202(&self) -> bool {
+        self.acceptance.decide()
+    }
+
     /// A lookup has shown something under this reference.
     pub(super) const fn saw_effect(&mut self) {
         self.effects = Effects::Any;
@@ -198,12 +203,16 @@ impl Attempt<'_> {
 
     /// An order that is closed after this read gets its booking cancelled.
     async fn is_order_closed(&self) -> Option<bool> {
+        self.is_order_closed_since(0).await
+    }
+
+    async fn is_order_closed_since(&self, ms: i64) -> Option<bool> {
         let details = representation::stored_details(&self.record).ok();
         let Some(number) = details.and_then(|details| details.client_reference) else {
             return Some(false);
         };
         let order = OrderId { account: self.record.account.clone(), number };
-        Some(self.repeat(|| self.settler.keys().order_closed_at_ms(&order)).await?.is_some())
+        Some(self.repeat(|| self.settler.keys().order_closed_at_ms(&order)).await? >= Some(ms))
     }
 
     /// Waits at this place for the turn. `None`: the process stops, the release job needs the
@@ -264,12 +273,27 @@ impl Attempt<'_> {
     /// lost or cancelled, its order is closed, or the database does not answer.
     pub(super) async fn remove_mark(&mut self) -> bool {
         if self.promise.may_be_marked {
-            if self.write_mark(Mark::Sending).await != Some(Transition::Applied) {
+            if !self.is_still_wanted().await
+                || self.write_mark(Mark::Sending).await != Some(Transition::Applied)
+            {
                 return false;
             }
             self.promise.may_be_marked = false;
         }
         true
+    }
+
+    /// The cancellation of an order withdraws the keys that are marked. It cannot withdraw one whose
+    /// send is under way and then fails, so its worker does that.
+    async fn is_still_wanted(&self) -> bool {
+        if self.promise.give_up_at.is_none() || self.record.operation != Operation::Create {
+            return true;
+        }
+        let is_closed = self.is_order_closed_since(self.record.created_at_ms).await;
+        if is_closed == Some(true) {
+            self.repeat(|| self.settler.withdraw(&self.record)).await;
+        }
+        is_closed == Some(false)
     }
 
     /// The send follows at once.
@@ -309,17 +333,8 @@ impl Attempt<'_> {
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
         self.call_failed(&why);
         self.promise.effects = self.promise.effects.without_last_send();
-        let facts = self.facts();
-        match facts.after_no_effect(why.class()) {
-            AfterNoEffect::Unclaim if !facts.has_202 => {
-                return Some(match self.unclaim_unless_accepted(why).await {
-                    Some(outcome) => outcome,
-                    // The release job keeps the promise to the duplicate.
-                    None if facts.effects == Effects::None => self.hand_over().await,
-                    None => self.end_lease().await,
-                });
-            }
-            AfterNoEffect::Unclaim => return Some(self.unclaim(why).await),
+        match self.facts().after_no_effect(why.class()) {
+            AfterNoEffect::Unclaim => return Some(self.unclaim_or_leave_to_job(why).await),
             AfterNoEffect::Stop => return Some(self.stop().await),
             AfterNoEffect::MarkAndLineUp => {
                 self.promise.may_be_marked = true;
@@ -343,6 +358,23 @@ impl Attempt<'_> {
         None
     }
 
+    /// If a key whose caller has no 202 cannot be unclaimed, a duplicate has got one, or the lease
+    /// is lost. In the second case, the statements that follow change nothing either.
+    async fn unclaim_or_leave_to_job(&mut self, why: Fault) -> Outcome {
+        let outcome = self.unclaim(why.clone()).await;
+        if outcome != Outcome::LeaseLost || self.promise.has_202() {
+            return outcome;
+        }
+        self.promise.acceptance = Acceptance(Arc::new(true.into()));
+        match self.facts().after_no_effect(why.class()) {
+            AfterNoEffect::Unclaim => self.unclaim(why).await,
+            // The heartbeat has ended, so this worker cannot wait for another turn.
+            AfterNoEffect::Stop | AfterNoEffect::MarkAndLineUp | AfterNoEffect::LineUp => {
+                self.stop().await
+            }
+        }
+    }
+
     /// Ends an attempt that has sent nothing although its caller has a 202, and leaves the key to
     /// the release job. `None`: the usual rules apply.
     pub(super) async fn stop_unsent(&mut self) -> Option<Outcome> {
@@ -361,7 +393,6 @@ impl Attempt<'_> {
         }
     }
 
-    /// From now on, a caller without a 202 gets none.
     fn facts(&self) -> Facts {
         let got_429 = matches!(
             self.promise.last_fault,
@@ -371,7 +402,7 @@ impl Attempt<'_> {
             origin: self.origin,
             trigger: self.trigger,
             effects: self.promise.effects,
-            has_202: self.promise.acceptance.decide(),
+            has_202: self.promise.has_202(),
             is_overdue: self.promise.given_up_for.is_some(),
             may_wait: got_429 && self.promise.slots.as_deref().is_some_and(Slots::has_time),
         }

@@ -49,22 +49,14 @@ impl Attempt<'_> {
     }
 
     /// The booking system did nothing, so the key is deleted. If the acknowledgement is lost, this
-    /// looks like a lost lease.
+    /// looks like a lost lease. So does the 202 of a duplicate, of which the worker did not know.
     pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
         self.unclaimed_for = Some(why.clone());
+        let knows_202 = self.promise.has_202();
         ended(
-            self.store(|| self.settler.keys().unclaim(&self.lease)).await,
+            self.store(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await,
             Outcome::Unclaimed(why.into()),
         )
-    }
-
-    /// As [`Attempt::unclaim`], for a worker that knows of no 202. `None`: the key stays, because a
-    /// duplicate has got one, or the lease is lost.
-    pub(super) async fn unclaim_unless_accepted(&mut self, why: Fault) -> Option<Outcome> {
-        self.unclaimed_for = Some(why.clone());
-        let stored = self.store(|| self.settler.keys().unclaim_unless_accepted(&self.lease)).await;
-        (stored != Some(Transition::NotApplied))
-            .then(|| ended(stored, Outcome::Unclaimed(why.into())))
     }
 
     /// There is no booking. With lookup the release becomes final only after a final check.
@@ -72,13 +64,13 @@ impl Attempt<'_> {
         let final_check =
             self.settings().capabilities.lookup.then(|| self.timing().settles_after_ms());
         let (sent, retention_ms) = (self.last_sent_ms_ago(), millis(self.settings().retention));
-        ended(
-            self.store(|| {
-                self.settler.keys().release(&self.lease, sent, final_check, retention_ms)
-            })
-            .await,
-            Outcome::Released,
-        )
+        let (keys, knows_202) = (self.settler.keys(), self.promise.has_202());
+        let release = || keys.try_release(&self.lease, sent, final_check, retention_ms, knows_202);
+        match self.store(release).await {
+            // A duplicate may have got a 202 meanwhile. The next worker reads it.
+            Some(Transition::NotApplied) if !knows_202 => self.end_lease().await,
+            stored => ended(stored, Outcome::Released),
+        }
     }
 
     pub(super) async fn mark_unknown(&mut self, situation: &Situation) -> Outcome {
