@@ -27,7 +27,7 @@ tests!(both [
     a_202_that_fails_for_too_long_is_released_and_reported,
     the_202_of_a_closed_order_is_not_sent_again,
     the_202_of_a_duplicate_is_reported_as_broken_after_a_401,
-    the_202_of_a_change_is_stored,
+    the_202_of_a_change_is_reported_as_broken_by_the_next_worker,
     the_release_job_waits_for_a_rate_limit,
     a_recheck_waits_for_a_rate_limit_without_another_lookup,
     a_marked_key_is_looked_up_once,
@@ -444,14 +444,24 @@ async fn the_202_of_a_duplicate_is_reported_as_broken_after_a_401(case: &Case) {
     until_broken(&service, 1).await;
 }
 
-/// The worker that takes the key over would unclaim it after a 429.
-async fn the_202_of_a_change_is_stored(case: &Case) {
-    let (_upstream, service) = case.start_service().await;
-    let made = service.post(&case.key(), &case.body()).await.expect_reserved();
+/// The first worker left the key without a send and without a mark. That its order was once closed
+/// excuses nothing.
+async fn the_202_of_a_change_is_reported_as_broken_by_the_next_worker(case: &Case) {
+    let ((upstream, service), order) =
+        (case.start_service().await, json!({"client_reference": "17"}));
+    assert_eq!(service.request("POST", "/reservations/cancel").json(&order).await.status, 204);
+    let made = service.post(&case.key(), &changed(&case.body(), order)).await.expect_reserved();
+    upstream.on_change([vec![Gate("never"), Status(502)], vec![Status(401)]]);
+    let sent = upstream.request_count();
     let change = service.patch(&made.id(), &case.key(), "*", &json!({"quantity": 2}));
     assert_eq!(change.prefer("respond-async").await.status, 202);
-    let accepted = "SELECT count(*) AS n FROM idempotency_key WHERE accepted_at_ms IS NOT NULL";
-    assert_eq!(case.database.number(accepted).await, 1);
+    eventually("it is sent", async || (upstream.request_count() > sent).then_some(())).await;
+    service.kill_9();
+    let left = "UPDATE idempotency_key SET lease_ended_at_ms = 1 WHERE state = 'in_progress'";
+    case.database.execute(left).await;
+    case.lapse_leases().await;
+    service.restart().await;
+    until_broken(&service, 1).await;
 }
 
 /// A request that comes after the cancellation is a new wish.

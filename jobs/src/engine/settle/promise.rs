@@ -201,13 +201,15 @@ impl Attempt<'_> {
         Some(())
     }
 
-    /// An order that is closed after this read gets its booking cancelled.
+    /// An order that is closed after this read gets its booking cancelled. Closing it stops no
+    /// change.
     async fn is_order_closed(&self) -> Option<bool> {
         self.is_order_closed_since(0).await
     }
 
     async fn is_order_closed_since(&self, ms: i64) -> Option<bool> {
         let details = representation::stored_details(&self.record).ok();
+        let details = details.filter(|_| self.record.operation == Operation::Create);
         let Some(number) = details.and_then(|details| details.client_reference) else {
             return Some(false);
         };
@@ -286,7 +288,7 @@ impl Attempt<'_> {
     /// The cancellation of an order withdraws the keys that are marked. It cannot withdraw one whose
     /// send is under way and then fails, so its worker does that.
     async fn is_still_wanted(&self) -> bool {
-        if self.promise.give_up_at.is_none() || self.record.operation != Operation::Create {
+        if self.promise.give_up_at.is_none() {
             return true;
         }
         let is_closed = self.is_order_closed_since(self.record.created_at_ms).await;
