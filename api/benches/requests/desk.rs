@@ -21,15 +21,15 @@ const RARE: &str = "/reservations?item_code=RARE";
 const NOBODY: &str = "nobody";
 const PAGES: usize = 101;
 const SCANS: usize = 3;
-/// No further round begins after this time, because an earlier build may scan for each page.
+/// No round after the first [`SCANS`] begins later, because an earlier build may scan for each page.
 const ROUNDS_WITHIN: Duration = Duration::from_secs(20);
 const BETWEEN_BOOKINGS: Duration = Duration::from_millis(10);
 
 const HEADS: [&str; 3] = [
     "a client's page of 100, ms | of a day ÷ that | of a day, all accounts ÷ that | from a start, \
      all accounts ÷ that | an order from a start ÷ that",
-    "search for nobody, s | a name, s | an address, s | a number, s | list of a rare item, s | \
-     MiB before | most MiB",
+    "first search for nobody, s | nobody, s | a name, s | an address, s | a number, s | list of a \
+     rare item, s | MiB before | most MiB",
     "booking alone, ms | beside 20 lists and 5 searches, ms | ratio | bookings | failed",
 ];
 
@@ -75,7 +75,9 @@ async fn scans(process: &Process) -> Outcome<String> {
     requests.push((get(RARE), true));
     process.forget_peak();
     let before = process.peak_mib();
-    let times = medians(process.port, &requests, SCANS).await?;
+    // The first search may have to read the table from the disk.
+    let mut times = medians(process.port, &requests[..1], 1).await?;
+    times.extend(medians(process.port, &requests, SCANS).await?);
     let times: Vec<_> = times.iter().map(|time| format!("{time:.2}")).collect();
     Ok(format!("{} | {before:.0} | {:.0}", times.join(" | "), process.peak_mib()))
 }
@@ -118,7 +120,7 @@ async fn repeat(port: u16, request: &str) -> Outcome<()> {
 async fn medians(port: u16, requests: &[(String, bool)], rounds: usize) -> Outcome<Vec<f64>> {
     let mut stream = TcpStream::connect(("127.0.0.1", port)).await?;
     let (mut times, end) = (vec![Vec::new(); requests.len()], Instant::now() + ROUNDS_WITHIN);
-    for _ in (0..rounds).take_while(|_| Instant::now() < end) {
+    for _ in (0..rounds).take_while(|round| *round < SCANS || Instant::now() < end) {
         for ((request, finds), times) in requests.iter().zip(&mut times) {
             let began = Instant::now();
             let body = exchange(&mut stream, request).await?;
