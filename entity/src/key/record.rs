@@ -224,6 +224,7 @@ impl Record {
     }
 }
 
+#[doc(hidden)]
 impl StoredResponse {
     /// The status of a creation that has made its reservation.
     pub const BOOKED: u16 = 201;
