@@ -329,11 +329,17 @@ async fn claims_responses_and_renewals_may_arrive_together(fresh: Fresh) {
     let keys = &fresh.keys;
     let leased = lease_all(keys, COUNT).await;
     let held = Held::new(&fresh).await;
+    // The first batch takes whatever has arrived. Only those behind it gather.
+    let (own, before) = (keys.clone(), fresh.db.statements());
+    tokio::spawn(async move { lease(&own, &new_key("first")).await });
+    while fresh.db.statements() == before {
+        tokio::task::yield_now().await;
+    }
     let (claimed, finalized, renewed, ()) = tokio::join!(
         claim_all(keys, (0..COUNT).map(|i| new_key(&format!("new {i}")))),
         finalize_all(keys, &leased),
         join_all(leased.iter().map(|key| keys.renew(&key.lease, LONG_MS))),
-        held.until_gathered(3 * COUNT)
+        held.until_gathered(1 + 3 * COUNT)
     );
     assert!(claimed.iter().all(|claimed| matches!(claimed, ClaimResult::Leased(_))));
     assert!(finalized.into_iter().all(|done| done.unwrap() == Transition::Applied));
