@@ -3,6 +3,7 @@
 mod accepted;
 mod answers;
 mod booking_responses;
+mod broken_promises;
 mod caller_gone;
 mod expired;
 mod key_syntax;

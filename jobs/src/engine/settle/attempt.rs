@@ -156,7 +156,6 @@ impl<'a> Attempt<'a> {
             outcome = outcome.name(),
             "attempt ended"
         );
-        self.tell_if_broken(outcome);
         if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &self.unclaimed_for) {
             self.log_unclaimed(why);
             self.note_order(outcome);

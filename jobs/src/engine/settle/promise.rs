@@ -14,7 +14,7 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use entity::key::Operation;
+use entity::key::{Operation, State};
 use entity::lifecycle::{Keys, Lease, Mark, OrderId, Origin, Transition};
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
@@ -119,7 +119,7 @@ pub(super) struct PromiseState {
     last_fault: Option<Fault>,
     /// A lookup has found nothing, in this attempt or while the key had its mark.
     pub(super) is_looked_up: bool,
-    /// The order is closed or has a reservation, so a release breaks no promise.
+    /// The order has a reservation, so a release breaks no promise.
     pub(super) is_waived: bool,
     slots: Option<Arc<Slots>>,
 }
@@ -193,7 +193,6 @@ impl Attempt<'_> {
         if self.trigger != Trigger::Request {
             let is_closed = !is_marked && self.is_order_closed().await?;
             let is_overdue = left_ms.unwrap_or(millis(promises.retry_for)) <= 0;
-            self.promise.is_waived = is_closed;
             if (Inherited { is_marked, has_202, is_overdue, is_closed }).rebooks() {
                 self.trigger = Trigger::Recovery { rebook: true };
             }
@@ -426,10 +425,14 @@ impl Attempt<'_> {
         store::ended(self.write_mark(mark).await, Outcome::Pending)
     }
 
-    /// A caller with a 202 may never ask again, so an operator has to hear that nothing was done.
-    pub(super) fn tell_if_broken(&self, outcome: &Outcome) {
-        let is_owed = self.promise.acceptance.is_accepted() && !self.promise.is_waived;
-        if is_owed && matches!(outcome, Outcome::Unclaimed(_) | Outcome::Released) {
+    /// Follows the statement that gives a key up. A caller with a 202 may never ask again, so an
+    /// operator has to hear that nothing was done, unless the caller has cancelled the order since.
+    pub(super) async fn tell_if_broken(&self, stored: Option<Transition>, outcome: &Outcome) {
+        if self.promise.has_202()
+            && !self.promise.is_waived
+            && (stored == Some(Transition::Applied) || self.is_given_up().await)
+            && self.is_order_closed_since(self.record.created_at_ms).await != Some(true)
+        {
             self.settler.metrics().promise_broken();
             self.settler.counts().add(counts::BROKEN_PROMISES);
             tracing::warn!(
@@ -440,6 +443,16 @@ impl Attempt<'_> {
                 "gave up a request that got a 202; its caller must send it again"
             );
         }
+    }
+
+    /// If an acknowledgement is lost, the repeated statement changes no row, as after a takeover.
+    async fn is_given_up(&self) -> bool {
+        let read = self.repeat(|| self.settler.keys().find_by_reference(&self.record.reference));
+        read.await.is_some_and(|key| {
+            key.is_none_or(|key| {
+                key.attempt == self.record.attempt && matches!(key.state, State::Released { .. })
+            })
+        })
     }
 
     async fn write_mark(&mut self, mark: Mark) -> Option<Transition> {

@@ -53,10 +53,10 @@ impl Attempt<'_> {
     pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
         self.unclaimed_for = Some(why.clone());
         let knows_202 = self.promise.has_202();
-        ended(
-            self.store(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await,
-            Outcome::Unclaimed(why.into()),
-        )
+        let stored = self.store(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await;
+        let outcome = Outcome::Unclaimed(why.into());
+        self.tell_if_broken(stored, &outcome).await;
+        ended(stored, outcome)
     }
 
     /// There is no booking. With lookup the release becomes final only after a final check.
@@ -66,7 +66,9 @@ impl Attempt<'_> {
         let (sent, retention_ms) = (self.last_sent_ms_ago(), millis(self.settings().retention));
         let (keys, knows_202) = (self.settler.keys(), self.promise.has_202());
         let release = || keys.try_release(&self.lease, sent, final_check, retention_ms, knows_202);
-        match self.store(release).await {
+        let stored = self.store(release).await;
+        self.tell_if_broken(stored, &Outcome::Released).await;
+        match stored {
             // A duplicate may have got a 202 meanwhile. The next worker reads it.
             Some(Transition::NotApplied) if !knows_202 => self.end_lease().await,
             stored => ended(stored, Outcome::Released),
