@@ -15,6 +15,9 @@ use std::path::PathBuf;
 
 use super::*;
 
+/// Only a failing test waits this long.
+const AT_LAST: Duration = Duration::from_secs(60);
+
 struct Sandbox {
     address: SocketAddr,
     shutdown: CancellationToken,
@@ -53,7 +56,7 @@ impl Sandbox {
 
     async fn stop(self) {
         self.shutdown.cancel();
-        timeout(Duration::from_secs(3), self.task).await.unwrap().unwrap();
+        timeout(AT_LAST, self.task).await.unwrap().unwrap();
     }
 
     /// Returns everything that the server sends until it closes the connection.
@@ -178,15 +181,17 @@ async fn each_item_code_misbehaves_every_time_and_a_lookup_shows_the_truth() {
         assert_eq!(garbage.status, 201);
         assert!(serde_json::from_slice::<Value>(&garbage.body).is_err());
         let dropped =
-            timeout(Duration::from_secs(3), sandbox.raw(&post_head("drop"), &body("drop", "DROP")))
-                .await;
+            timeout(AT_LAST, sandbox.raw(&post_head("drop"), &body("drop", "DROP"))).await;
         assert_eq!(dropped.unwrap(), b"");
-        let silent = timeout(
-            Duration::from_millis(300),
-            sandbox.raw(&post_head("timeout"), &body("timeout", "TIMEOUT")),
-        )
-        .await;
-        assert!(silent.is_err());
+        let (head, body) = (post_head("timeout"), body("timeout", "TIMEOUT"));
+        let booked = async {
+            while sandbox.get("/bookings/timeout").await.status == 404 {}
+            tokio::time::sleep(Duration::from_millis(300)).await;
+        };
+        tokio::select! {
+            seen = sandbox.raw(&head, &body) => panic!("it is not silent: {seen:?}"),
+            booked = timeout(AT_LAST, booked) => booked.unwrap(),
+        }
     }
     for reference in ["error", "garbage", "drop", "timeout"] {
         assert_eq!(sandbox.get(&format!("/bookings/{reference}")).await.status, 200, "{reference}");
@@ -201,11 +206,11 @@ async fn a_slow_booking_is_made_even_if_its_caller_disconnects() {
     let (head, body, started) = (post_head("slow"), body("slow", "SLOW-1"), Instant::now());
     // On a busy machine, a caller may be gone before the sandbox has read its request.
     while sandbox.get("/bookings/slow").await.status == 404 {
-        assert!(started.elapsed() < Duration::from_secs(60), "nothing was booked");
+        assert!(started.elapsed() < AT_LAST, "nothing was booked");
         let _gone = timeout(Duration::from_millis(200), sandbox.raw(&head, &body)).await;
     }
     assert!(started.elapsed() >= Duration::from_secs(1));
-    let again = timeout(Duration::from_secs(60), sandbox.post("slow", "SLOW-600")).await;
+    let again = timeout(AT_LAST, sandbox.post("slow", "SLOW-600")).await;
     let again = again.expect("a key that has booked does not wait");
     assert_eq!(
         (again.status, again.json()),

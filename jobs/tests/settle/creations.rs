@@ -165,21 +165,17 @@ async fn the_capabilities_decide_what_follows_an_unknown_send() {
 async fn the_worker_of_a_request_stops_retrying_after_answer_within() {
     let mut world = World::new().await;
     let leased = world.claim().await;
-    let settler =
-        world.settler_with(LOOKUP, |settings| settings.answer_within = Duration::from_secs(3));
-    let mut worker = start_worker(settler.clone(), leased.clone(), Trigger::Request);
-    world.booking.respond(&[(500, "{}")]).await;
-    let outcome = loop {
-        tokio::select! {
-            outcome = &mut worker => break outcome.unwrap(),
-            request = world.booking.next_request() => respond(request, 500, "{}").await,
-        }
-    };
-    assert_eq!(outcome, Outcome::Pending);
-    // The worker pauses for 50 to 100 ms, then 100 to 200 ms, and so on, while `ANSWER_WITHIN`
-    // allows.
-    let lookups = world.booking.methods().len() - 1;
-    assert!((1..=6).contains(&lookups), "{lookups} lookups");
+    let (settler, began) = (world.settler(LOOKUP), std::time::Instant::now());
+    let answer_within = settler.settings().answer_within;
+    let worker = start_worker(settler, leased, Trigger::Request);
+    world.booking.respond(&[(500, "{}"); 4]).await;
+    let last = world.booking.next_request().await;
+    // Each pause is twice as long as the one before. A busy machine can only add to them.
+    assert!(began.elapsed() >= Duration::from_millis(50 + 100 + 200 + 400));
+    jobs::process::boot_clock::skip_for_test(answer_within);
+    respond(last, 500, "{}").await;
+    assert_eq!(worker.await.unwrap(), Outcome::Pending);
+    assert_eq!(world.booking.methods(), ["POST", "GET", "GET", "GET", "GET"]);
 }
 
 /// Its caller has a response by then, and the release job decides what comes next.

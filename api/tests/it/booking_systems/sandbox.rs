@@ -77,12 +77,17 @@ async fn sandbox_bookings_survive_a_restart(case: &Case) {
     let service = start_with_sandbox(case).await;
     let (key, body) = (case.key(), item("TIMEOUT"));
     let _connection = service.post(&key, &body).send().await.unwrap();
-    eventually("the key is claimed", async || service.key_state(&key).await).await;
-    sleep_ms(500).await;
+    let file = case.folder().join("reservations.sandbox.jsonl");
+    let saved = eventually("the sandbox has booked", async || {
+        std::fs::read_to_string(&file).ok().filter(|text| text.ends_with('\n'))
+    })
+    .await;
     service.kill_9();
     service.restart().await;
     let reply = service.settle(&key, &body).await;
     assert_eq!((reply.status, &reply.json()["status"]), (201, &json!("confirmed")), "{reply:?}");
+    assert!(saved.contains(reply.json()["booking_id"].as_str().unwrap()), "{saved}: {reply:?}");
+    assert_eq!(std::fs::read_to_string(&file).unwrap(), saved, "it has booked again");
 }
 
 async fn a_sandbox_file_that_cannot_be_written_stops_the_start(case: &Case) {

@@ -39,6 +39,8 @@ const ROUNDS: usize = 4;
 const CERTAIN: [&str; 8] =
     ["claim", "finalize", "unclaim", "end lease", "take over", "expire", "book", "look up"];
 
+const IN_PROGRESS: &str = "SELECT count(*) AS n FROM idempotency_key WHERE state = 'in_progress'";
+
 /// What the caller does. Together, the scenarios pass every transition.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Scenario {
@@ -121,7 +123,11 @@ impl Run {
                 Ok(reply) if reply.status < 300 => return true,
                 // Only the release job marks the key unknown, and quick retries would keep it away.
                 Ok(reply) if reply.status == 503 && self.scenario == Scenario::Unknown => {
-                    sleep_ms(2500).await;
+                    eventually("the release job has had the key", async || {
+                        (service.has_exited() || self.case.database.number(IN_PROGRESS).await == 0)
+                            .then_some(())
+                    })
+                    .await;
                 }
                 Ok(reply) if matches!(reply.status, 409 | 429 | 502 | 503) => {}
                 // An earlier process has already made the change, and this request uses the version

@@ -2,7 +2,7 @@
 
 use crate::common::wire::Unframed;
 use crate::support::prelude::*;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 tests!(both [
     the_rate_limit_counts_neither_replays_nor_refusals,
@@ -56,14 +56,9 @@ async fn slow_and_endless_senders_do_not_affect_other_callers(case: &Case) {
             .key(&case.key())
             .header("Content-Type", "application/json")
     };
-    let mut alone = Vec::new();
     for _ in 0..100 {
-        let started = Instant::now();
         service.post(&case.key(), &case.body()).await.expect_created();
-        alone.push(started.elapsed());
-        sleep_ms(10).await;
     }
-    alone.sort();
     let idle_kib = service.peak_memory_kib().unwrap_or_default();
 
     let senders: Vec<_> = (0..100)
@@ -99,14 +94,10 @@ async fn slow_and_endless_senders_do_not_affect_other_callers(case: &Case) {
         })
         .collect();
 
-    let mut times = Vec::new();
     while !senders.iter().all(tokio::task::JoinHandle::is_finished) {
-        let started = Instant::now();
         service.post(&case.key(), &case.body()).await.expect_created();
-        times.push(started.elapsed());
         sleep_ms(10).await;
     }
-    times.sort();
     for sender in senders {
         sender.await.unwrap().expect("a response").expect_problem(408, "request-timeout");
     }
@@ -122,18 +113,6 @@ async fn slow_and_endless_senders_do_not_affect_other_callers(case: &Case) {
         }
     }
     let peak_kib = service.peak_memory_kib().unwrap_or_default();
-    eprintln!(
-        "alone: median {:?}, 99 of 100 within {:?}; with 100 senders of one byte per second \
-         and 20 endless bodies: {} reservations, median {:?}, 99 of 100 within {:?}; \
-         peak memory {} MiB, {} MiB before",
-        alone[50],
-        alone[98],
-        times.len(),
-        times[times.len() / 2],
-        times[times.len() * 99 / 100],
-        peak_kib / 1024,
-        idle_kib / 1024,
-    );
     // 100 bodies of at most 64 KiB take 6 MiB. A single endless body would exceed this bound within
     // seconds if it were buffered.
     assert!(peak_kib < idle_kib + 64 * 1024, "{idle_kib} KiB before, {peak_kib} KiB at the peak");

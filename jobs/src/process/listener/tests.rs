@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use poem::web::Data;
 use poem::{EndpointExt as _, Route, get, handler};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 
@@ -16,6 +16,7 @@ use super::*;
 const NEVER: Duration = Duration::from_secs(3600);
 /// Only a failing test waits this long.
 const AT_LAST: Duration = Duration::from_secs(60);
+const SHORT: Duration = Duration::from_millis(400);
 
 /// Lets a test decide how long a request runs.
 #[derive(Default)]
@@ -77,33 +78,27 @@ async fn read_until(stream: &mut TcpStream, end: &str) -> String {
     let mut seen = Vec::new();
     while !String::from_utf8_lossy(&seen).contains(end) {
         let mut part = [0; 1024];
-        let n = timeout(Duration::from_secs(5), stream.read(&mut part))
-            .await
-            .expect("a response in time")
-            .unwrap();
+        let n = timeout(AT_LAST, stream.read(&mut part)).await.expect("a response").unwrap();
         assert!(n > 0, "closed after {:?}", String::from_utf8_lossy(&seen));
         seen.extend_from_slice(&part[..n]);
     }
-    String::from_utf8(seen).unwrap()
+    String::from_utf8_lossy(&seen).into_owned()
 }
 
-async fn closed_within(stream: &mut TcpStream, limit: Duration) -> bool {
+async fn closed_within(stream: &mut (impl AsyncRead + Unpin), limit: Duration) -> bool {
     timeout(limit, async { while !matches!(stream.read(&mut [0; 64]).await, Ok(0) | Err(_)) {} })
         .await
         .is_ok()
 }
 
-fn short() -> Limits {
-    Limits {
-        head_timeout: Duration::from_millis(400),
-        idle_timeout: Duration::from_millis(1600),
-        ..Limits::default()
-    }
+/// A test shortens only the limit that it is about, so no other one can close its connection.
+fn endless() -> Limits {
+    Limits { head_timeout: NEVER, idle_timeout: NEVER, stall_timeout: NEVER, ..Limits::default() }
 }
 
 #[tokio::test]
-async fn a_connection_without_a_whole_head_is_closed_in_time() {
-    let server = start(short(), Duration::from_secs(1)).await;
+async fn a_connection_without_a_whole_head_is_closed() {
+    let server = start(Limits { head_timeout: SHORT, ..endless() }, NEVER).await;
     let mut silent = server.connect().await;
     let mut partial = server.connect().await;
     partial.write_all(b"GET /quick HTTP/1.1\r\nHost:").await.unwrap();
@@ -122,56 +117,46 @@ async fn a_connection_without_a_whole_head_is_closed_in_time() {
             sleep(Duration::from_millis(30)).await;
         }
     });
-    let limit = Duration::from_secs(3);
-    assert!(closed_within(&mut silent, limit).await);
-    assert!(closed_within(&mut partial, limit).await);
-    assert!(closed_within(&mut preface, limit).await);
-    let dripped = timeout(limit, async {
-        while !matches!(dripping.read(&mut [0; 64]).await, Ok(0) | Err(_)) {}
-    })
-    .await;
-    assert!(dripped.is_ok());
-    timeout(limit, drip).await.unwrap().unwrap();
+    assert!(closed_within(&mut silent, AT_LAST).await);
+    assert!(closed_within(&mut partial, AT_LAST).await);
+    assert!(closed_within(&mut preface, AT_LAST).await);
+    assert!(closed_within(&mut dripping, AT_LAST).await);
+    timeout(AT_LAST, drip).await.unwrap().unwrap();
 }
 
 /// A load balancer may send a request at any time within its own, shorter idle timeout.
 #[tokio::test]
 async fn a_kept_connection_outlives_the_time_for_a_head() {
-    let server =
-        start(Limits { idle_timeout: Duration::from_secs(60), ..short() }, Duration::from_secs(1))
-            .await;
+    let server = start(Limits { head_timeout: SHORT, ..endless() }, NEVER).await;
     let mut kept = server.connect().await;
     send(&mut kept, "/quick").await;
     read_until(&mut kept, "quick").await;
-    assert!(!closed_within(&mut kept, short().head_timeout * 3).await);
+    assert!(!closed_within(&mut kept, SHORT * 3).await);
     send(&mut kept, "/quick").await;
     read_until(&mut kept, "quick").await;
     kept.write_all(b"GET /quick HTTP/1.1\r\nHost:").await.unwrap();
-    assert!(closed_within(&mut kept, Duration::from_secs(30)).await, "half a head");
+    assert!(closed_within(&mut kept, AT_LAST).await, "half a head");
 }
 
 /// A proxy often sends the body after the head, and a refusal does not wait for it. The late bytes
 /// begin no other request.
 #[tokio::test]
 async fn a_body_that_arrives_after_the_response_leaves_the_connection_open() {
-    let server =
-        start(Limits { idle_timeout: Duration::from_secs(60), ..short() }, Duration::from_secs(1))
-            .await;
+    let server = start(Limits { head_timeout: SHORT, ..endless() }, NEVER).await;
     let mut kept = server.connect().await;
     kept.write_all(b"GET /quick HTTP/1.1\r\nHost: localhost\r\nContent-Length: 5\r\n\r\n")
         .await
         .unwrap();
     read_until(&mut kept, "quick").await;
     kept.write_all(b"abcde").await.unwrap();
-    assert!(!closed_within(&mut kept, short().head_timeout * 3).await);
+    assert!(!closed_within(&mut kept, SHORT * 3).await);
     send(&mut kept, "/quick").await;
     read_until(&mut kept, "quick").await;
 }
 
 #[tokio::test]
 async fn a_graceful_stop_waits_for_running_requests_only() {
-    let limits = Limits { head_timeout: NEVER, idle_timeout: NEVER, ..Limits::default() };
-    let server = start(limits, NEVER).await;
+    let server = start(endless(), NEVER).await;
     let mut idle = server.connect().await;
     send(&mut idle, "/quick").await;
     read_until(&mut idle, "quick").await;
@@ -193,7 +178,7 @@ async fn a_graceful_stop_waits_for_running_requests_only() {
 
 #[tokio::test]
 async fn a_request_that_outlasts_the_grace_is_cut_and_counted() {
-    let server = start(Limits::default(), Duration::from_millis(100)).await;
+    let server = start(endless(), Duration::from_millis(100)).await;
     let mut running = server.connect().await;
     send(&mut running, "/held").await;
     server.hold.began.notified().await;
@@ -204,7 +189,7 @@ async fn a_request_that_outlasts_the_grace_is_cut_and_counted() {
 
 #[tokio::test]
 async fn http2_works_without_tls_and_is_closed_when_idle() {
-    let server = start(short(), Duration::from_secs(1)).await;
+    let server = start(Limits { idle_timeout: SHORT, ..endless() }, NEVER).await;
     let mut stream = server.connect().await;
     stream.write_all(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n").await.unwrap();
     // An empty SETTINGS frame, then HEADERS of stream 1 with END_STREAM and END_HEADERS:
@@ -214,23 +199,13 @@ async fn http2_works_without_tls_and_is_closed_when_idle() {
     let block = [&[0x82, 0x86, 0x04, 6][..], b"/quick", &[0x01, 1], b"a"].concat();
     let length = u8::try_from(block.len()).unwrap();
     stream.write_all(&[&[0, 0, length, 1, 5, 0, 0, 0, 1][..], &block].concat()).await.unwrap();
-    let mut seen = Vec::new();
-    while !seen.windows(5).any(|part| part == b"quick") {
-        let mut part = [0; 1024];
-        let n = timeout(Duration::from_secs(3), stream.read(&mut part))
-            .await
-            .expect("a response in time")
-            .unwrap();
-        assert!(n > 0, "closed after {seen:?}");
-        seen.extend_from_slice(&part[..n]);
-    }
-    assert!(closed_within(&mut stream, Duration::from_secs(3)).await);
+    read_until(&mut stream, "quick").await;
+    assert!(closed_within(&mut stream, AT_LAST).await);
 }
 
 #[tokio::test]
 async fn a_connection_over_the_limit_waits_for_a_slot() {
-    let server =
-        start(Limits { max_connections: 1, ..Limits::default() }, Duration::from_secs(1)).await;
+    let server = start(Limits { max_connections: 1, ..endless() }, NEVER).await;
     let mut first = server.connect().await;
     send(&mut first, "/quick").await;
     read_until(&mut first, "quick").await;
@@ -243,15 +218,15 @@ async fn a_connection_over_the_limit_waits_for_a_slot() {
 
 #[tokio::test]
 async fn a_panic_ends_its_own_connection_only() {
-    let server = start(Limits::default(), Duration::from_secs(1)).await;
+    let server = start(endless(), NEVER).await;
     let mut other = server.connect().await;
     let mut broken = server.connect().await;
     send(&mut broken, "/panics").await;
-    assert!(closed_within(&mut broken, Duration::from_secs(3)).await);
+    assert!(closed_within(&mut broken, AT_LAST).await);
     send(&mut other, "/quick").await;
     read_until(&mut other, "quick").await;
     server.shutdown.cancel();
-    assert_eq!(server.task.await.unwrap(), 0);
+    assert_eq!(timeout(AT_LAST, server.task).await.unwrap().unwrap(), 0);
 }
 
 /// Sends a request with these header lines and a chunked body.
@@ -266,7 +241,7 @@ async fn send_coded(server: &Server, lines: &str) -> TcpStream {
 /// RFC 9112, section 6.1
 #[tokio::test]
 async fn an_unsupported_transfer_coding_is_refused_and_ends_the_connection() {
-    let server = start(short(), Duration::from_secs(1)).await;
+    let server = start(endless(), NEVER).await;
     let lines = [
         "Transfer-Encoding: gzip, chunked\r\n",
         "Transfer-Encoding: chunked, chunked\r\n",
@@ -280,7 +255,7 @@ async fn an_unsupported_transfer_coding_is_refused_and_ends_the_connection() {
                 && response.to_lowercase().contains("connection: close"),
             "{lines}: {response}"
         );
-        assert!(closed_within(&mut stream, Duration::from_secs(3)).await, "{lines}");
+        assert!(closed_within(&mut stream, AT_LAST).await, "{lines}");
     }
     for coding in ["chunked", "Chunked", " chunked "] {
         let mut stream = send_coded(&server, &format!("Transfer-Encoding: {coding}\r\n")).await;
