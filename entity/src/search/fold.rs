@@ -5,12 +5,14 @@ use unicode_normalization::char::{
     canonical_combining_class, compose, decompose_compatible, is_combining_mark,
 };
 
+use super::kanji::usual_kanji;
+
 /// What becomes of the characters that are neither letters nor digits.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Marks {
     /// They separate words, as one space.
     AsGaps,
-    /// Those of ASCII stay, because they tell addresses apart.
+    /// Those of ASCII stay, because they tell addresses and order numbers apart.
     Kept,
 }
 
@@ -24,6 +26,12 @@ pub(super) struct Folded {
 impl Folded {
     pub(super) fn spellings(&self) -> impl Iterator<Item = &str> {
         [self.plain.as_str()].into_iter().chain(self.spelt_out.as_deref())
+    }
+
+    /// The spellings of each word.
+    pub(super) fn words(&self) -> impl Iterator<Item = impl Iterator<Item = &str>> {
+        let mut spelt_out = self.spelt_out.iter().flat_map(|text| text.split(' '));
+        self.plain.split(' ').map(move |plain| [plain].into_iter().chain(spelt_out.next()))
     }
 }
 
@@ -60,19 +68,6 @@ fn large_hiragana(kana: char) -> char {
     }
 }
 
-fn usual_kanji(c: char) -> char {
-    // These stand in common family names, and the library lacks them.
-    let c = match c {
-        '栁' => '柳',
-        '桒' => '桑',
-        '舘' => '館',
-        '槗' => '橋',
-        '黑' => '黒',
-        _ => c,
-    };
-    *kaiji::variants::variant_map().get(&c).unwrap_or(&c)
-}
-
 struct Writer {
     text: String,
     marks: Marks,
@@ -101,6 +96,15 @@ impl Writer {
             'ø' | 'Ø' => {
                 self.push('o');
                 self.spell_out('e');
+            }
+            // Passports write the Azerbaijani schwa as `a`, and people also as `e`.
+            'ə' | 'Ə' => {
+                self.has_umlaut = true;
+                self.push(if self.spells_out { 'e' } else { 'a' });
+            }
+            // A Japanese keyboard gives the mark of a long vowel for the hyphen.
+            'ー' | '\u{2010}'..='\u{2015}' | '\u{2212}' if self.marks == Marks::Kept => {
+                self.push('-')
             }
             // The voicing marks of kana, and the later parts of a Korean syllable.
             '\u{3099}' | '\u{309a}' | '\u{1161}'..='\u{11c2}' if self.join(c) => {}

@@ -6,6 +6,7 @@
 //! of an earlier version.
 
 mod fold;
+mod kanji;
 mod wanted;
 
 use std::sync::Arc;
@@ -41,8 +42,8 @@ statement!(CLOSED as Sql, {
         |is_it: &str| format!("SELECT DISTINCT account FROM closed_order WHERE {is_it} ORDER BY 1");
     Sql::for_each(
         "search closed orders",
-        &select("lower(client_reference COLLATE \"C\") = $1"),
-        &select("client_reference = $1 COLLATE NOCASE"),
+        &select("lower(client_reference COLLATE \"C\") IN ($1, $2)"),
+        &select("client_reference COLLATE NOCASE IN ($1, $2)"),
     )
 });
 
@@ -84,8 +85,9 @@ pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<Strin
 /// # Errors
 /// [`StoreError`]: nothing is known.
 pub async fn closed_in(db: &Database, number: &str) -> Result<Vec<String>, StoreError> {
-    let (own, number) = (db.clone(), number.trim().to_ascii_lowercase());
-    let rows = db.in_turn(async move { own.read(&CLOSED, vec![number.into()]).await }).await?;
+    let [typed, folded, _] = Wanted::new(number).order_numbers();
+    let (own, numbers) = (db.clone(), vec![typed.to_ascii_lowercase().into(), folded.into()]);
+    let rows = db.in_turn(async move { own.read(&CLOSED, numbers).await }).await?;
     let accounts = rows.iter().map(|row| row.try_get_by_index(0));
     Ok(accounts.collect::<Result<Vec<String>, DbErr>>()?)
 }

@@ -22,6 +22,8 @@ pub(super) enum Closeness {
 /// What an operator typed.
 pub struct Wanted {
     typed: String,
+    /// Folded with its punctuation.
+    id: String,
     name: Folded,
     /// If it has an `@`.
     address: Option<Folded>,
@@ -38,7 +40,8 @@ impl Wanted {
         let is_number = name.plain.chars().all(|c| matches!(c, '0'..='9' | ' ' | 'ー'));
         let mut numbers = if is_number { digits(&address.plain) } else { Vec::new() };
         numbers.retain(|number| number.len() >= FEWEST_DIGITS);
-        Self { typed, name, address: address.plain.contains('@').then_some(address), numbers }
+        let id = address.plain.trim().to_owned();
+        Self { typed, id, name, address: address.plain.contains('@').then_some(address), numbers }
     }
 
     /// Whether a text of any kind has this name, address or number in it.
@@ -58,8 +61,23 @@ impl Wanted {
             || self.in_name(text).or(self.in_address(text)).or(self.in_phone(text)).is_some()
     }
 
-    pub(super) fn is_id(&self, stored: &str) -> bool {
-        !self.typed.is_empty() && stored.trim().eq_ignore_ascii_case(&self.typed)
+    /// Whether this whole id or order number was typed.
+    #[must_use]
+    pub fn is_id(&self, stored: &str) -> bool {
+        let stored = stored.trim();
+        if self.id.is_empty() {
+            !stored.is_empty() && stored == self.typed
+        } else if stored.is_ascii() {
+            stored.eq_ignore_ascii_case(&self.id)
+        } else {
+            fold(stored, Marks::Kept).plain.trim() == self.id
+        }
+    }
+
+    /// The likely spellings of an order number, for places where the stored one cannot be folded.
+    #[must_use]
+    pub fn order_numbers(&self) -> [String; 3] {
+        [self.typed.clone(), self.id.clone(), self.id.to_ascii_uppercase()]
     }
 
     /// Every typed word must stand in the name, in any order.
@@ -68,13 +86,11 @@ impl Wanted {
             return self.is_id(stored).then_some(Closeness::Whole);
         }
         let stored = fold(stored, Marks::AsGaps);
-        let in_spelling = |typed: &str| {
-            typed.split(' ').try_fold(Closeness::Words, |worst, word| {
-                let best = stored.spellings().filter_map(|name| place_of(word, name)).min();
-                Some(worst.max(best?))
-            })
-        };
-        let closeness = self.name.spellings().filter_map(in_spelling).min();
+        let place = |word| stored.spellings().filter_map(|name| place_of(word, name)).min();
+        // Each word has its own spelling: `Jörg Schröder` finds Jorg Schroeder.
+        let closeness = self.name.words().try_fold(Closeness::Words, |worst, spellings| {
+            Some(worst.max(spellings.filter_map(place).min()?))
+        });
         let letters = |text: &str| text.bytes().filter(|byte| *byte != b' ').count();
         let is_whole = |typed: &str| match closeness {
             Some(Closeness::Words) => stored.spellings().any(|it| letters(it) == letters(typed)),
@@ -181,6 +197,9 @@ mod tests {
             ("Garci\u{301}a", &["garcia", "García"]),
             ("Anna Müller", &["mueller", "muller", "Müller, Anna", "ＡＮＮＡ", "ller"]),
             ("Jürgen Mueller", &["Jürgen Müller"]),
+            ("Jorg Schroeder", &["Jörg Schröder"]),
+            ("Əliyev", &["aliyev", "eliyev"]),
+            ("淸水 愼太郞", &["清水 慎太郎"]),
             ("Samuel Größer", &["el", "Grosser", "Groesser"]),
             ("O’Connor", &["oconnor", "o'connor", "Oʼ Connor"]),
             ("van der Berg", &["vanderberg"]),
@@ -227,6 +246,16 @@ mod tests {
         assert_eq!(find("\u{200b}ｊｏｅｒｇ．ｍ＠example.com"), Some(Closeness::Whole));
         assert_eq!(find("m@example"), Some(Closeness::Parts));
         assert_eq!([find("jorgm@example.com"), find("jorg-m@example.com")], [None, None]);
+    }
+
+    #[test]
+    fn an_order_number_is_found_from_any_keyboard() {
+        let spellings = ["WEB-7731", "ｗｅｂー７７３１", "\u{202a}Web\u{2011}7731 \u{202c}"];
+        for typed in spellings.map(Wanted::new) {
+            assert!(spellings.iter().all(|stored| typed.is_id(stored)), "{}", typed.typed);
+            assert!(!typed.is_id("WEB7731") && !typed.is_id("WEB-773"));
+        }
+        assert!(!Wanted::new("\u{202a}").is_id("") && !Wanted::new("😀").is_id("🙂"));
     }
 
     #[test]

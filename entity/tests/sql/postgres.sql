@@ -666,7 +666,7 @@ ROLLBACK TO claimed;
 
 -- entity::search::CLOSED
 SELECT DISTINCT account FROM closed_order
-  WHERE lower(client_reference COLLATE "C") = $1 ORDER BY 1;
+  WHERE lower(client_reference COLLATE "C") IN ($1, $2) ORDER BY 1;
 
 -- entity::search::KEYS
 SELECT reference, request FROM idempotency_key

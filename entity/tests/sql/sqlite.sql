@@ -604,7 +604,7 @@ ROLLBACK TO claimed;
 
 -- entity::search::CLOSED
 SELECT DISTINCT account FROM closed_order
-  WHERE client_reference = $1 COLLATE NOCASE ORDER BY 1;
+  WHERE client_reference COLLATE NOCASE IN ($1, $2) ORDER BY 1;
 
 -- entity::search::KEYS
 SELECT reference, request FROM idempotency_key
