@@ -4,7 +4,7 @@
 //! Nothing is stored meanwhile. So a crash, a stop, or a caller who hangs up leaves no key behind
 //! whose outcome somebody must find out.
 
-use entity::key::{Record, State};
+use entity::key::{Operation, Record, State};
 use jobs::booking::adapter::Fault;
 use jobs::gate::{Kind, Lane, Place, Priority};
 use tokio::time::{Instant, timeout_at};
@@ -93,7 +93,12 @@ pub(super) async fn wait(
     match stored::read(service, request, policy).await? {
         Stored::Answers(response) => Ok(Waited::Answered(response)),
         Stored::Unfinished(_) => Err(no_turn(service, request, true)),
-        Stored::New => Err(no_turn(service, request, has_duplicate)),
+        Stored::New => {
+            if !has_duplicate && request.intent.operation() == Operation::Create {
+                service.settler.journal().note_no_turn(&request.account, &request.body);
+            }
+            Err(no_turn(service, request, has_duplicate))
+        }
     }
 }
 

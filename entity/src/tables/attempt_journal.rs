@@ -137,6 +137,16 @@ pub async fn find(
     request_id: Option<&str>,
     keys: &[KeyDigest],
 ) -> Result<Option<String>, StoreError> {
+    Ok(latest(db, request_id, keys).await?.map(|entry| entry.reference))
+}
+
+/// As [`find`], but returns the whole entry.
+#[doc(hidden)]
+pub async fn latest(
+    db: &Database,
+    request_id: Option<&str>,
+    keys: &[KeyDigest],
+) -> Result<Option<Model>, StoreError> {
     let digests = keys.iter().map(|digest| digest.as_bytes().to_vec());
     let known = Condition::any()
         .add(Column::Unclaimed.is_in(digests))
@@ -145,7 +155,7 @@ pub async fn find(
     let own = db.clone();
     let mut found =
         db.in_turn(async move { own.all::<Model>("find in journal", &query).await }).await?;
-    Ok(found.pop().map(|entry| entry.reference))
+    Ok(found.pop())
 }
 
 statement!(DELETE as Sql, {

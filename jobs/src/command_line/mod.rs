@@ -83,7 +83,9 @@ async fn parse_and_run(command: clap::Command) -> ExitCode {
         Ok(arguments) => arguments,
         Err(code) => return code,
     };
-    let _telemetry = match crate::process::telemetry::start("jobs") {
+    // A command says itself how its attempt has ended.
+    let quiet = if arguments.command.is_some() { "jobs::engine::settle=warn" } else { "" };
+    let _telemetry = match crate::process::telemetry::start_with("jobs", quiet) {
         Ok(telemetry) => telemetry,
         Err(error) => {
             print_error(error);

@@ -99,7 +99,7 @@ impl Operator {
         let similar = self.similar(name).await?;
         let shown: Vec<_> = similar
             .iter()
-            .take(5)
+            .take(50)
             .map(|Similar { reservation_id, text }| format!("{text:?} ({reservation_id})"))
             .collect();
         let more = if similar.len() > shown.len() {

@@ -1,11 +1,12 @@
 //! Tells a support desk what a reservation is now, and how it came to be so.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
 use entity::key::{KeyDigest, Operation, Record, State, StoredResponse};
 use entity::lifecycle::OrderId;
+use entity::search::Wanted;
 use entity::tables::failed_cancellation::{self, Failure, REFUSED};
 use entity::tables::reservation::{self, Reservation, Status};
 use entity::tables::reservation_versions;
@@ -45,7 +46,7 @@ pub struct Matches {
     pub more: bool,
     /// The accounts that have cancelled the order with this number, which closes it for good.
     pub closed_in: Vec<String>,
-    /// Present if nothing was found, but an order with this number was sent.
+    /// Present if an account has sent an order with this number, and has no reservation for it.
     #[oai(skip_serializing_if_is_none)]
     pub unsent: Option<Unsent>,
 }
@@ -54,6 +55,7 @@ pub struct Matches {
 #[derive(Debug, Object)]
 #[oai(rename = "UnsentOrder")]
 pub struct Unsent {
+    pub account: String,
     /// The history of its key has this reference.
     pub reference: String,
     pub at: DateTime<Utc>,
@@ -139,6 +141,10 @@ impl Listed {
         let account = creation.account.clone();
         Ok(Self { account, reservation: creation.try_into()?, version: None })
     }
+
+    pub(super) fn has_order(&self, wanted: &Wanted) -> bool {
+        self.reservation.client_reference.as_deref().is_some_and(|number| wanted.is_id(number))
+    }
 }
 
 /// Checks the text of a search, and returns what it must be as the end of a sentence.
@@ -169,23 +175,37 @@ impl Operator {
             }
         }
         let closed_in = entity::search::closed_in(self.keys.db(), text).await?;
-        let unsent = if items.is_empty() { self.unsent(text).await? } else { None };
-        Ok(Matches { items, more: ids.len() > MATCHES, closed_in, unsent })
+        // A match that is left out could be the reservation of that order.
+        let more = ids.len() > MATCHES;
+        let unsent = if more { None } else { self.unsent(&Wanted::new(text), &items).await? };
+        Ok(Matches { items, more, closed_in, unsent })
     }
 
     /// Only the journal remembers such an order, under a digest of its account and its number.
-    async fn unsent(&self, number: &str) -> Result<Option<Unsent>, StoreError> {
+    /// Another account may use the same number, and a telephone number may contain it.
+    async fn unsent(
+        &self,
+        wanted: &Wanted,
+        found: &[Listed],
+    ) -> Result<Option<Unsent>, StoreError> {
         let tokens = api_token::all(self.keys.db()).await?;
-        let accounts = tokens.iter().map(|token| &*token.account).chain(["local"]);
-        let digests: BTreeSet<_> =
-            accounts.map(|account| KeyDigest::of_unsent_order(account, number)).collect();
-        let digests = Vec::from_iter(digests);
-        let Some(reference) = attempt_journal::find(self.keys.db(), None, &digests).await? else {
+        let mut accounts = BTreeMap::new();
+        for account in tokens.iter().map(|token| &*token.account).chain(["local"]) {
+            if !found.iter().any(|one| one.account == account && one.has_order(wanted)) {
+                let of_order = |number: String| KeyDigest::of_unsent_order(account, &number);
+                accounts.extend(wanted.order_numbers().map(|number| (of_order(number), account)));
+            }
+        }
+        let digests = Vec::from_iter(accounts.keys().copied());
+        let Some(last) = attempt_journal::latest(self.keys.db(), None, &digests).await? else {
             return Ok(None);
         };
-        let history = self.history(&reference).await?;
-        Ok(history.why_nothing_was_done().zip(history.journal.last()).map(|(cause, last)| Unsent {
-            reference,
+        let is_last = |digest: &KeyDigest| last.unclaimed.as_deref() == Some(digest.as_bytes());
+        let account = accounts.into_iter().find(|(digest, _)| is_last(digest));
+        let cause = self.history(&last.reference).await?.why_nothing_was_done();
+        Ok(cause.zip(account).map(|(cause, (_, account))| Unsent {
+            account: account.into(),
+            reference: last.reference,
             at: Timestamp::from_millis(last.at_ms).into(),
             why: cause.text,
             code: cause.code.into(),

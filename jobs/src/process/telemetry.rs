@@ -82,13 +82,18 @@ impl Drop for Telemetry {
 /// # Errors
 /// One line for the user. An unreadable filter must not hide what he looks for.
 pub fn start(program: &'static str) -> Result<Telemetry, String> {
+    start_with(program, "")
+}
+
+/// `directives` are added to the default filter.
+pub(crate) fn start_with(program: &'static str, directives: &str) -> Result<Telemetry, String> {
     let filter = match std::env::var(EnvFilter::DEFAULT_ENV) {
         Ok(text) if !text.is_empty() => {
             EnvFilter::try_new(text).map_err(|error| format!("RUST_LOG: {error}"))?
         }
-        Ok(_) | Err(_) => {
-            EnvFilter::new("warn,api=info,jobs=info,entity=info,migration=info,program=info")
-        }
+        Ok(_) | Err(_) => EnvFilter::new(format!(
+            "warn,api=info,jobs=info,entity=info,migration=info,program=info,{directives}"
+        )),
     };
     let filter = filter.add_directive(
         format!("{TRACE}=error").parse().map_err(|error| format!("RUST_LOG: {error}"))?,

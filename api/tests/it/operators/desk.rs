@@ -14,6 +14,7 @@ tests!(both [
     only_a_booking_that_is_gone_is_cancelled_here_only,
     the_desk_learns_that_an_order_is_closed,
     the_desk_learns_that_an_order_met_an_outage,
+    the_desk_learns_that_an_order_got_no_turn,
     the_commands_list_show_and_cancel,
 ] sqlite [a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished]);
 
@@ -265,7 +266,7 @@ async fn the_desk_learns_that_an_order_is_closed(case: &Case) {
     let body = changed(&case.body(), json!({"client_reference": "Order-1"}));
     let id = service.post(&case.key(), &body).await.id();
     for (number, booked) in [("Order-1", 1), ("Order-2", 0)] {
-        let text = json!({"text": number.to_uppercase()});
+        let text = json!({"text": number.to_uppercase().replace('-', "ー")});
         assert_eq!(
             desk.call("search", "", Some(text.clone())).await.json()["closed_in"],
             json!([])
@@ -296,6 +297,31 @@ async fn the_desk_learns_that_an_order_met_an_outage(case: &Case) {
     assert!(search().await["unsent"].is_null());
     let booking = desk.call("reservations/{id}/booking", &booked.id(), None).await;
     assert_eq!(booking.json()["booking_id"], booked.json()["booking_id"]);
+}
+
+/// The reservation of another account with the same number does not hide that.
+async fn the_desk_learns_that_an_order_got_no_turn(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("BOOKING_RATE", "1/h").set("ANSWER_WITHIN", "2s");
+    let service = setup.start().await;
+    let order = || changed(&case.body(), json!({"client_reference": "WEB-7"}));
+    service.settle(&case.key(), &order()).await.expect_reserved();
+    case.database.execute("UPDATE reservation SET account = 'other'").await;
+    service.post(&case.key(), &order()).await.expect_problem(503, "booking-system-busy");
+
+    let desk = Desk::at(&service).await;
+    let found = eventually("the journal has it", async || {
+        let found = desk.call("search", "", Some(json!({"text": "ｗｅｂー７"}))).await.json();
+        found.get("unsent").is_some().then_some(found)
+    })
+    .await;
+    assert_eq!(found["items"][0]["account"], "other");
+    assert_eq!([&found["unsent"]["account"], &found["unsent"]["code"]], ["local", "not_sent"]);
+    let key = format!("/operator/keys/{}", found["unsent"]["reference"].as_str().unwrap());
+    assert_eq!(
+        service.get(&key).unchecked().await.json()["nothing_done_cause"]["code"],
+        "not_sent"
+    );
 }
 
 async fn the_commands_list_show_and_cancel(case: &Case) {
@@ -341,7 +367,9 @@ async fn the_commands_list_show_and_cancel(case: &Case) {
     let stands = run(&format!("{cancel} --here-only")).await;
     assert!(stands.expect_refusal().stderr.contains("still has this booking"), "{stands:?}");
     assert!(upstream.requests("DELETE").is_empty());
-    assert!(out(&cancel).await.contains("is cancelled"));
+    let done = run(&cancel).await;
+    assert!(done.expect_success().stdout.contains("is cancelled"));
+    assert!(!done.stderr.contains("INFO"), "{done:?}");
     assert_eq!(upstream.requests("DELETE").len(), 1);
     let shown = out(&format!("show {first}")).await;
     for words in ["cancelled", "090-1234-5678", "cancel requested  phoned; by "] {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use entity::extras::Extras;
-use entity::key::{KeyDigest, Operation, Record};
+use entity::key::{Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
 use entity::tables::attempt_journal::Entry;
 use entity::tables::reservation::Reservation;
@@ -158,23 +158,10 @@ impl<'a> Attempt<'a> {
         );
         if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &self.unclaimed_for) {
             self.log_unclaimed(why);
-            self.note_order(outcome);
-        }
-    }
-
-    /// The key is deleted with its request, and somebody who asks about it may know only the number
-    /// of the order.
-    fn note_order(&self, outcome: &Outcome) {
-        let details = crate::engine::representation::stored_details(&self.record).ok();
-        if let Some(order) = details
-            .and_then(|details| details.client_reference)
-            .filter(|_| self.record.operation == Operation::Create)
-        {
-            let unclaimed = Some(KeyDigest::of_unsent_order(&self.record.account, &order));
-            self.settler.0.journal.note(Entry {
-                unclaimed,
-                ..self.entry("attempt", (outcome.name().into(), None), self.started)
-            });
+            if *operation == Operation::Create {
+                let end = self.entry("attempt", (outcome.name().into(), None), self.started);
+                self.settler.journal().note_order(&self.record.account, &self.record.request, end);
+            }
         }
     }
 

@@ -8,16 +8,20 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use entity::database::Database;
+use entity::key::KeyDigest;
 use entity::tables::attempt_journal::{self, BATCH, Entry};
+use entity::tables::reservation::Details;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
+use uuid::Uuid;
 
 use crate::booking::Unknown;
 use crate::booking::adapter::{Fault, FaultClass, Lookup, Sent};
 use crate::engine::settle::Outcome;
 use crate::engine::settle::counts::Counts;
 use crate::process::boot_clock::BootInstant;
+use crate::process::telemetry::REQUEST_ID;
 
 /// At most this many entries wait to be written.
 const CAPACITY: usize = 10_000;
@@ -54,6 +58,35 @@ impl Journal {
 
     pub(crate) const fn counts(&self) -> &Counts {
         &self.counts
+    }
+
+    /// Notes the end of a creation without an effect under its order number, if it has one. It
+    /// leaves no key, and somebody who asks about it may know only that number.
+    pub(super) fn note_order(&self, account: &str, request: &[u8], end: Entry) {
+        if let Ok(Details { client_reference: Some(order), .. }) = serde_json::from_slice(request) {
+            self.note(Entry {
+                unclaimed: Some(KeyDigest::of_unsent_order(account, &order)),
+                ..end
+            });
+        }
+    }
+
+    /// A creation has waited for its turn in vain. It had no attempt, but during an outage most
+    /// orders end this way.
+    #[doc(hidden)]
+    pub fn note_no_turn(&self, account: &str, request: &[u8]) {
+        let end = Entry {
+            reference: Uuid::now_v7().to_string(),
+            attempt: 0,
+            what: "attempt",
+            result: Outcome::UNCLAIMED.into(),
+            status: None,
+            duration_ms: 0,
+            ended_ms_ago: 0,
+            request_id: REQUEST_ID.try_with(Clone::clone).ok(),
+            unclaimed: None,
+        };
+        self.note_order(account, request, end);
     }
 
     pub(crate) fn note(&self, entry: Entry) {

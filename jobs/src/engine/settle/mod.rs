@@ -255,6 +255,12 @@ impl Settler {
         self.0.journal.counts()
     }
 
+    #[doc(hidden)]
+    #[must_use]
+    pub fn journal(&self) -> &Journal {
+        &self.0.journal
+    }
+
     #[must_use]
     pub fn keys(&self) -> &Keys {
         &self.0.keys
@@ -304,6 +310,7 @@ impl Outcome {
     }
 
     const COMPLETED: &str = "completed";
+    const UNCLAIMED: &str = "unclaimed";
 
     /// For logs, the journal and metrics.
     #[must_use]
@@ -311,7 +318,7 @@ impl Outcome {
         match self {
             Self::Completed(_) => Self::COMPLETED,
             Self::CancellationRefused(_) => "refused",
-            Self::Unclaimed(_) => "unclaimed",
+            Self::Unclaimed(_) => Self::UNCLAIMED,
             Self::Released => "released",
             Self::Pending => "pending",
             Self::LeaseLost => "lease_lost",

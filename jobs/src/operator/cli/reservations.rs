@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use clap::Subcommand;
+use entity::search::Wanted;
 use entity::tables::reservation::{self, Cursor, Selection, Status};
 use entity::timestamp::Timestamp;
 use poem_openapi::types::ToJSON;
@@ -146,20 +147,22 @@ async fn of_order(operator: &Operator, number: &str) -> Result<Story, Box<dyn Er
     const NONE: &str = "there is no reservation with this id or order number";
     let number = search_text(number).map_err(|_| NONE)?;
     let Matches { items, unsent, .. } = operator.search(&number).await?;
-    let found = items.into_iter().map(|listed| listed.reservation);
-    let found =
-        found.filter(|one| one.client_reference.as_deref().map(str::trim) == Some(&*number));
-    match &found.map(|one| one.id).collect::<Vec<_>>()[..] {
+    let wanted = Wanted::new(&number);
+    let found = items.into_iter().filter(|one| one.has_order(&wanted));
+    match &found.map(|one| one.reservation.id).collect::<Vec<_>>()[..] {
         [] => Err(unsent.as_ref().map_or_else(|| NONE.into(), why_unsent).into()),
-        [id] => Ok(operator.story(id).await?.ok_or(NONE)?),
+        [id] => {
+            unsent.iter().map(why_unsent).for_each(print_error);
+            Ok(operator.story(id).await?.ok_or(NONE)?)
+        }
         ids => {
             Err(format!("several have this order number; show one of {}", ids.join(", ")).into())
         }
     }
 }
 
-fn why_unsent(Unsent { at, why, .. }: &Unsent) -> String {
-    format!("this order was last sent at {}, and {why}", time(*at))
+fn why_unsent(Unsent { account, at, why, .. }: &Unsent) -> String {
+    format!("the account {account} last sent this order at {}, and {why}", time(*at))
 }
 
 /// JSON escapes only the control characters of ASCII, and others act on a terminal too.
