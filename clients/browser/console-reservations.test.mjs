@@ -337,6 +337,35 @@ test("the list keeps its place, and Back and Reload show what was shown", async 
     }
 });
 
+test("the list keeps its place after a search, and after its row is cancelled", async () => {
+    const starts_at = "2032-02-05T09:00:00Z";
+    for (let n = 10; n < 60; n += 1) await book(`Visitor ${n}`, { starts_at });
+    const { page, problems } = await open(DESK);
+    await page.getByLabel("Day", { exact: true }).fill("2032-02-05");
+    await page.getByRole("heading", { name: "5 Feb 2032" }).waitFor();
+    const row = (n) => page.locator("#found tr", { hasText: `Visitor ${n}` });
+    const isInSight = (it) => Math.abs(it.getBoundingClientRect().top / innerHeight - 0.5) < 0.5;
+    await row(40).click();
+    await page.locator("#name:focus").waitFor();
+    await search(page, "nobody at all");
+    await page.getByText("Nothing was found").waitFor();
+    await page.goBack();
+    await page.waitForFunction(isInSight, await row(40).elementHandle());
+
+    await page.getByRole("button", { name: "Close" }).click();
+    await row(40).locator("button:focus").waitFor();
+    await page.setViewportSize(PHONE.viewport);
+    await row(45).click();
+    await page.getByRole("button", { name: "Cancel…" }).click();
+    await page.getByLabel("Reason, for the audit").fill("called");
+    await page.locator("#yes").click();
+    await row(45).waitFor({ state: "detached" });
+    await page.getByRole("button", { name: "Close" }).click();
+    await row(46).locator("button:focus").waitFor();
+    await page.waitForFunction(isInSight, await row(46).elementHandle());
+    assert.deepEqual(problems, []);
+});
+
 test("a day is saved for a spreadsheet, in which no guest's text is a formula", async () => {
     const starts_at = "2032-03-04T09:00:00Z";
     const contact = { phone: "09012345678" };
@@ -378,13 +407,16 @@ test("a revoked token says that the action was not done, and a clerk can sign ou
     }
     await page.locator("#yes").click();
     await page.getByText("Your action was not done").waitFor();
-    await page.locator("#login input").fill(service.operatorToken);
+    await page.locator("#login input").fill(`\u200b${service.operatorToken}`);
     await page.keyboard.press("Enter");
     await page.locator("#status:visible", { hasText: "confirmed" }).waitFor();
 
+    for (const text of ["a secret name", "another"]) await search(page, text);
     await page.getByRole("button", { name: "Sign out" }).click();
     await page.getByText("Sign in with an operator token").waitFor();
     assert.doesNotMatch(await page.content(), /Revoked/);
+    await page.goBack();
+    await page.waitForFunction(() => globalThis.history.state.view.text === "");
 });
 
 test("an outage is explained, and an open outcome says who must act", async () => {
@@ -404,7 +436,7 @@ test("an outage is explained, and an open outcome says who must act", async () =
         await page.getByText("1 request with an open outcome is not listed").waitFor();
         await search(page, "Sato");
         await page.locator("#notice", { hasText: "must look in the booking system" }).waitFor();
-        await search(page, "order-1");
+        await search(page, "ＯＲＤＥＲー１");
         await page.getByText("it was not booked: there was no connection").waitFor();
         await page.locator("#closed").getByRole("link", { name: "Show the request" }).click();
         await page.locator("#history", { hasText: "no connection" }).waitFor();

@@ -89,7 +89,7 @@ export const CAUSES = {
 
   // A request had no effect.
   no_connection: ["there was no connection to the booking system", "予約システムに接続できませんでした"],
-  not_sent: ["the request was not sent to the booking system", "リクエストは予約システムに送信されていません"],
+  not_sent: ["the request waited for the booking system in vain, and was not sent", "予約システムへの順番が回ってこなかったため、リクエストは送信されていません"],
   booking_system_busy: ["the booking system was too busy", "予約システムが混雑していました"],
   call_not_accepted: ["the booking system did not accept our call (status {value})", "予約システムが呼び出しを受け付けませんでした（ステータス {value}）"],
 

@@ -243,20 +243,24 @@ export async function showDetail(id, onChange) {
 }
 
 /**
- * Sends an action for the open reservation, and reads it again, whatever the outcome.
- * @type {(action: string, body: object | undefined, done: (result: any) => void) => Promise<void>}
+ * Sends an action for the open reservation, and reads it again, whatever the outcome. `show` gets
+ * the result if the reservation is still open. Without it, a message names the result's state.
+ * @type {(action: string, body?: object, show?: (result: any) => void) => Promise<void>}
  */
-async function act(action, body, done) {
-    const id = wanted;
+async function act(action, body, show) {
+    const [id, guest] = [wanted, shown?.reservation.reserved_by];
+    /** @type {typeof say} */
+    const tell = (text, good) => say(id === wanted ? text : `${guest}: ${text}`, good);
     const buttons = $("detail").querySelectorAll("#actions button, #answer button");
     for (const button of buttons) button.setAttribute("disabled", "");
     say("");
     [answer, booking] = [undefined, undefined];
     try {
         const result = await ask(`reservations/${encodeURIComponent(id)}/${action}`, body);
-        if (id === wanted) done(result);
+        if (!show) tell(word(`now_${result.state}`), result.state === "cancelled");
+        else if (id === wanted) show(result);
     } catch (error) {
-        say(/** @type {Error} */ (error).message);
+        tell(/** @type {Error} */ (error).message);
     }
     await read();
     for (const button of buttons) button.removeAttribute("disabled");
@@ -280,7 +284,7 @@ async function cancel() {
     if (!(await agreed("confirm"))) return;
     // The version makes sure that the reservation is still as it was seen.
     const body = { version, reason: form.reason.value, here_only: form.here_only.checked };
-    await act("cancel", body, ({ state }) => say(word(`now_${state}`), state === "cancelled"));
+    await act("cancel", body);
 }
 
 $("ticket").addEventListener("click", () => act("booking", undefined, (it) => (booking = it)));

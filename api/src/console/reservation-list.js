@@ -14,7 +14,7 @@ import { CLOCK, counted, DAY, keptFor, when, word } from "./reservation-texts.js
  * @property {Listed[]} [latest] Shown in the place of an empty day.
  * @property {number} [open] The requests of any day whose outcome is open.
  * @property {string[]} [closed_in]
- * @property {{ reference: string, at: string, why: string, code: string, value?: string }} [unsent]
+ * @property {Record<"account" | "reference" | "at" | "why" | "code", string>} [unsent]
  */
 
 /** A narrow list leaves out the columns that are marked `roomy`. */
@@ -102,10 +102,11 @@ function byItem(items, isComplete) {
  * @param {List} list
  */
 function aboutTheOrder({ closed_in = [], unsent }) {
-    if (closed_in.length) return [word("closedIn", { accounts: closed_in.join(", ") })];
-    if (!unsent) return [];
-    const text = word("unsent", { at: when(unsent.at), why: explain(unsent, unsent.why) });
-    return [text, " ", element("a", word("showKey"), { href: `./#${unsent.reference}` })];
+    const closed = closed_in.length ? [word("closedIn", { accounts: closed_in.join(", ") })] : [];
+    if (!unsent || closed_in.includes(unsent.account)) return closed;
+    const { account, at, why, reference } = unsent;
+    const text = word("unsent", { account, at: when(at), why: explain(unsent, why) });
+    return [...closed, ` ${text} `, element("a", word("showKey"), { href: `./#${reference}` })];
 }
 
 /** @param {List} list */

@@ -18,8 +18,8 @@ export const WORDS = {
         "見つかりません。氏名の一部、電話番号、注文番号でお試しください。拒否されたリクエストを検索できるのは{time}です。",
     ],
     unsent: [
-        "The shop sent this order on {at}, but it was not booked: {why}. The shop can send it again.",
-        "この注文は {at} にショップから届きましたが、予約されていません（{why}）。ショップから再送できます。",
+        "The shop ({account}) sent this order on {at}, but it was not booked: {why}. The shop can send it again.",
+        "この注文は {at} にショップ（{account}）から届きましたが、予約されていません（{why}）。ショップから再送できます。",
     ],
     aWhile: ["a limited time", "一定の期間"],
     closedIn: [

@@ -3,7 +3,7 @@
 //
 // The address names the open reservation, so a colleague can get a link. The state of the history
 // entry has the search or the day, so *Back* and *Reload* show them again.
-import { $, element } from "./page.js";
+import { $, element, saved } from "./page.js";
 import { saveCsv } from "./reservation-csv.js";
 import { drawDetail, showDetail } from "./reservation-detail.js";
 import { drawList, markOpenRow, rowOf } from "./reservation-list.js";
@@ -26,13 +26,33 @@ const field = (form, name) => /** @type {HTMLFormElement} */ ($(form))[name];
 const dateOf = (day) => day.toLocaleDateString("sv-SE");
 
 /** @type {View} */
-let view = history.state?.view ?? { text: "", day: dateOf(new Date()), item_code: "", account: "" };
+let view = { text: "", day: dateOf(new Date()), item_code: "", account: "" };
 /** @type {List | undefined} */
 let list;
 /** Ends the reading under way, so that the server stops it and it cannot replace a later one. */
 let reading = new AbortController();
-/** The row that was opened last, and where it stood in the window. */
+/**
+ * The row that was opened last, and where it stood in the window. A cancellation removes it from a
+ * day, and then its neighbour takes the place.
+ * @type {{ id: string, top: number, neighbour?: string }}
+ */
 let place = { id: "", top: 0 };
+
+/** The state of a history entry. */
+const entry = (top = scrollY) => ({ view, top, signedOutAt: saved("signedOutAt") });
+
+/**
+ * Takes the view of the history entry, and returns how far it was scrolled. The list stays if the
+ * entry comes from a link, or from a clerk who has signed out since.
+ */
+function recall() {
+    const state = history.state?.signedOutAt === saved("signedOutAt") ? history.state : entry(0);
+    view = state.view;
+    history.replaceState(state, "");
+    fillFields();
+    say("");
+    return state.top;
+}
 
 /**
  * The midnight that begins the chosen day, or a later one. A day need not have 24 hours.
@@ -68,7 +88,8 @@ async function readDay(signal) {
     ]);
     const isBlank = day.items.length === 0 && !day.filters?.length;
     const latest = isBlank && (await ask(`reservations?limit=${LATEST}`, undefined, signal));
-    return { ...day, latest: latest?.items, open: summary.lapsed + summary.outcome_unknown };
+    const open = summary.in_progress + summary.lapsed + summary.outcome_unknown;
+    return { ...day, latest: latest?.items, open };
 }
 
 /**
@@ -114,14 +135,17 @@ function fillFields() {
     }
 }
 
-/** The list gets narrower or hidden beside a reservation, and its row must stay where it was. */
-async function openLink() {
+/**
+ * The list gets narrower or hidden beside a reservation, and its row must stay where it was.
+ * @param {Promise<unknown>} [rowsRead]
+ */
+async function openLink(rowsRead) {
     const id = location.hash.slice(1);
     markOpenRow();
-    await showDetail(id, readList);
+    await Promise.all([showDetail(id, readList), rowsRead]);
     if (id !== location.hash.slice(1)) return;
     if (id && id !== place.id) place = { id, top: innerHeight / 2 };
-    const row = rowOf(place.id);
+    const row = rowOf(place.id) ?? rowOf(place.neighbour ?? "");
     if (row?.offsetParent) scrollBy(0, row.getBoundingClientRect().top - place.top);
     else if (id) scrollTo(0, 0);
     if (!id) row?.querySelector("button")?.focus({ preventScroll: true });
@@ -129,7 +153,7 @@ async function openLink() {
 
 /** @param {string} id Of the reservation to open, or nothing. */
 function go(id) {
-    history.pushState({ view }, "", id ? `#${id}` : location.pathname);
+    history.pushState(entry(), "", id ? `#${id}` : location.pathname);
     return openLink();
 }
 
@@ -144,13 +168,15 @@ async function search(typed) {
     say(isToken ? word("tokenInSearch") : "");
     go("");
     const [only, other] = ((await readList()) && view.text && list?.items) || [];
-    if (only && !other) go(only.reservation.id);
+    // What the page says about an order may concern another guest than the match.
+    const isOthers = list?.unsent || list?.closed_in?.some((account) => account !== only?.account);
+    if (only && !other && !isOthers) go(only.reservation.id);
 }
 
 /** @param {Partial<View>} change */
 function filter(change) {
     view = { ...view, ...change };
-    history.replaceState({ view }, "");
+    history.replaceState(entry(), "");
     fillFields();
     say("");
     readList();
@@ -182,7 +208,10 @@ $("save").addEventListener("click", () => {
 $("found").addEventListener("click", ({ target }) => {
     const row = /** @type {HTMLElement} */ (target).closest("tr");
     if (!row?.dataset.id) return;
-    place = { id: row.dataset.id, top: row.getBoundingClientRect().top };
+    const ids = [...$("found").querySelectorAll("tr")].flatMap(({ dataset }) => dataset.id ?? []);
+    const at = ids.indexOf(row.dataset.id);
+    const neighbour = ids[at + 1] ?? ids[at - 1];
+    place = { id: row.dataset.id, top: row.getBoundingClientRect().top, neighbour };
     go(place.id);
 });
 $("close").addEventListener("click", () => {
@@ -191,26 +220,20 @@ $("close").addEventListener("click", () => {
     go("");
 });
 
-// An entry without a state comes from a link or from the address bar, and keeps the list.
-addEventListener("popstate", async ({ state }) => {
+addEventListener("popstate", () => {
     const before = JSON.stringify(view);
-    view = state?.view ?? view;
-    history.replaceState({ ...state, view }, "");
-    fillFields();
-    say("");
-    const isAnother = JSON.stringify(view) !== before;
-    await Promise.all([openLink(), isAnother && readList()]);
+    const top = recall();
+    if (JSON.stringify(view) === before) return openLink();
+    place = { id: "", top: 0 };
+    return openLink(readList().then((isRead) => isRead && scrollTo(0, top)));
 });
 
 // The browser would scroll before the rows are read.
 history.scrollRestoration = "manual";
-addEventListener("scrollend", () => history.replaceState({ view, scrollY }, ""));
+addEventListener("scrollend", () => history.replaceState(entry(), ""));
 
 async function begin() {
-    const top = history.state?.scrollY ?? 0;
-    history.replaceState({ view }, "");
-    fillFields();
-    say("");
+    const top = recall();
     await Promise.all([readList(), readRetention()]);
     if (!$("login").hidden) return;
     drawList(list);

@@ -37,6 +37,7 @@ export async function ask(path, body, signal) {
     const answer = await response.json().catch(() => null);
     if (response.ok && answer) return answer;
     if ([401, 403].includes(response.status)) showSignedIn(false);
+    if (response.status === 403 && token) throw new Error(t("notOperator"));
     if (response.status === 401 && !token) throw new Error(t("signInFirst"));
     if (response.status === 401) {
         hasLostAction ||= Boolean(body) && path !== "search";
@@ -95,6 +96,7 @@ export function start(texts, { signedIn, translated }) {
     signOut.dataset.text = "signOut";
     signOut.addEventListener("click", () => {
         save("token", "");
+        save("signedOutAt", `${Date.now()}`);
         // Only a new page has nothing left of what was shown.
         history.replaceState(null, "", location.pathname);
         location.reload();
@@ -108,7 +110,8 @@ export function start(texts, { signedIn, translated }) {
     const login = /** @type {HTMLFormElement} */ ($("login"));
     login.addEventListener("submit", (event) => {
         event.preventDefault();
-        token = `${new FormData(login).get("token")}`.trim();
+        // A pasted token may bring invisible marks along, and no header can hold them.
+        token = `${new FormData(login).get("token")}`.replace(/[^ -~]/g, "").trim();
         save("token", token);
         hasLostAction = false;
         login.hidden = true;

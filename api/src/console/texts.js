@@ -75,6 +75,7 @@ export const TEXTS = {
   notRead: ["unknown", "不明"], jobs: ["Jobs", "ジョブ"], noMatch: ["No key matches the filter.", "条件に合うキーはありません。"],
   listNotRead: ["Unknown: the list could not be read.", "不明です。一覧を取得できませんでした。"], notDone: ["{why}. Nothing was done.", "{why}。何も変更していません。"],
   signOut: ["Sign out", "ログアウト"],
+  notOperator: ["The console needs a token with the role operator.", "コンソールには運用担当者用（operator）のトークンが必要です。"],
   tokenInvalid: ["The token is wrong or no longer valid. Sign in again.", "トークンが間違っているか、無効になっています。もう一度ログインしてください。"],
   actionLost: ["Your action was not done, because the token is no longer valid. Sign in, and do it again.", "トークンが無効になったため、操作は行われていません。ログインして、もう一度操作してください。"],
   notSetUp: ["The service is not set up to ask the booking system for this. Look there yourself.", "この照会ができる設定になっていません。予約システムで直接確認してください。"],
