@@ -48,6 +48,8 @@ async function authorize(page) {
 async function tryItOut(page, operation = CREATE) {
   await page.click(`${operation} .opblock-summary-control`);
   await page.click(`${operation} .try-out__btn`);
+  const isInSight = (button) => button.getBoundingClientRect().bottom <= innerHeight;
+  await page.waitForFunction(isInSight, await page.waitForSelector(`${operation} .btn.execute`));
 }
 
 const keyInput = (page, operation = CREATE) => page.locator(`${operation} input[placeholder="Idempotency-Key"]`);
