@@ -417,6 +417,8 @@ test("a revoked token says that the action was not done, and a clerk can sign ou
     assert.doesNotMatch(await page.content(), /Revoked/);
     await page.goBack();
     await page.waitForFunction(() => globalThis.history.state.view.text === "");
+    await page.goBack();
+    await page.waitForFunction(() => location.hash === "");
 });
 
 test("an outage is explained, and an open outcome says who must act", async () => {

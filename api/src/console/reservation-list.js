@@ -103,7 +103,7 @@ function byItem(items, isComplete) {
  */
 function aboutTheOrder({ closed_in = [], unsent }) {
     const closed = closed_in.length ? [word("closedIn", { accounts: closed_in.join(", ") })] : [];
-    if (!unsent || closed_in.includes(unsent.account)) return closed;
+    if (!unsent) return closed;
     const { account, at, why, reference } = unsent;
     const text = word("unsent", { account, at: when(at), why: explain(unsent, why) });
     return [...closed, ` ${text} `, element("a", word("showKey"), { href: `./#${reference}` })];

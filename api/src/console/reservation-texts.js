@@ -46,7 +46,7 @@ export const WORDS = {
         "1 request with an open outcome is not listed. It may be for this day.",
         "結果待ちのリクエスト 1 件は表示していません。この日の分の可能性があります。",
     ],
-    showOpen: ["Show open requests", "結果待ちの一覧を表示"],
+    showOpen: ["See if any needs attention", "対応が必要なものを確認"],
     saveCsv: ["Save as CSV", "CSV で保存"],
     today: ["Today", "今日"],
     moreArrivals: [

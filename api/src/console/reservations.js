@@ -43,12 +43,13 @@ const entry = (top = scrollY) => ({ view, top, signedOutAt: saved("signedOutAt")
 
 /**
  * Takes the view of the history entry, and returns how far it was scrolled. The list stays if the
- * entry comes from a link, or from a clerk who has signed out since.
+ * entry comes from a link, or from a clerk who has signed out since. That clerk's guest is closed.
  */
 function recall() {
-    const state = history.state?.signedOutAt === saved("signedOutAt") ? history.state : entry(0);
+    const isOurs = history.state?.signedOutAt === saved("signedOutAt");
+    const state = isOurs ? history.state : entry(0);
     view = state.view;
-    history.replaceState(state, "");
+    history.replaceState(state, "", history.state && !isOurs ? location.pathname : null);
     fillFields();
     say("");
     return state.top;

@@ -85,7 +85,7 @@ pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<Strin
 /// # Errors
 /// [`StoreError`]: nothing is known.
 pub async fn closed_in(db: &Database, number: &str) -> Result<Vec<String>, StoreError> {
-    let [typed, folded, _] = Wanted::new(number).order_numbers();
+    let [typed, folded, ..] = Wanted::new(number).order_numbers();
     let (own, numbers) = (db.clone(), vec![typed.to_ascii_lowercase().into(), folded.into()]);
     let rows = db.in_turn(async move { own.read(&CLOSED, numbers).await }).await?;
     let accounts = rows.iter().map(|row| row.try_get_by_index(0));

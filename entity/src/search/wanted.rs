@@ -1,5 +1,7 @@
 //! Compares what an operator typed with a stored name, address or telephone number.
 
+use unicode_normalization::UnicodeNormalization as _;
+
 use super::fold::{Folded, Marks, fold};
 
 /// A text with fewer digits is no telephone number.
@@ -62,8 +64,7 @@ impl Wanted {
     }
 
     /// Whether this whole id or order number was typed.
-    #[must_use]
-    pub fn is_id(&self, stored: &str) -> bool {
+    pub(super) fn is_id(&self, stored: &str) -> bool {
         let stored = stored.trim();
         if self.id.is_empty() {
             !stored.is_empty() && stored == self.typed
@@ -76,8 +77,9 @@ impl Wanted {
 
     /// The likely spellings of an order number, for places where the stored one cannot be folded.
     #[must_use]
-    pub fn order_numbers(&self) -> [String; 3] {
-        [self.typed.clone(), self.id.clone(), self.id.to_ascii_uppercase()]
+    pub fn order_numbers(&self) -> [String; 4] {
+        let narrow = self.typed.nfkc().collect::<String>().replace('ー', "-");
+        [self.typed.clone(), self.id.clone(), self.id.to_ascii_uppercase(), narrow]
     }
 
     /// Every typed word must stand in the name, in any order.
@@ -179,7 +181,6 @@ fn place_of(word: &str, name: &str) -> Option<Closeness> {
 mod tests {
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
-    use unicode_normalization::UnicodeNormalization as _;
 
     use super::*;
 
@@ -255,6 +256,7 @@ mod tests {
             assert!(spellings.iter().all(|stored| typed.is_id(stored)), "{}", typed.typed);
             assert!(!typed.is_id("WEB7731") && !typed.is_id("WEB-773"));
         }
+        assert!(Wanted::new("Ｗｅｂー７").order_numbers().contains(&"Web-7".into()));
         assert!(!Wanted::new("\u{202a}").is_id("") && !Wanted::new("😀").is_id("🙂"));
     }
 

@@ -46,7 +46,7 @@ pub struct Matches {
     pub more: bool,
     /// The accounts that have cancelled the order with this number, which closes it for good.
     pub closed_in: Vec<String>,
-    /// Present if an account has sent an order with this number, and has no reservation for it.
+    /// The latest order with this number that has no reservation and is not closed.
     #[oai(skip_serializing_if_is_none)]
     pub unsent: Option<Unsent>,
 }
@@ -142,8 +142,8 @@ impl Listed {
         Ok(Self { account, reservation: creation.try_into()?, version: None })
     }
 
-    pub(super) fn has_order(&self, wanted: &Wanted) -> bool {
-        self.reservation.client_reference.as_deref().is_some_and(|number| wanted.is_id(number))
+    pub(super) fn has_order(&self, number: &str) -> bool {
+        self.reservation.client_reference.as_deref().map(str::trim) == Some(number)
     }
 }
 
@@ -175,25 +175,27 @@ impl Operator {
             }
         }
         let closed_in = entity::search::closed_in(self.keys.db(), text).await?;
+        let mut found = Matches { items, more: ids.len() > MATCHES, closed_in, unsent: None };
         // A match that is left out could be the reservation of that order.
-        let more = ids.len() > MATCHES;
-        let unsent = if more { None } else { self.unsent(&Wanted::new(text), &items).await? };
-        Ok(Matches { items, more, closed_in, unsent })
+        if !found.more {
+            found.unsent = self.unsent(text, &found).await?;
+        }
+        Ok(found)
     }
 
     /// Only the journal remembers such an order, under a digest of its account and its number.
     /// Another account may use the same number, and a telephone number may contain it.
-    async fn unsent(
-        &self,
-        wanted: &Wanted,
-        found: &[Listed],
-    ) -> Result<Option<Unsent>, StoreError> {
+    async fn unsent(&self, text: &str, found: &Matches) -> Result<Option<Unsent>, StoreError> {
         let tokens = api_token::all(self.keys.db()).await?;
         let mut accounts = BTreeMap::new();
-        for account in tokens.iter().map(|token| &*token.account).chain(["local"]) {
-            if !found.iter().any(|one| one.account == account && one.has_order(wanted)) {
-                let of_order = |number: String| KeyDigest::of_unsent_order(account, &number);
-                accounts.extend(wanted.order_numbers().map(|number| (of_order(number), account)));
+        for number in Wanted::new(text).order_numbers() {
+            let is_it = |one: &Listed| one.has_order(&number) || one.has_order(text);
+            for account in tokens.iter().map(|token| &*token.account).chain(["local"]) {
+                let is_explained = found.closed_in.iter().any(|closed| closed == account)
+                    || found.items.iter().any(|it| it.account == account && is_it(it));
+                if !is_explained {
+                    accounts.insert(KeyDigest::of_unsent_order(account, &number), account);
+                }
             }
         }
         let digests = Vec::from_iter(accounts.keys().copied());

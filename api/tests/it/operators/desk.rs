@@ -295,6 +295,16 @@ async fn the_desk_learns_that_an_order_met_an_outage(case: &Case) {
 
     let booked = service.post(&case.key(), &body).await;
     assert!(search().await["unsent"].is_null());
+    // For the shop, this is another order.
+    let alike = changed(&case.body(), json!({"client_reference": "ORDER-7"}));
+    upstream.on_post(&alike, [vec![Status(401)]]);
+    assert_eq!(service.post(&case.key(), &alike).await.status, 502);
+    eventually("the command explains the other order", async || {
+        let shown = case.jobs(&upstream).arguments(["reservations", "show", "ORDER-7"]).run().await;
+        shown.expect_refusal().stderr.contains("nothing was booked").then_some(())
+    })
+    .await;
+    assert!(search().await["unsent"].is_null());
     let booking = desk.call("reservations/{id}/booking", &booked.id(), None).await;
     assert_eq!(booking.json()["booking_id"], booked.json()["booking_id"]);
 }
@@ -321,6 +331,11 @@ async fn the_desk_learns_that_an_order_got_no_turn(case: &Case) {
     assert_eq!(
         service.get(&key).unchecked().await.json()["nothing_done_cause"]["code"],
         "not_sent"
+    );
+    let cancel = service.request("POST", "/reservations/cancel");
+    cancel.json(&json!({"client_reference": "WEB-7"})).await.expect_no_content();
+    assert!(
+        desk.call("search", "", Some(json!({"text": "WEB-7"}))).await.json()["unsent"].is_null()
     );
 }
 

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use chrono::{DateTime, SecondsFormat, Utc};
 use clap::Subcommand;
-use entity::search::Wanted;
 use entity::tables::reservation::{self, Cursor, Selection, Status};
 use entity::timestamp::Timestamp;
 use poem_openapi::types::ToJSON;
@@ -147,8 +146,7 @@ async fn of_order(operator: &Operator, number: &str) -> Result<Story, Box<dyn Er
     const NONE: &str = "there is no reservation with this id or order number";
     let number = search_text(number).map_err(|_| NONE)?;
     let Matches { items, unsent, .. } = operator.search(&number).await?;
-    let wanted = Wanted::new(&number);
-    let found = items.into_iter().filter(|one| one.has_order(&wanted));
+    let found = items.into_iter().filter(|one| one.has_order(&number));
     match &found.map(|one| one.reservation.id).collect::<Vec<_>>()[..] {
         [] => Err(unsent.as_ref().map_or_else(|| NONE.into(), why_unsent).into()),
         [id] => {
