@@ -20,7 +20,7 @@ use poem::EndpointExt as _;
 use program::terminal::say;
 use program::{StopSignal, tell_systemd_ready};
 use reqwest::Url;
-use tokio::net::TcpListener;
+use tokio::net::{TcpListener, TcpSocket};
 use tokio_util::sync::CancellationToken;
 
 use crate::auth::CREATE_TOKEN;
@@ -49,7 +49,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let db = shared::open(&settings.database, &mut stop_signal).await?;
     let has_token = stop_signal.unless("the tokens", has_token(&db, &settings)).await?;
     let open = !has_token && is_for_this_machine(&settings)?;
-    let api_listener = bind(settings.http.listen, "LISTEN").await?;
+    let api_listener = bind(settings.http.listen, "LISTEN")?;
     let api_address = api_listener.local_addr()?;
 
     let stop_sandbox = CancellationToken::new();
@@ -58,7 +58,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         Some(url) => url,
         None => {
             stop_signal.unless("the database", refuse_sandbox_for_real_bookings(&db)).await?;
-            let listener = sandbox_listener(&settings).await?;
+            let listener = sandbox_listener(&settings)?;
             let url = format!("http://{}", listener.local_addr()?);
             let protocol = settings.booking.protocol();
             let storage = sandbox::file_beside(&settings.database.database_url, protocol);
@@ -248,21 +248,26 @@ fn is_for_this_machine(settings: &Settings) -> Result<bool, Failure> {
     Ok(true)
 }
 
-async fn bind(address: SocketAddr, setting: &str) -> Result<TcpListener, Failure> {
-    TcpListener::bind(address)
-        .await
-        .map_err(|error| format!("cannot listen on {address} ({setting}): {error}").into())
+/// `TcpListener::bind` lets only 128 connections wait. In a rush, the kernel then drops the packets
+/// of further callers, and their requests come seconds late or never.
+fn bind(address: SocketAddr, setting: &str) -> Result<TcpListener, Failure> {
+    const BACKLOG: u32 = 4096;
+    let socket = if address.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() };
+    let listener = socket.and_then(|socket| {
+        socket.set_reuseaddr(true)?;
+        socket.bind(address)?;
+        socket.listen(BACKLOG)
+    });
+    listener.map_err(|error| format!("cannot listen on {address} ({setting}): {error}").into())
 }
 
 /// Uses `SANDBOX_LISTEN` if it is set. Otherwise the default address, or a free port if that is
 /// taken.
-async fn sandbox_listener(settings: &Settings) -> Result<TcpListener, Failure> {
-    if let Some(address) = settings.http.sandbox_listen {
-        return bind(address, "SANDBOX_LISTEN").await;
-    }
-    match TcpListener::bind(SANDBOX).await {
-        Ok(listener) => Ok(listener),
-        Err(_taken) => bind(SocketAddr::new(SANDBOX.ip(), 0), "SANDBOX_LISTEN").await,
+fn sandbox_listener(settings: &Settings) -> Result<TcpListener, Failure> {
+    let on = |address| bind(address, "SANDBOX_LISTEN");
+    match settings.http.sandbox_listen {
+        Some(address) => on(address),
+        None => on(SANDBOX).or_else(|_taken| on(SocketAddr::new(SANDBOX.ip(), 0))),
     }
 }
 
@@ -293,7 +298,7 @@ fn try_it(address: SocketAddr, open: bool, item: &str) -> String {
 pub async fn serve_sandbox(protocol: Option<Protocol>, settings: Settings) -> Result<(), Failure> {
     let protocol = protocol.unwrap_or(settings.booking.protocol());
     let mut stop_signal = StopSignal::receive()?;
-    let listener = bind(settings.http.sandbox_listen.unwrap_or(SANDBOX), "SANDBOX_LISTEN").await?;
+    let listener = bind(settings.http.sandbox_listen.unwrap_or(SANDBOX), "SANDBOX_LISTEN")?;
     say(format_args!("Sandbox     http://{}", listener.local_addr()?));
     let stop = CancellationToken::new();
     let storage = sandbox::file_beside(&settings.database.database_url, protocol);

@@ -10,7 +10,21 @@ tests!(both [
     a_long_request_gets_a_short_problem,
     requests_that_fill_the_memory_lock_no_operator_out,
     slow_and_endless_senders_do_not_affect_other_callers,
+    a_rush_can_connect_while_the_process_gets_no_processor,
 ]);
+
+async fn a_rush_can_connect_while_the_process_gets_no_processor(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    case.pause(&service).await;
+    let mut wires = Vec::new();
+    for _ in 0..200 {
+        wires.push(service.get("/health/live").send().await.expect("a connection"));
+    }
+    service.resume();
+    for mut wire in wires {
+        assert_eq!(Reply::new(wire.read(Unframed::UntilClose).await.unwrap()).status, 200);
+    }
+}
 
 /// While the booking system hangs, its callers fill the memory. That is when operators need the
 /// console.
