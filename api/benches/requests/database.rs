@@ -100,9 +100,12 @@ impl Database {
                     row_number() OVER (ORDER BY reference) AS n
                 FROM idempotency_key WHERE reference NOT LIKE '%-%') AS copied ORDER BY n"#;
         connection.execute_unprepared(insert).await?;
-        if self.engine == Engine::Postgres {
-            connection.execute_unprepared("VACUUM ANALYZE reservation").await?;
-        }
+        let tidy = match self.engine {
+            // Otherwise the first booking would wait until this huge commit is copied from the log.
+            Engine::Sqlite => "PRAGMA wal_checkpoint(TRUNCATE)",
+            Engine::Postgres => "VACUUM ANALYZE reservation",
+        };
+        connection.execute_unprepared(tidy).await?;
         Ok(connection.close().await?)
     }
 
