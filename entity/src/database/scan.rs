@@ -3,7 +3,7 @@
 //!
 //! A turn is one batch. A caller who leaves drops its future: its batch ends, and no other begins.
 
-use sea_orm::{DbErr, QueryResult, Value};
+use sea_orm::{QueryResult, Value};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::task::JoinError;
 use tokio::time::timeout;
@@ -125,24 +125,32 @@ impl Scan {
         Self { end: &END_OF_RESERVATIONS, ..Self::keys(db, select, values) }
     }
 
-    /// Returns what `read` makes of the next batch. It runs within the turn, on a thread that
-    /// serves no requests.
-    pub(crate) async fn next<T: Send + 'static>(
+    pub(crate) async fn next(&mut self) -> Result<Option<Vec<QueryResult>>, StoreError> {
+        Ok(self.next_beside(|| ()).await?.0)
+    }
+
+    /// Does `work` while the database reads the next batch, if there is one. The work shares the
+    /// turn of that batch, and runs on a thread that serves no requests.
+    pub(crate) async fn next_beside<T: Send + 'static>(
         &mut self,
-        read: impl FnOnce(Vec<QueryResult>) -> Result<T, DbErr> + Send + 'static,
-    ) -> Result<Option<T>, StoreError> {
-        let Some(below) = self.below.clone() else { return Ok(None) };
+        work: impl FnOnce() -> T + Send + 'static,
+    ) -> Result<(Option<Vec<QueryResult>>, T), StoreError> {
         let (db, end, select, own) = (self.db.clone(), self.end, self.select, self.values.clone());
+        let below = self.below.clone();
         let batch = async move {
+            let Some(below) = below else { return Ok((None, None)) };
             let last = db.read(end, vec![below.clone().into()]).await?.pop();
             let last = last.map(|row| row.try_get_by_index::<String>(0)).transpose()?;
             let range = vec![last.clone().unwrap_or_default().into(), below.into()];
-            let rows = db.read(select, [range, own].concat()).await?;
-            let made = tokio::task::spawn_blocking(move || read(rows)).await;
-            Ok((made.map_err(ended)??, last))
+            Ok::<_, StoreError>((Some(db.read(select, [range, own].concat()).await?), last))
         };
-        let (made, last) = self.db.in_turn(batch).await?;
+        let both = async move {
+            let working = tokio::task::spawn_blocking(work);
+            let (read, made) = (batch.await, working.await);
+            Ok((read?, made.map_err(ended)?))
+        };
+        let ((rows, last), made) = self.db.in_turn(both).await?;
         self.below = last;
-        Ok(Some(made))
+        Ok((rows, made))
     }
 }

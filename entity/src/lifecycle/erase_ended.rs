@@ -90,7 +90,7 @@ impl Keys {
         let mut done = ErasedEnded::default();
         let values: Vec<Value> = vec![by.micros().into()];
         let mut scan = Scan::reservations(&self.db, &RESERVATIONS, values.clone());
-        while let Some(mut rows) = scan.next(Ok).await? {
+        while let Some(mut rows) = scan.next().await? {
             let found = rows.len();
             rows.retain(|row| matches!(row.try_get::<Option<i64>>("", "end_us"), Ok(Some(_))));
             done.without_times += (found - rows.len()) as u64;
@@ -118,7 +118,7 @@ impl Keys {
 
         let values: Vec<Value> = vec![by.micros().into(), action.is_none().into()];
         let mut scan = Scan::keys(&self.db, &KEYS, values.clone());
-        while let Some(rows) = scan.next(Ok).await? {
+        while let Some(rows) = scan.next().await? {
             for part in rows.chunks(ROWS) {
                 let step = Step::begin(self, action.is_some()).await?;
                 let rows = step.read(&KEYS, &LOCK_KEYS, part, &values).await?;

@@ -184,7 +184,7 @@ impl Keys {
     pub async fn of_reservation(&self, reservation_id: &str) -> Result<Vec<Record>, StoreError> {
         let mut scan = Scan::keys(&self.db, &OF_RESERVATION, vec![reservation_id.into()]);
         let mut keys = Vec::new();
-        while let Some(rows) = scan.next(Ok).await? {
+        while let Some(rows) = scan.next().await? {
             keys.extend(Record::read_all(&rows));
         }
         keys.sort_by_key(|key| key.created_at_ms);

@@ -66,11 +66,12 @@ pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<Strin
             in_reservations,
         ),
     ] {
-        loop {
+        let mut batch = scan.next().await?;
+        while let Some(rows) = batch {
             let wanted = Arc::clone(&wanted);
-            let Some(mut found) = scan.next(move |rows| compare(&wanted, &rows)).await? else {
-                break;
-            };
+            let (next, found) = scan.next_beside(move || compare(&wanted, &rows)).await?;
+            batch = next;
+            let mut found = found?;
             found.retain(|(_, id)| best.iter().all(|(_, known)| known != id));
             best.append(&mut found);
             best.sort_unstable_by(|one, other| one.0.cmp(&other.0).then(other.1.cmp(&one.1)));

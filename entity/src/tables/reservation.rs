@@ -363,7 +363,7 @@ pub async fn find_by_booking(
     booking_id: &str,
 ) -> Result<Option<Reservation>, StoreError> {
     let mut scan = Scan::reservations(db, &WITH_BOOKING, vec![booking_id.into()]);
-    while let Some(mut rows) = scan.next(Ok).await? {
+    while let Some(mut rows) = scan.next().await? {
         if let Some(id) = rows.pop().map(|row| row.try_get_by_index::<String>(0)).transpose()? {
             return find_any(db, &id).await;
         }
