@@ -11,7 +11,7 @@ import pytest
 from server import RESERVATION
 
 from reservation_client import AsyncClient, MemoryStore, OutcomeUnknown
-from reservation_client._io import Request, _send
+from reservation_client._io import AsyncIo, Request, _send
 from reservation_client._response import Inconclusive
 
 
@@ -62,5 +62,74 @@ def test_the_client_recovers_after_the_server_hung(is_own: bool) -> None:
                     ended = await asyncio.gather(*waiting, return_exceptions=True)
                     assert all(isinstance(error, TimeoutError | OutcomeUnknown) for error in ended)
                 await asyncio.gather(*[client.get("r-1") for _ in range(50)])
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("keepalive", [0, 60], ids=["new connections", "one connection"])
+@pytest.mark.parametrize("calls", [1, 3])
+def test_a_call_that_is_cancelled_at_any_step_leaves_its_connection_to_the_next(keepalive: int, calls: int) -> None:
+    async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with suppress(OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
+            while await reader.readuntil(b"\r\n\r\n"):
+                writer.write(b"HTTP/1.1 204 No Content\r\n\r\n")
+        writer.close()
+
+    async def main() -> None:
+        limits = httpx.Limits(max_connections=1, keepalive_expiry=keepalive)
+        async with await asyncio.start_server(serve, "127.0.0.1", 0) as server, httpx.AsyncClient(limits=limits) as http:
+            io, request = AsyncIo(http), Request("GET", f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}", {})
+            for steps in range(1000):
+                sending = [asyncio.create_task(io.send(request, 10)) for _ in range(calls)]
+                for _ in range(steps):
+                    await asyncio.sleep(0)
+                cancelled = [call for call in sending if call.cancel()]
+                if not cancelled:
+                    return
+                await asyncio.wait(cancelled)
+                assert all(call.cancelled() for call in cancelled)
+                assert (await io.send(request, 10)).status == 204
+        pytest.fail("the calls never ended by themselves")
+
+    asyncio.run(main())
+
+
+def test_nothing_is_sent_once_the_caller_has_left() -> None:
+    async def main() -> None:
+        has_left, sending, connections = asyncio.Event(), [], []
+
+        async def hook(_: httpx.Request) -> None:
+            sending.append(asyncio.current_task())
+            await has_left.wait()
+
+        def serve(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+            connections.append(writer)
+            writer.close()
+
+        server = await asyncio.start_server(serve, "127.0.0.1", 0)
+        async with server, httpx.AsyncClient(event_hooks={"request": [hook]}) as http:
+            with pytest.raises(Inconclusive):
+                await AsyncIo(http).send(Request("GET", f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}", {}), 0.01)
+            has_left.set()
+            await asyncio.wait([task for task in sending if task])
+            assert connections == []
+
+    asyncio.run(main())
+
+
+def test_a_transport_that_reports_no_steps_is_cancelled_too() -> None:
+    async def main() -> None:
+        has_ended = asyncio.Event()
+
+        async def hang(_: httpx.Request) -> httpx.Response:
+            try:
+                return await asyncio.Future[httpx.Response]()
+            finally:
+                has_ended.set()
+
+        async with httpx.AsyncClient(transport=httpx.MockTransport(hang)) as http:
+            with pytest.raises(Inconclusive):
+                await AsyncIo(http).send(Request("GET", "http://127.0.0.1", {}), 0.01)
+            await asyncio.wait_for(has_ended.wait(), 20)
 
     asyncio.run(main())

@@ -16,6 +16,8 @@ _LARGEST_RESPONSE = 1 << 20
 # As many as an httpx client has by default. Further requests wait here, not in its pool: a request that is cancelled there can take
 # a slot with it, and then the pool fills up for good.
 _CONNECTIONS = 100
+# An abandoned request ends at its next step. After so many seconds it is cancelled anyway: the caller's transport may report no steps.
+_GRACE = 1.0
 _CLOSED = "this client is closed, or was created before a fork; create one in each process"
 
 
@@ -133,34 +135,65 @@ def run(coroutine: Coroutine[Any, Any, T]) -> T:
 
 
 async def _send(client: httpx.AsyncClient, slots: asyncio.Semaphore, request: Request, seconds: float) -> Response:
-    async def trace(event: str, _: object) -> None:
-        if event.endswith("send_request_headers.started") and request.may_send is not None and not request.may_send():
-            raise Inconclusive("the machine slept before the request was sent")
-
     try:
-        async with (
-            asyncio.timeout(seconds),
-            slots,
-            # A redirect would send the body to another address, or turn the POST into a GET.
-            client.stream(
-                request.method,
-                request.url,
-                headers=request.headers,
-                content=request.content,
-                timeout=None,
-                follow_redirects=False,
-                extensions={"trace": trace},
-            ) as response,
-        ):
-            content = bytearray()
-            async for chunk in response.aiter_bytes():
-                content += chunk
-                if len(content) > _LARGEST_RESPONSE:
-                    raise Inconclusive("the response is larger than 1 MiB")
-            return Response(response.status_code, response.headers, bytes(content))
+        async with asyncio.timeout(seconds), slots:
+            return await _Exchange(client, request).response()
     except TimeoutError as error:
         raise Inconclusive("no complete response in time") from error
     except (httpx.UnsupportedProtocol, httpx.LocalProtocolError):
         raise  # the request itself is invalid, so a retry would fail too
     except (httpx.TransportError, httpx.DecodingError) as error:
         raise Inconclusive(f"no response: {type(error).__name__}: {error}") from error
+
+
+class _Exchange:
+    """One request, in a task that the caller's cancellation does not reach.
+
+    httpx cleans up if it is cancelled while it waits for the network. Between two such steps, its pool loses the connection for good.
+    """
+
+    def __init__(self, client: httpx.AsyncClient, request: Request) -> None:
+        self._request = request
+        self._waits_for_network = False
+        self._is_abandoned = False
+        self._task = asyncio.create_task(self._run(client))
+
+    async def response(self) -> Response:
+        try:
+            await asyncio.wait([self._task])
+        except asyncio.CancelledError:
+            self._is_abandoned = True
+            # Nobody else reads its error, and asyncio would log that.
+            self._task.add_done_callback(lambda task: task.cancelled() or task.exception())
+            asyncio.get_running_loop().call_later(_GRACE, self._task.cancel)
+            if self._waits_for_network:
+                self._task.cancel()
+                await asyncio.wait([self._task])
+            raise
+        return self._task.result()
+
+    async def _trace(self, event: str, _: object) -> None:
+        self._waits_for_network = event.endswith(".started") and not event.endswith("response_closed.started")
+        if self._waits_for_network and self._is_abandoned:
+            raise Inconclusive("the caller has left")
+        may_send = self._request.may_send
+        if event.endswith("send_request_headers.started") and may_send is not None and not may_send():
+            raise Inconclusive("the machine slept before the request was sent")
+
+    async def _run(self, client: httpx.AsyncClient) -> Response:
+        # A redirect would send the body to another address, or turn the POST into a GET.
+        async with client.stream(
+            self._request.method,
+            self._request.url,
+            headers=self._request.headers,
+            content=self._request.content,
+            timeout=None,
+            follow_redirects=False,
+            extensions={"trace": self._trace},
+        ) as response:
+            content = bytearray()
+            async for chunk in response.aiter_bytes():
+                content += chunk
+                if len(content) > _LARGEST_RESPONSE:
+                    raise Inconclusive("the response is larger than 1 MiB")
+            return Response(response.status_code, response.headers, bytes(content))
