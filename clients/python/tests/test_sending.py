@@ -94,13 +94,13 @@ def test_a_call_that_is_cancelled_at_any_step_leaves_its_connection_to_the_next(
     asyncio.run(main())
 
 
-def test_nothing_is_sent_once_the_caller_has_left() -> None:
+def test_nothing_is_sent_if_the_cancellation_is_swallowed() -> None:
     async def main() -> None:
-        has_left, sending, connections = asyncio.Event(), [], []
+        connections = []
 
         async def hook(_: httpx.Request) -> None:
-            sending.append(asyncio.current_task())
-            await has_left.wait()
+            with suppress(asyncio.CancelledError):
+                await asyncio.Future()
 
         def serve(_: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
             connections.append(writer)
@@ -110,8 +110,6 @@ def test_nothing_is_sent_once_the_caller_has_left() -> None:
         async with server, httpx.AsyncClient(event_hooks={"request": [hook]}) as http:
             with pytest.raises(Inconclusive):
                 await AsyncIo(http).send(Request("GET", f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}", {}), 0.01)
-            has_left.set()
-            await asyncio.wait([task for task in sending if task])
             assert connections == []
 
     asyncio.run(main())
@@ -130,6 +128,6 @@ def test_a_transport_that_reports_no_steps_is_cancelled_too() -> None:
         async with httpx.AsyncClient(transport=httpx.MockTransport(hang)) as http:
             with pytest.raises(Inconclusive):
                 await AsyncIo(http).send(Request("GET", "http://127.0.0.1", {}), 0.01)
-            await asyncio.wait_for(has_ended.wait(), 20)
+            assert has_ended.is_set()
 
     asyncio.run(main())

@@ -16,8 +16,8 @@ _LARGEST_RESPONSE = 1 << 20
 # As many as an httpx client has by default. Further requests wait here, not in its pool: a request that is cancelled there can take
 # a slot with it, and then the pool fills up for good.
 _CONNECTIONS = 100
-# An abandoned request ends at its next step. After so many seconds it is cancelled anyway: the caller's transport may report no steps.
-_GRACE = 1.0
+# An abandoned request gets so many turns of the event loop to reach its next step. The caller's transport may report no steps.
+_GRACE = 100
 _CLOSED = "this client is closed, or was created before a fork; create one in each process"
 
 
@@ -165,17 +165,22 @@ class _Exchange:
             self._is_abandoned = True
             # Nobody else reads its error, and asyncio would log that.
             self._task.add_done_callback(lambda task: task.cancelled() or task.exception())
-            asyncio.get_running_loop().call_later(_GRACE, self._task.cancel)
-            if self._waits_for_network:
-                self._task.cancel()
-                await asyncio.wait([self._task])
+            self._cancel(_GRACE)
+            await asyncio.wait([self._task])
             raise
         return self._task.result()
 
+    def _cancel(self, grace: int) -> None:
+        if self._waits_for_network or grace == 0:
+            self._task.cancel()
+        elif not self._task.done():
+            asyncio.get_running_loop().call_soon(self._cancel, grace - 1)
+
     async def _trace(self, event: str, _: object) -> None:
-        self._waits_for_network = event.endswith(".started") and not event.endswith("response_closed.started")
-        if self._waits_for_network and self._is_abandoned:
+        begins_step = event.endswith(".started") and not event.endswith("response_closed.started")
+        if begins_step and self._is_abandoned:
             raise Inconclusive("the caller has left")
+        self._waits_for_network = begins_step
         may_send = self._request.may_send
         if event.endswith("send_request_headers.started") and may_send is not None and not may_send():
             raise Inconclusive("the machine slept before the request was sent")
