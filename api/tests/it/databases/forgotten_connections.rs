@@ -119,10 +119,12 @@ async fn a_start_ends_if_the_network_forgets_its_connection(case: &Case) {
     for (question, complaint) in
         [("server_encoding", "it does not respond"), ("pg_tables", "the server does not respond")]
     {
+        // In both directions: PostgreSQL gives up after the same time as we do, and would say so.
+        let mut is_forgotten = false;
         let forget = move |is_request: bool, piece: &[u8]| {
-            let is_check =
+            is_forgotten |=
                 is_request && piece.windows(question.len()).any(|text| text == question.as_bytes());
-            if is_check { Verdict::Keep } else { Verdict::Pass }
+            if is_forgotten { Verdict::Keep } else { Verdict::Pass }
         };
         let proxy = Proxy::inspected(case.database.address(), move || Box::new(forget)).await;
         let url = case
