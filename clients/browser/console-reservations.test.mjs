@@ -433,13 +433,16 @@ test("an outage is explained, and an open outcome says who must act", async () =
     try {
         await order("Ito", "order-1");
         await new Promise((resolve) => broken.listen(port, "127.0.0.1", resolve));
-        while ((await order("Sato", "order-2")).code === "booking-system-unavailable");
+        while ((await order("Sato, orderー1", "order-2")).code === "booking-system-unavailable");
         const { page, problems } = await open(DESK, "", blind);
         await page.getByText("1 request with an open outcome is not listed").waitFor();
         await search(page, "Sato");
         await page.locator("#notice", { hasText: "must look in the booking system" }).waitFor();
         await search(page, "ＯＲＤＥＲー１");
         await page.getByText("it was not booked: there was no connection").waitFor();
+        // The only match is another guest's. If it opened, the desk would take it for the answer.
+        await page.locator("#found tr", { hasText: "Sato" }).waitFor();
+        assert.equal(await page.evaluate(() => location.hash), "");
         await page.locator("#closed").getByRole("link", { name: "Show the request" }).click();
         await page.locator("#history", { hasText: "no connection" }).waitFor();
         assert.deepEqual(problems, []);

@@ -142,8 +142,11 @@ impl Listed {
         Ok(Self { account, reservation: creation.try_into()?, version: None })
     }
 
+    /// The number may be typed in full width. In another case it is another order.
     pub(super) fn has_order(&self, number: &str) -> bool {
-        self.reservation.client_reference.as_deref().map(str::trim) == Some(number)
+        let [.., narrow] = Wanted::new(number).order_numbers();
+        let stored = self.reservation.client_reference.as_deref().map(str::trim);
+        stored == Some(number) || stored == Some(&narrow)
     }
 }
 

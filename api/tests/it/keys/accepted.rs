@@ -268,12 +268,23 @@ async fn a_request_that_gives_up_does_not_deny_its_waiting_duplicate(case: &Case
     let setup = case.api(&upstream).set("BOOKING_RATE", "1/h").set("WAIT_LIMIT", "60s");
     let service = setup.set("ANSWER_WITHIN", "6s").start().await;
     service.post(&case.key(), &case.body()).await.expect_created();
-    let (key, body) = (case.key(), case.body());
+    let order = |number: &str| changed(&case.body(), json!({"client_reference": number}));
+    let (key, body) = (case.key(), order("waits"));
     let first = service.post(&key, &body).in_flight();
     until_waiting(&service, 1).await;
     let _duplicate = tokio::spawn(service.post(&key, &body).prefer("wait=60").attempt());
     until_waiting(&service, 2).await;
     first.await.unwrap().expect_problem(503, "outcome-pending");
+
+    // Nor does the desk. The journal is written in order, so a later entry shows that none is due.
+    let later = service.post(&case.key(), &order("later")).await;
+    later.expect_problem(503, "booking-system-busy");
+    let unsent = async |number: &str| {
+        let search = service.request("POST", "/operator/search").json(&json!({"text": number}));
+        search.unchecked().await.json().get("unsent").cloned()
+    };
+    eventually("the journal has the later order", async || unsent("later").await).await;
+    assert_eq!(unsent("waits").await, None);
 }
 
 async fn an_unclaimed_request_does_not_deny_its_waiting_duplicate(case: &Case) {

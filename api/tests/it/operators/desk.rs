@@ -305,8 +305,20 @@ async fn the_desk_learns_that_an_order_met_an_outage(case: &Case) {
     })
     .await;
     assert!(search().await["unsent"].is_null());
+    let wide =
+        case.jobs(&upstream).arguments(["reservations", "show", "ｏｒｄｅｒー７"]).run().await;
+    assert!(wide.expect_success().stdout.contains(&booked.id()));
+    assert!(!wide.stderr.contains("nothing was booked"), "{wide:?}");
     let booking = desk.call("reservations/{id}/booking", &booked.id(), None).await;
     assert_eq!(booking.json()["booking_id"], booked.json()["booking_id"]);
+
+    // Newer matches push its reservation out of the list, but it is still booked.
+    for _ in 0..50 {
+        let newer = changed(&case.body(), json!({"client_reference": "Order-7"}));
+        service.post(&case.key(), &newer).await.expect_created();
+    }
+    let found = search().await;
+    assert_eq!(json!([found["more"], found["unsent"]]), json!([true, null]));
 }
 
 /// The reservation of another account with the same number does not hide that.
