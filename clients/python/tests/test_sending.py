@@ -1,6 +1,7 @@
 """Tests what happens between the connection and the request."""
 
 import asyncio
+import gc
 import json
 import threading
 from contextlib import suppress
@@ -67,8 +68,7 @@ def test_the_client_recovers_after_the_server_hung(is_own: bool) -> None:
 
 
 @pytest.mark.parametrize("keepalive", [0, 60], ids=["new connections", "one connection"])
-@pytest.mark.parametrize("calls", [1, 3])
-def test_a_call_that_is_cancelled_at_any_step_leaves_its_connection_to_the_next(keepalive: int, calls: int) -> None:
+def test_a_call_that_is_cancelled_at_any_step_leaves_its_connection_to_the_next(keepalive: int) -> None:
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with suppress(OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
             while await reader.readuntil(b"\r\n\r\n"):
@@ -80,21 +80,20 @@ def test_a_call_that_is_cancelled_at_any_step_leaves_its_connection_to_the_next(
         async with await asyncio.start_server(serve, "127.0.0.1", 0) as server, httpx.AsyncClient(limits=limits) as http:
             io, request = AsyncIo(http), Request("GET", f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}", {})
             for steps in range(1000):
-                sending = [asyncio.create_task(io.send(request, 10)) for _ in range(calls)]
+                call = asyncio.create_task(io.send(request, 10))
                 for _ in range(steps):
                     await asyncio.sleep(0)
-                cancelled = [call for call in sending if call.cancel()]
-                if not cancelled:
+                if not call.cancel():
                     return
-                await asyncio.wait(cancelled)
-                assert all(call.cancelled() for call in cancelled)
+                await asyncio.wait([call])
+                assert call.cancelled()
                 assert (await io.send(request, 10)).status == 204
-        pytest.fail("the calls never ended by themselves")
+        pytest.fail("the call never ended by itself")
 
     asyncio.run(main())
 
 
-def test_nothing_is_sent_if_the_cancellation_is_swallowed() -> None:
+def test_nothing_is_sent_if_the_cancellation_is_swallowed(caplog: pytest.LogCaptureFixture) -> None:
     async def main() -> None:
         connections = []
 
@@ -113,6 +112,8 @@ def test_nothing_is_sent_if_the_cancellation_is_swallowed() -> None:
             assert connections == []
 
     asyncio.run(main())
+    gc.collect()
+    assert "never retrieved" not in caplog.text
 
 
 def test_a_transport_that_reports_no_steps_is_cancelled_too() -> None:

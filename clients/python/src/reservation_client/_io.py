@@ -16,8 +16,8 @@ _LARGEST_RESPONSE = 1 << 20
 # As many as an httpx client has by default. Further requests wait here, not in its pool: a request that is cancelled there can take
 # a slot with it, and then the pool fills up for good.
 _CONNECTIONS = 100
-# An abandoned request gets so many turns of the event loop to reach its next step. The caller's transport may report no steps.
-_GRACE = 100
+# From these events to the next one, httpx must not be cancelled. It does not wait for the network there, so that is soon over.
+_FRAGILE = ("connect_tcp.complete", "connect_unix_socket.complete", "start_tls.complete", "response_closed.started")
 _CLOSED = "this client is closed, or was created before a fork; create one in each process"
 
 
@@ -149,12 +149,12 @@ async def _send(client: httpx.AsyncClient, slots: asyncio.Semaphore, request: Re
 class _Exchange:
     """One request, in a task that the caller's cancellation does not reach.
 
-    httpx cleans up if it is cancelled while it waits for the network. Between two such steps, its pool loses the connection for good.
+    If httpx is cancelled just after it has connected, or while it closes a response, its pool loses the connection for good.
     """
 
     def __init__(self, client: httpx.AsyncClient, request: Request) -> None:
         self._request = request
-        self._waits_for_network = False
+        self._is_fragile = False
         self._is_abandoned = False
         self._task = asyncio.create_task(self._run(client))
 
@@ -165,22 +165,21 @@ class _Exchange:
             self._is_abandoned = True
             # Nobody else reads its error, and asyncio would log that.
             self._task.add_done_callback(lambda task: task.cancelled() or task.exception())
-            self._cancel(_GRACE)
+            self._cancel()
             await asyncio.wait([self._task])
             raise
         return self._task.result()
 
-    def _cancel(self, grace: int) -> None:
-        if self._waits_for_network or grace == 0:
+    def _cancel(self) -> None:
+        if self._is_fragile and not self._task.done():
+            asyncio.get_running_loop().call_soon(self._cancel)
+        else:
             self._task.cancel()
-        elif not self._task.done():
-            asyncio.get_running_loop().call_soon(self._cancel, grace - 1)
 
     async def _trace(self, event: str, _: object) -> None:
-        begins_step = event.endswith(".started") and not event.endswith("response_closed.started")
-        if begins_step and self._is_abandoned:
+        self._is_fragile = event.endswith(_FRAGILE)
+        if self._is_abandoned and event.endswith(".started") and not self._is_fragile:
             raise Inconclusive("the caller has left")
-        self._waits_for_network = begins_step
         may_send = self._request.may_send
         if event.endswith("send_request_headers.started") and may_send is not None and not may_send():
             raise Inconclusive("the machine slept before the request was sent")
