@@ -82,7 +82,8 @@ impl Database {
     }
 
     /// Gives each copied key a reservation, with a reference that no new order has, a guest, and a
-    /// start in 2031. A quarter of them belong to nine other accounts.
+    /// start in 2031. A quarter of them belong to nine other accounts. The journal gets two entries
+    /// for each, because a search reads it too.
     pub async fn prepare_reservations(&self) -> Outcome<()> {
         let connection = connect(&self.url).await?;
         let insert = r#"INSERT INTO reservation (id, account, status, item_code, quantity,
@@ -100,10 +101,16 @@ impl Database {
                     row_number() OVER (ORDER BY reference) AS n
                 FROM idempotency_key WHERE reference NOT LIKE '%-%') AS copied ORDER BY n"#;
         connection.execute_unprepared(insert).await?;
+        let journal = "INSERT INTO attempt_journal (reference, attempt, what, result,
+                duration_ms, at_ms, worker, request_id)
+            SELECT id, 1, column1, column2, 1, created_at_ms,
+                'benchmark', CASE column1 WHEN 'attempt' THEN id END
+            FROM reservation, (VALUES ('book', 'booked'), ('attempt', 'completed')) AS entries";
+        connection.execute_unprepared(journal).await?;
         let tidy = match self.engine {
             // Otherwise the first booking would wait until this huge commit is copied from the log.
             Engine::Sqlite => "PRAGMA wal_checkpoint(TRUNCATE)",
-            Engine::Postgres => "VACUUM ANALYZE reservation",
+            Engine::Postgres => "VACUUM ANALYZE reservation, attempt_journal",
         };
         connection.execute_unprepared(tidy).await?;
         Ok(connection.close().await?)
