@@ -3,9 +3,12 @@
 import asyncio
 import gc
 import json
+import ssl
+import subprocess
 import threading
 from contextlib import suppress
 from http.server import BaseHTTPRequestHandler, HTTPServer
+from pathlib import Path
 
 import httpx
 import pytest
@@ -67,8 +70,23 @@ def test_the_client_recovers_after_the_server_hung(is_own: bool) -> None:
     asyncio.run(main())
 
 
+def self_signed() -> ssl.SSLContext:
+    subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ed25519", "-nodes", "-subj", "/CN=test", "-keyout", "key.pem", "-out", "cert.pem"],
+        check=True,
+    )
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain("cert.pem", "key.pem")
+    return context
+
+
+@pytest.mark.parametrize("kind", ["http", "https", "unix"])
 @pytest.mark.parametrize("keepalive", [0, 60], ids=["new connections", "one connection"])
-def test_a_call_that_is_cancelled_at_any_step_leaves_its_connection_to_the_next(keepalive: int) -> None:
+def test_a_call_that_is_cancelled_at_any_step_leaves_its_connection_to_the_next(
+    keepalive: int, kind: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.chdir(tmp_path)
+
     async def serve(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         with suppress(OSError, asyncio.IncompleteReadError, asyncio.CancelledError):
             while await reader.readuntil(b"\r\n\r\n"):
@@ -77,8 +95,14 @@ def test_a_call_that_is_cancelled_at_any_step_leaves_its_connection_to_the_next(
 
     async def main() -> None:
         limits = httpx.Limits(max_connections=1, keepalive_expiry=keepalive)
-        async with await asyncio.start_server(serve, "127.0.0.1", 0) as server, httpx.AsyncClient(limits=limits) as http:
-            io, request = AsyncIo(http), Request("GET", f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}", {})
+        if kind == "unix":
+            server, url = await asyncio.start_unix_server(serve, "socket"), "http://localhost"
+        else:
+            server = await asyncio.start_server(serve, "127.0.0.1", 0, ssl=self_signed() if kind == "https" else None)
+            url = f"{kind}://127.0.0.1:{server.sockets[0].getsockname()[1]}"
+        transport = httpx.AsyncHTTPTransport(limits=limits, verify=False, uds="socket" if kind == "unix" else None)
+        async with server, httpx.AsyncClient(transport=transport) as http:
+            io, request = AsyncIo(http), Request("GET", url, {})
             for steps in range(1000):
                 call = asyncio.create_task(io.send(request, 10))
                 for _ in range(steps):

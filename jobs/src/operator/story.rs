@@ -142,7 +142,7 @@ impl Listed {
         Ok(Self { account, reservation: creation.try_into()?, version: None })
     }
 
-    /// The number may be typed in full width. In another case it is another order.
+    /// The number may be typed in full width. Upper and lower case tell orders apart.
     pub(super) fn has_order(&self, number: &str) -> bool {
         let [.., narrow] = Wanted::new(number).order_numbers();
         let stored = self.reservation.client_reference.as_deref().map(str::trim);

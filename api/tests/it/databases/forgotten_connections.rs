@@ -119,7 +119,7 @@ async fn a_start_ends_if_the_network_forgets_its_connection(case: &Case) {
     for (question, complaint) in
         [("server_encoding", "it does not respond"), ("pg_tables", "the server does not respond")]
     {
-        // In both directions: PostgreSQL gives up after the same time as we do, and would say so.
+        // Responses are lost too. PostgreSQL gives up when we do, and its error could come first.
         let mut is_forgotten = false;
         let forget = move |is_request: bool, piece: &[u8]| {
             is_forgotten |=

@@ -276,7 +276,8 @@ async fn a_request_that_gives_up_does_not_deny_its_waiting_duplicate(case: &Case
     until_waiting(&service, 2).await;
     first.await.unwrap().expect_problem(503, "outcome-pending");
 
-    // Nor does the desk. The journal is written in order, so a later entry shows that none is due.
+    // The desk must not hear "not booked" either. The journal is written in order, so an entry for
+    // the waiting order would be there before that of a later one.
     let later = service.post(&case.key(), &order("later")).await;
     later.expect_problem(503, "booking-system-busy");
     let unsent = async |number: &str| {
