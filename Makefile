@@ -3,8 +3,8 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.5.0.
-RELEASED := 7b09ca7
+# The commit of the last version, 0.6.0.
+RELEASED := 34fdfb9
 
 CARGO_DENY_VERSION := 0.19.0
 
@@ -75,8 +75,8 @@ openapi: ## regenerate openapi.yaml from the code
 	cargo run -q -p api -- openapi > openapi.yaml.new
 	mv openapi.yaml.new openapi.yaml
 
-sql: ## regenerate entity/tests/sql, the final text of the statements for each database
-	UPDATE_EXPECT=1 cargo test -q --workspace --lib sql_snapshots
+sql: ## regenerate entity/tests/sql: the schema and the final text of the statements, for each database
+	UPDATE_EXPECT=1 .ci/test -q --lib --test it -- sql_snapshots the_stored_schema
 
 # In /var/tmp, because /tmp is memory on some systems: a commit there would cost nothing. The cases of a rush have many pools side by side.
 bench: ## measure requests, on SQLite and on PostgreSQL (BENCH="--workload fresh --connections 16", BENCH=--rush, BENCH=--help, FSYNC=off)

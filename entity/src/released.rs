@@ -1,4 +1,4 @@
-//! Names and signatures of earlier versions. Each only forwards to what replaced it.
+//! Names and signatures of earlier versions. Programs may use them, and our own code does not.
 
 use std::sync::Arc;
 
@@ -39,4 +39,82 @@ impl Keys {
         let order = new.digest.order(&new.account, &new.request);
         self.claim_key(new, order.as_deref(), mode, decision).await
     }
+}
+
+/// The entity of keys as it was released. [`idempotency_key::row`] has all columns.
+pub(crate) mod first_key {
+    use sea_orm::entity::prelude::*;
+
+    use crate::key::{KeyState, Operation};
+
+    #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+    #[sea_orm(table_name = "idempotency_key")]
+    pub struct Model {
+        #[sea_orm(primary_key, auto_increment = false)]
+        pub digest: Vec<u8>,
+        pub account: String,
+        pub operation: Operation,
+        pub fingerprint_version: i64,
+        pub fingerprint: Vec<u8>,
+        pub request: Vec<u8>,
+        pub change_to: Option<Vec<u8>>,
+        pub reservation_id: String,
+        pub reference: String,
+        pub state: KeyState,
+        pub attempt: i64,
+        pub lease_token: Option<String>,
+        pub lease_until_ms: Option<i64>,
+        pub lease_ended_at_ms: Option<i64>,
+        pub maybe_sent_until_ms: Option<i64>,
+        pub next_look_at_ms: Option<i64>,
+        pub looks: i64,
+        pub answer_status: Option<i64>,
+        pub answer_content_type: Option<String>,
+        pub answer_location: Option<String>,
+        pub answer_etag: Option<String>,
+        pub answer_body: Option<Vec<u8>>,
+        pub created_at_ms: i64,
+        pub completed_at_ms: Option<i64>,
+        pub expires_at_ms: Option<i64>,
+        pub trace: Option<String>,
+    }
+
+    #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+    pub enum Relation {}
+
+    impl ActiveModelBehavior for ActiveModel {}
+}
+
+/// The entity of reservations as it was released. [`reservation::row`] has all columns.
+pub(crate) mod first_reservation {
+    use sea_orm::entity::prelude::*;
+
+    use crate::tables::reservation::Status;
+
+    #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+    #[sea_orm(table_name = "reservation")]
+    pub struct Model {
+        #[sea_orm(primary_key, auto_increment = false)]
+        pub id: String,
+        pub account: String,
+        pub status: Status,
+        pub item_code: String,
+        pub quantity: i64,
+        pub reserved_by: String,
+        pub starts_at_us: Option<i64>,
+        pub ends_at_us: Option<i64>,
+        pub note: Option<String>,
+        pub client_reference: Option<String>,
+        pub extras: Option<String>,
+        pub booking_id: String,
+        pub version: i64,
+        pub busy_until_ms: Option<i64>,
+        pub created_at_ms: i64,
+        pub updated_at_ms: i64,
+    }
+
+    #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+    pub enum Relation {}
+
+    impl ActiveModelBehavior for ActiveModel {}
 }

@@ -6,7 +6,7 @@ use sea_orm::{DbErr, FromQueryResult, Iden, Iterable, QueryResult};
 
 use super::{KeyDigest, KeyState, Operation};
 use crate::database::StoreError;
-use crate::tables::idempotency_key::{Column, Model};
+use crate::tables::idempotency_key::row::{Column, Model};
 
 /// A key as it was stored when the database's clock showed `now_ms`. Times are milliseconds since
 /// the Unix epoch.

@@ -3,13 +3,14 @@
 //! Once [`Keys::close_order`] has committed, each claim of the order has either committed or will
 //! fail. So a read of the key after that tells whether anything may still book.
 
-use sea_orm::{DbErr, QueryResult};
+use sea_orm::{DbErr, EntityTrait as _, QueryResult, QueryTrait as _};
 
 use super::Keys;
 use super::fragments::UNSENT;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, KeyDigest, Record};
+use crate::tables::closed_order::{Entity, Model};
 
 /// An order number within its account.
 #[doc(hidden)]
@@ -67,8 +68,6 @@ statement!(CLOSE as Sql, {
     });
     Sql::for_each("close order", &postgres, &sqlite)
 });
-
-statement!(FIND = "find closed order", "SELECT closed_at_ms FROM closed_order WHERE digest = $1");
 
 // No index has the order number of a key, because every booking would pay for it. So this reads the
 // unsettled keys, each state by its own index. One statement sees a key that moves between them.
@@ -133,8 +132,9 @@ impl Keys {
 
     /// When the order was closed, if it was.
     pub async fn order_closed_at_ms(&self, order: &OrderId) -> Result<Option<i64>, StoreError> {
-        let row = self.db.read(&FIND, vec![order.digest().into()]).await?.pop();
-        Ok(row.map(|row| row.try_get_by_index(0)).transpose()?)
+        let query = Entity::find_by_id(order.digest().as_bytes().to_vec()).into_query();
+        let closed = self.db.all::<Model>("find closed order", &query).await?.pop();
+        Ok(closed.map(|closed| closed.closed_at_ms))
     }
 
     /// The unsettled creations with the number of this order, by `ensure` or under a key of their

@@ -301,7 +301,7 @@ pub(super) async fn create(tx: &Transaction<'_>, new: &Reservation) -> Result<bo
         .unzip();
     let mut insert = Query::insert();
     insert
-        .into_table(reservation::Entity)
+        .into_table(reservation::row::Entity)
         .columns(columns)
         .values_panic(values.into_iter().map(Expr::val));
     insert.on_conflict(OnConflict::new().do_nothing().to_owned());

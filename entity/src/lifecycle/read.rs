@@ -15,7 +15,7 @@ use crate::database::scan::{Scan, other_keys};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{COLUMNS, KeyDigest, KeyState, Operation, Record};
-use crate::tables::idempotency_key::{Column, Entity};
+use crate::tables::idempotency_key::row::{Column, Entity};
 
 /// Selects keys for an operator.
 #[derive(Debug, Clone, Default)]

@@ -5,7 +5,7 @@ use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::OnConflict;
 use sea_orm::{ActiveValue::Set, Condition, QuerySelect as _, QueryTrait as _};
 
-use super::reservation;
+use super::reservation::row as reservation;
 use crate::database::{Database, StoreError};
 
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]

@@ -4,10 +4,33 @@
 //! A failure replaces the one before, unless an operator has acted on the reservation in between.
 //! So each request of an operator keeps its result, and retries add no rows.
 
+use sea_orm::FromQueryResult as _;
+use sea_orm::entity::prelude::*;
+
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Operation};
 use crate::lifecycle::ERASED_NAME;
+
+/// Times are milliseconds since the Unix epoch by the database's clock.
+#[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+#[sea_orm(table_name = "failed_cancellation")]
+pub struct Model {
+    #[sea_orm(primary_key, auto_increment = false)]
+    pub reservation_id: String,
+    /// When an operator last acted on the reservation before, or 0.
+    #[sea_orm(primary_key, auto_increment = false)]
+    pub after_action_ms: i64,
+    pub at_ms: i64,
+    /// As in [`Failure`].
+    pub cause: String,
+    pub detail: Option<String>,
+}
+
+#[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+pub enum Relation {}
+
+impl ActiveModelBehavior for ActiveModel {}
 
 /// The cause of a refusal. Its detail has the words of the booking system, which may name the
 /// guest.
@@ -34,7 +57,8 @@ statement!(
 
 statement!(
     READ = "read failed cancellations",
-    "SELECT at_ms, cause, detail FROM failed_cancellation WHERE reservation_id = $1 ORDER BY at_ms"
+    "SELECT reservation_id, after_action_ms, at_ms, cause, detail FROM failed_cancellation \
+     WHERE reservation_id = $1 ORDER BY at_ms"
 );
 
 statement!(
@@ -56,7 +80,7 @@ pub async fn note(db: &Database, id: &str, failure: Failure) -> Result<(), Store
 pub async fn of(db: &Database, id: &str) -> Result<Vec<(i64, Failure)>, StoreError> {
     let mut failures = Vec::new();
     for row in db.read(&READ, vec![id.into()]).await? {
-        let (at_ms, cause, detail) = row.try_get_many_by_index()?;
+        let Model { at_ms, cause, detail, .. } = Model::from_query_result(&row, "")?;
         failures.push((at_ms, Failure { cause, detail }));
     }
     Ok(failures)

@@ -5,6 +5,8 @@ pub mod api_token_use;
 pub mod attempt_journal;
 pub mod booking_reference;
 pub mod booking_system;
+#[doc(hidden)]
+pub mod closed_order;
 pub mod daily_count;
 #[doc(hidden)]
 pub mod failed_cancellation;

@@ -3,7 +3,7 @@
 
 use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::{ExprTrait as _, SelectStatement};
-use sea_orm::{FromQueryResult, QueryOrder as _, QuerySelect as _, QueryTrait as _};
+use sea_orm::{FromQueryResult, Iterable as _, QueryOrder as _, QuerySelect as _, QueryTrait as _};
 use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
 
@@ -14,38 +14,55 @@ use crate::database::scan::Scan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
+pub use crate::released::first_reservation::*;
 use crate::timestamp::Timestamp;
 
-/// Times end with their unit: milliseconds or microseconds since the Unix epoch.
-#[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
-#[sea_orm(table_name = "reservation")]
-pub struct Model {
-    #[sea_orm(primary_key, auto_increment = false)]
-    pub id: String,
-    pub account: String,
-    pub status: Status,
-    pub item_code: String,
-    pub quantity: i64,
-    pub reserved_by: String,
-    pub starts_at_us: Option<i64>,
-    pub ends_at_us: Option<i64>,
-    pub note: Option<String>,
-    /// Empty if an earlier release wrote the row. The database then takes the reference from the
-    /// key.
-    pub client_reference: Option<String>,
-    /// [`Extras`] as JSON, if there are any.
-    pub extras: Option<String>,
-    pub booking_id: String,
-    pub version: i64,
-    pub busy_until_ms: Option<i64>,
-    pub created_at_ms: i64,
-    pub updated_at_ms: i64,
+/// The entity with all columns. It is hidden, so that it can grow.
+#[doc(hidden)]
+pub mod row {
+    use sea_orm::entity::prelude::*;
+
+    use super::Status;
+
+    /// Times end with their unit: milliseconds or microseconds since the Unix epoch.
+    #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+    #[sea_orm(table_name = "reservation")]
+    pub struct Model {
+        #[sea_orm(primary_key, auto_increment = false)]
+        pub id: String,
+        pub account: String,
+        pub status: Status,
+        pub item_code: String,
+        pub quantity: i64,
+        pub reserved_by: String,
+        pub starts_at_us: Option<i64>,
+        pub ends_at_us: Option<i64>,
+        pub note: Option<String>,
+        /// Empty if an earlier release wrote the row. The database then takes the reference from the
+        /// key.
+        pub client_reference: Option<String>,
+        /// [`Extras`] as JSON, if there are any.
+        pub extras: Option<String>,
+        pub booking_id: String,
+        pub version: i64,
+        pub busy_until_ms: Option<i64>,
+        pub created_at_ms: i64,
+        pub updated_at_ms: i64,
+        /// The number of changes that `changed_members` covers.
+        pub noted_changes: Option<i64>,
+        /// One bit per member that a `PATCH` has changed (`reservation_past.rs`).
+        pub changed_members: Option<i64>,
+        /// When the last `PATCH` was stored.
+        pub changed_at_ms: Option<i64>,
+        /// JSON arrays, one per replaced version (`reservation_versions.rs`).
+        pub earlier_versions: Option<String>,
+    }
+
+    #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+    pub enum Relation {}
+
+    impl ActiveModelBehavior for ActiveModel {}
 }
-
-#[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
-pub enum Relation {}
-
-impl ActiveModelBehavior for ActiveModel {}
 
 /// The permanent statuses. A reservation in any other status is read from its key.
 #[derive(
@@ -125,7 +142,7 @@ pub struct Reservation {
 #[derive(FromQueryResult)]
 struct Row {
     #[sea_orm(nested)]
-    reservation: Model,
+    reservation: row::Model,
     booked_as: Option<String>,
     now_ms: i64,
 }
@@ -134,9 +151,18 @@ pub(super) const LATEST_REFERENCE: &str = "(SELECT booking_reference.reference \
      FROM booking_reference WHERE booking_reference.reservation_id = reservation.id \
      ORDER BY booking_reference.id DESC LIMIT 1)";
 
+/// All columns but `earlier_versions`. It may have 60 kB, and only the history shows it.
+pub(super) fn columns() -> impl Iterator<Item = row::Column> {
+    row::Column::iter().filter(|column| !matches!(column, row::Column::EarlierVersions))
+}
+
+fn find_rows() -> Select<row::Entity> {
+    row::Entity::find().select_only().columns(columns())
+}
+
 /// Adds what a [`Row`] has besides its table. So a change need not ask for the reference of its
 /// booking.
-fn whole(db: &Database, reservations: Select<Entity>) -> SelectStatement {
+fn whole(db: &Database, reservations: Select<row::Entity>) -> SelectStatement {
     reservations
         .expr_as(Expr::cust(LATEST_REFERENCE), "booked_as")
         .expr_as(db.now(), "now_ms")
@@ -258,7 +284,9 @@ pub async fn find(
 ) -> Result<Option<Reservation>, StoreError> {
     let query = whole(
         db,
-        Entity::find().filter(db.bytewise(Column::Id).eq(id)).filter(Column::Account.eq(account)),
+        find_rows()
+            .filter(db.bytewise(row::Column::Id).eq(id))
+            .filter(row::Column::Account.eq(account)),
     );
     db.select("find reservation", &query).await?.first().map(Reservation::read).transpose()
 }
@@ -275,8 +303,8 @@ pub async fn of_order(
 ) -> Result<Option<Reservation>, StoreError> {
     let found = with_order_number(db, account, client_reference)
         .order_by_asc(Expr::cust("status = 'cancelled'"))
-        .order_by_asc(Column::CreatedAtMs)
-        .order_by_asc(db.bytewise(Column::Id));
+        .order_by_asc(row::Column::CreatedAtMs)
+        .order_by_asc(db.bytewise(row::Column::Id));
     db.select("find order", &whole(db, found.limit(1)))
         .await?
         .first()
@@ -292,15 +320,16 @@ pub async fn confirmed_of_order(
     number: &str,
     limit: u64,
 ) -> Result<Vec<Reservation>, StoreError> {
-    let found = with_order_number(db, account, number).filter(Column::Status.eq(Status::Confirmed));
+    let found =
+        with_order_number(db, account, number).filter(row::Column::Status.eq(Status::Confirmed));
     let rows = db.select("find order", &whole(db, found.limit(limit))).await?;
     rows.iter().map(Reservation::read).collect()
 }
 
-fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Select<Entity> {
-    Entity::find()
-        .filter(db.bytewise(Column::Account).eq(account))
-        .filter(db.bytewise(Column::ClientReference).eq(number))
+fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Select<row::Entity> {
+    find_rows()
+        .filter(db.bytewise(row::Column::Account).eq(account))
+        .filter(db.bytewise(row::Column::ClientReference).eq(number))
         // The index has only rows with a number, and is used only if the statement says so as well.
         .filter(Expr::cust("client_reference <> ''"))
 }
@@ -310,7 +339,7 @@ fn with_order_number(db: &Database, account: &str, number: &str) -> sea_orm::Sel
 /// # Errors
 /// [`StoreError`]
 pub async fn find_any(db: &Database, id: &str) -> Result<Option<Reservation>, StoreError> {
-    let query = whole(db, Entity::find().filter(db.bytewise(Column::Id).eq(id)));
+    let query = whole(db, find_rows().filter(db.bytewise(row::Column::Id).eq(id)));
     db.select("find any reservation", &query).await?.first().map(Reservation::read).transpose()
 }
 
@@ -325,13 +354,13 @@ pub async fn confirmed(
     until: &str,
     limit: u64,
 ) -> Result<Vec<(String, String)>, StoreError> {
-    let id = || db.bytewise(Column::Id);
-    let query = Entity::find()
+    let id = || db.bytewise(row::Column::Id);
+    let query = find_rows()
         .filter(id().gt(after))
         .filter(id().lte(until))
-        .filter(Column::Status.eq(Status::Confirmed));
+        .filter(row::Column::Status.eq(Status::Confirmed));
     let found = db
-        .all::<Model>("list bookings", &query.order_by_asc(id()).limit(limit).into_query())
+        .all::<row::Model>("list bookings", &query.order_by_asc(id()).limit(limit).into_query())
         .await?;
     Ok(found.into_iter().map(|reservation| (reservation.id, reservation.booking_id)).collect())
 }
@@ -341,9 +370,9 @@ pub async fn confirmed(
 /// # Errors
 /// [`StoreError`]
 pub async fn latest_confirmed(db: &Database, limit: u64) -> Result<Vec<Reservation>, StoreError> {
-    let found = Entity::find()
-        .filter(Column::Status.eq(Status::Confirmed))
-        .order_by_desc(db.bytewise(Column::Id))
+    let found = find_rows()
+        .filter(row::Column::Status.eq(Status::Confirmed))
+        .order_by_desc(db.bytewise(row::Column::Id))
         .limit(limit);
     db.select("read reservations", &whole(db, found)).await?.iter().map(Reservation::read).collect()
 }
@@ -377,8 +406,8 @@ pub async fn find_by_booking(
 /// # Errors
 /// [`StoreError`]
 pub async fn page(db: &Database, after: &str, limit: u64) -> Result<Vec<Reservation>, StoreError> {
-    let id = || db.bytewise(Column::Id);
-    let query = whole(db, Entity::find().filter(id().gt(after)).order_by_asc(id()).limit(limit));
+    let id = || db.bytewise(row::Column::Id);
+    let query = whole(db, find_rows().filter(id().gt(after)).order_by_asc(id()).limit(limit));
     db.select("read reservations", &query).await?.iter().map(Reservation::read).collect()
 }
 
@@ -390,12 +419,13 @@ pub async fn current(
     limit: u64,
 ) -> Result<Vec<Reservation>, StoreError> {
     const DAY_US: i64 = 86_400_000_000;
-    let id = || db.bytewise(Column::Id);
-    let end_us = || Expr::col(Column::EndsAtUs).if_null(Expr::col(Column::StartsAtUs).add(DAY_US));
+    let id = || db.bytewise(row::Column::Id);
+    let end_us =
+        || Expr::col(row::Column::EndsAtUs).if_null(Expr::col(row::Column::StartsAtUs).add(DAY_US));
     let lasts = end_us().is_null().or(end_us().gt(db.now().mul(1000_i64)));
-    let found = Entity::find()
+    let found = find_rows()
         .filter(id().gt(after))
-        .filter(Column::Status.eq(Status::Confirmed))
+        .filter(row::Column::Status.eq(Status::Confirmed))
         .filter(lasts);
     db.select("read current reservations", &whole(db, found.order_by_asc(id()).limit(limit)))
         .await?

@@ -4,10 +4,10 @@
 //! pass over any number of them, so such a list is read in batches: one statement finds the end of
 //! a batch in the index, and another one applies the filters up to there.
 
-use sea_orm::{IdenStatic as _, Iterable as _, QueryResult};
+use sea_orm::{IdenStatic as _, QueryResult};
 use uuid::Uuid;
 
-use super::reservation::{Column, LATEST_REFERENCE, Reservation, Status};
+use super::reservation::{LATEST_REFERENCE, Reservation, Status, columns};
 use crate::database::scan::BATCH;
 use crate::database::sql::Sql;
 use crate::database::{Database, StoreError};
@@ -215,7 +215,7 @@ impl Batch {
         end: Option<&Cursor>,
         limit: u64,
     ) -> Result<Vec<Reservation>, StoreError> {
-        let columns: Vec<_> = Column::iter().map(|column| column.as_str()).collect();
+        let columns: Vec<_> = columns().map(|column| column.as_str()).collect();
         let text = format!(
             "SELECT {}, {LATEST_REFERENCE} AS booked_as, {{now}} AS now_ms {rows} LIMIT $10",
             columns.join(", ")

@@ -3,7 +3,7 @@
 //! A row counts only while its reservation is confirmed. So an entry goes in the commit that
 //! cancels the reservation, whoever makes it, and the cleanup job deletes the row later.
 
-use sea_orm::QueryResult;
+use sea_orm::entity::prelude::*;
 
 use super::failed_cancellation::{Failure, REFUSED};
 use super::operator_action::{OperatorAction, Subject};
@@ -11,6 +11,24 @@ use super::reservation::Reservation;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::lifecycle::OrderCheck;
+
+#[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+#[sea_orm(table_name = "standing_booking")]
+pub struct Model {
+    #[sea_orm(primary_key, auto_increment = false)]
+    pub reservation_id: String,
+    /// How often its order had been closed at the check that left it.
+    pub closings: i64,
+    /// 1 if asking the booking system again would not help.
+    pub is_refused: i64,
+    /// When it goes on the list, in milliseconds since the Unix epoch. `None`: it is dismissed.
+    pub listed_at_ms: Option<i64>,
+}
+
+#[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+pub enum Relation {}
+
+impl ActiveModelBehavior for ActiveModel {}
 
 /// A booking on the list for a person.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -12,6 +12,7 @@ mod operators;
 mod orders;
 mod plans;
 mod refresh;
+mod schema;
 mod search;
 mod sessions;
 mod support;
