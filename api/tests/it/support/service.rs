@@ -114,7 +114,11 @@ impl Setup {
     pub async fn run(self) -> Exit {
         let service = self.spawn();
         let status = service.wait_for_exit().await;
-        Exit { status, stdout: service.output(), stderr: service.log() }
+        // On a busy machine, any start may take so long that the program says what it waits for.
+        let log = service.log();
+        let stderr =
+            log.split_inclusive('\n').filter(|line| !line.contains(": still waiting for "));
+        Exit { status, stdout: service.output(), stderr: stderr.collect() }
     }
 }
 
