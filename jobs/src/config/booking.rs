@@ -1,0 +1,209 @@
+//! The settings of the booking system.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Args, ValueEnum};
+use reqwest::Url;
+use reqwest::header::HeaderValue;
+
+use crate::booking::proxy;
+use crate::booking::rest::RestArgs;
+use crate::gate::{Concurrency, RateOrOff};
+use crate::process::values::{base_address, duration, duration_or_zero};
+
+pub(crate) const RETRY_ACCEPTED_FOR: Duration = Duration::from_secs(300);
+
+// Programs construct `BookingArgs`, so a new setting of the booking system stands here.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, Args)]
+#[command(next_help_heading = "Booking system")]
+pub struct AcceptedArgs {
+    /// How long a request with a 202 is tried again after its first failure
+    #[arg(long, env, value_name = "DURATION", default_value = "5m")]
+    #[arg(value_parser = duration_or_zero, global = true)]
+    pub(crate) retry_accepted_for: Duration,
+}
+
+impl Default for AcceptedArgs {
+    fn default() -> Self {
+        Self { retry_accepted_for: RETRY_ACCEPTED_FOR }
+    }
+}
+
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Booking system")]
+pub struct BookingArgs {
+    /// Base address of the booking system; without it `api` starts its sandbox
+    #[arg(long, env, value_name = "URL", hide_env_values = true)]
+    #[arg(value_parser = base_address, global = true)]
+    pub booking_url: Option<Url>,
+    #[command(flatten)]
+    pub rest: RestArgs,
+    /// Protocol of the booking system [default: http]
+    #[arg(long, env, value_name = "PROTOCOL")]
+    #[arg(value_parser = protocol(), global = true)]
+    pub booking_protocol: Option<Protocol>,
+    /// Bearer token for the booking system
+    #[arg(long, env, value_name = "TOKEN", hide_env_values = true)]
+    #[arg(value_parser = bearer_token, global = true)]
+    pub booking_token: Option<String>,
+    /// Proxy for the calls to BOOKING_URL, such as http://proxy.example:3128; HTTPS_PROXY and the
+    /// like are ignored
+    #[arg(long, env, value_name = "URL", hide_env_values = true)]
+    #[arg(value_parser = proxy_address, global = true)]
+    pub booking_proxy: Option<Url>,
+    /// Proxy for the calls to webhooks on other machines
+    #[arg(long, env, value_name = "URL", hide_env_values = true)]
+    #[arg(value_parser = proxy_address, global = true)]
+    pub webhook_proxy: Option<Url>,
+    /// Longest duration of a call to the booking system
+    #[arg(long, env, value_name = "DURATION", default_value = "10s")]
+    #[arg(value_parser = duration, global = true)]
+    pub booking_timeout: Duration,
+    /// Longest wait for a connection to the booking system, including TLS
+    #[arg(long, env, value_name = "DURATION", default_value = "2s")]
+    #[arg(value_parser = duration, global = true)]
+    pub booking_connect_timeout: Duration,
+    /// Calls to the booking system that one process makes at once: auto finds the system's
+    /// capacity; or a number, or off
+    #[arg(long, env, value_name = "LIMIT", default_value = "auto", global = true)]
+    pub booking_concurrency: Concurrency,
+    /// Requests that one process sends to the booking system at most, such as 120/m, or off
+    #[arg(long, env, value_name = "RATE", default_value = "off", global = true)]
+    pub booking_rate: RateOrOff,
+    /// Whether the booking system deduplicates by our idempotency key
+    #[arg(long, env, value_name = "BOOL", default_value_t = true)]
+    #[arg(action = clap::ArgAction::Set, global = true)]
+    pub booking_idempotent: bool,
+    /// Whether the booking system answers lookups by reference
+    #[arg(long, env, value_name = "BOOL", default_value_t = true)]
+    #[arg(action = clap::ArgAction::Set, global = true)]
+    pub booking_lookup: bool,
+    /// How long the booking system remembers our key
+    #[arg(long, env, value_name = "DURATION", default_value = "24h")]
+    #[arg(value_parser = duration, global = true)]
+    pub booking_key_retention: Duration,
+    /// How long after BOOKING_TIMEOUT a request may still take effect in the booking system
+    #[arg(long, env, value_name = "DURATION", default_value = "60s")]
+    #[arg(value_parser = duration_or_zero, global = true)]
+    pub absent_after: Duration,
+    /// A caller gets a response within this time, and its worker stops sending again
+    #[arg(long, env, value_name = "DURATION", default_value = "25s")]
+    #[arg(value_parser = duration, global = true)]
+    pub answer_within: Duration,
+    /// Keys that the release job of one process works on at once
+    #[arg(long, env, value_name = "NUMBER", default_value_t = 8)]
+    #[arg(value_parser = clap::value_parser!(u32).range(1..=1000), global = true)]
+    pub recovery_calls: u32,
+    /// What the release job does if there is no booking
+    #[arg(long, env, value_name = "WHAT", default_value = "release", global = true)]
+    pub on_absent: OnAbsent,
+    /// With BOOKING_PROTOCOL=octo: the TOML file that says what each item_code books
+    #[arg(long, env, value_name = "FILE", global = true)]
+    pub octo_items: Option<PathBuf>,
+    /// With BOOKING_PROTOCOL=octo: the header Octo-Capabilities of every request
+    #[arg(long, env, value_name = "LIST", default_value = "")]
+    #[arg(value_parser = header_value, global = true)]
+    pub octo_capabilities: HeaderValue,
+    /// With BOOKING_PROTOCOL=octo: the header Octo-Env of every request; by default there is none
+    #[arg(long, env, value_name = "ENVIRONMENT", global = true)]
+    pub octo_env: Option<OctoEnvironment>,
+}
+
+impl BookingArgs {
+    /// Lets all clients that this process makes from now on use the proxies. The built-in sandbox
+    /// is never behind one.
+    pub fn use_proxies(&self) {
+        let booking_proxy = self.booking_proxy.as_ref().filter(|_| self.booking_url.is_some());
+        for (used, url) in
+            [(&proxy::BOOKING, booking_proxy), (&proxy::WEBHOOKS, self.webhook_proxy.as_ref())]
+        {
+            if let Some(url) = url {
+                used.get_or_init(|| url.clone());
+            }
+        }
+    }
+
+    #[must_use]
+    pub fn protocol(&self) -> Protocol {
+        self.booking_protocol.unwrap_or(Protocol::Http)
+    }
+
+    pub(super) fn adapter_kind(&self) -> AdapterKind<'_> {
+        match (self.rest.mapping(), self.protocol()) {
+            (Some(mapping), _) => AdapterKind::Rest(mapping),
+            (None, Protocol::Http) => AdapterKind::Http,
+            (None, Protocol::Octo) => AdapterKind::Octo,
+        }
+    }
+}
+
+/// The adapter that the settings choose. [`Protocol`] is public, so it can get no new variant.
+pub(super) enum AdapterKind<'a> {
+    Http,
+    Octo,
+    Rest(&'a Arc<crate::booking::rest::Mapping>),
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum OctoEnvironment {
+    /// The supplier makes bookings that nobody honours
+    Test,
+    /// The supplier makes real bookings
+    Live,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Protocol {
+    /// Our own REST protocol: docs/contract.md, section 5
+    Http,
+    /// The open standard of tours, activities and attractions: docs/octo.md
+    Octo,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum OnAbsent {
+    /// Release the key: the same request may run again
+    Release,
+    /// Send the booking again under the same reference
+    Rebook,
+}
+
+/// Parses `BOOKING_PROTOCOL`.
+fn protocol() -> impl TypedValueParser<Value = Protocol> {
+    let rest = PossibleValue::new("rest")
+        .help("Any REST system, as BOOKING_MAPPING describes it: docs/connect.md");
+    let names =
+        Protocol::value_variants().iter().filter_map(Protocol::to_possible_value).chain([rest]);
+    PossibleValuesParser::new(names)
+        .map(|name| Protocol::from_str(&name, false).unwrap_or(Protocol::Http))
+}
+
+/// Parses the address of an HTTP proxy. It may hold user and password.
+fn proxy_address(text: &str) -> Result<Url, String> {
+    let is_proxy = |url: &Url| {
+        matches!(url.scheme(), "http" | "https")
+            && url.path() == "/"
+            && url.query().or(url.fragment()).is_none()
+    };
+    let rule = "must be an address such as http://proxy.example:3128, with any user and password \
+         percent-encoded";
+    Url::parse(text).ok().filter(is_proxy).ok_or_else(|| rule.into())
+}
+
+/// The token goes into a header (RFC 6750).
+fn bearer_token(text: &str) -> Result<String, String> {
+    let fits = (1..=4096).contains(&text.len()) && text.bytes().all(|b| b.is_ascii_graphic());
+    if fits {
+        Ok(text.to_owned())
+    } else {
+        Err("a token is 1 to 4096 visible ASCII characters".into())
+    }
+}
+
+fn header_value(text: &str) -> Result<HeaderValue, String> {
+    HeaderValue::from_str(text).map_err(|_| "must be visible ASCII characters".into())
+}

@@ -1,0 +1,152 @@
+//! Makes the adapter, the gate and the settings of the engine from the flags.
+
+use std::error::Error;
+use std::sync::Arc;
+
+use reqwest::Url;
+use reqwest::header::{HeaderMap, HeaderName, HeaderValue};
+
+use super::booking::AdapterKind;
+use super::{BookingArgs, KeyArgs, OctoEnvironment, OnAbsent};
+use crate::booking::http::HttpBookingSystem;
+use crate::booking::octo::{Items, OctoBookingSystem};
+use crate::booking::rest::RestBookingSystem;
+use crate::booking::{BookingSystem, CheckError, HttpSettings};
+use crate::engine::settle::SettleSettings;
+use crate::engine::settle::policy::{Capabilities, Timing};
+use crate::gate::{Gate, GateSettings};
+use crate::process::boot_clock::millis;
+
+/// Prepares the adapter of the booking system at `url`. `default_items` stand in for `OCTO_ITEMS`.
+///
+/// # Errors
+/// One line for the user.
+pub fn booking_system(
+    booking: &BookingArgs,
+    url: Url,
+    default_items: Option<&str>,
+) -> Result<Arc<dyn BookingSystem>, Box<dyn Error>> {
+    // The token may also be a flag.
+    let secret = |name: &str| match name {
+        "BOOKING_TOKEN" => booking.booking_token.clone(),
+        _ => std::env::var(name).ok(),
+    };
+    Ok(match booking.adapter_kind() {
+        AdapterKind::Http => Arc::new(HttpBookingSystem::new(&http_settings(booking, url))?),
+        AdapterKind::Octo => Arc::new(octo(booking, url, default_items)?),
+        AdapterKind::Rest(mapping) => {
+            let settings = http_settings(booking, url);
+            Arc::new(RestBookingSystem::new(&settings, Arc::clone(mapping), secret)?)
+        }
+    })
+}
+
+/// Prepares the OCTO adapter.
+///
+/// # Errors
+/// One line for the user.
+pub fn octo(
+    booking: &BookingArgs,
+    url: Url,
+    default_items: Option<&str>,
+) -> Result<OctoBookingSystem, Box<dyn Error>> {
+    let items = match (&booking.octo_items, default_items) {
+        (Some(path), _) => Items::read(path)?,
+        (None, Some(text)) => Items::parse(text)?,
+        (None, None) => {
+            return Err(
+                "OCTO_ITEMS is not set: name the file that says what each item_code books \
+             (docs/octo.md)"
+                    .into(),
+            );
+        }
+    };
+    let mut headers = HeaderMap::from_iter([(
+        HeaderName::from_static("octo-capabilities"),
+        booking.octo_capabilities.clone(),
+    )]);
+    if let Some(environment) = booking.octo_env {
+        let value = if environment == OctoEnvironment::Test { "test" } else { "live" };
+        headers.insert("octo-env", HeaderValue::from_static(value));
+    }
+    Ok(OctoBookingSystem::new(&http_settings(booking, url), headers, items)?)
+}
+
+/// Checks the settings against the booking system. One that cannot be asked does not keep the
+/// service from starting, because stored responses can be replayed without it.
+///
+/// # Errors
+/// One line for the user.
+pub async fn check_booking_system(booking: &dyn BookingSystem) -> Result<(), String> {
+    match booking.check().await {
+        Ok(()) => Ok(()),
+        Err(CheckError::Mistakes(mistakes)) => Err(match mistakes.as_slice() {
+            [first] => first.clone(),
+            [first, rest @ ..] => {
+                format!("{first} (and {} more: see `api octo check`)", rest.len())
+            }
+            [] => "the settings do not fit the booking system".into(),
+        }),
+        Err(why @ CheckError::Unavailable(_)) => {
+            tracing::warn!(%why, "starting without a check of the settings");
+            Ok(())
+        }
+    }
+}
+
+fn http_settings(booking: &BookingArgs, url: Url) -> HttpSettings {
+    HttpSettings {
+        url,
+        token: booking.booking_token.clone(),
+        timeout: booking.booking_timeout,
+        connect_timeout: booking.booking_connect_timeout,
+        keep_connections: capabilities(booking).idempotent || capabilities(booking).lookup,
+    }
+}
+
+fn capabilities(booking: &BookingArgs) -> Capabilities {
+    let (idempotent, lookup) = match booking.adapter_kind() {
+        AdapterKind::Http => (booking.booking_idempotent, booking.booking_lookup),
+        AdapterKind::Octo => (true, true),
+        AdapterKind::Rest(mapping) => (mapping.deduplicates.is_some(), true),
+    };
+    Capabilities { idempotent, lookup }
+}
+
+/// A process makes one gate for all its calls.
+#[must_use]
+pub fn gate(booking: &BookingArgs) -> Gate {
+    Gate::new(&GateSettings {
+        concurrency: booking.booking_concurrency,
+        rate: booking.booking_rate.0,
+        timeout: booking.booking_timeout,
+    })
+}
+
+#[must_use]
+pub fn settle_settings(booking: &BookingArgs, keys: &KeyArgs) -> SettleSettings {
+    let mapping = booking.rest.mapping();
+    SettleSettings {
+        capabilities: capabilities(booking),
+        timing: Timing {
+            booking_timeout_ms: millis(booking.booking_timeout),
+            absent_after_ms: millis(
+                mapping.map_or(booking.absent_after, |mapping| mapping.absent_after),
+            ),
+            booking_key_retention_ms: match booking.adapter_kind() {
+                AdapterKind::Http => millis(booking.booking_key_retention),
+                AdapterKind::Rest(mapping) => {
+                    millis(mapping.deduplicates.unwrap_or(booking.booking_key_retention))
+                }
+                // A reference is never used twice.
+                AdapterKind::Octo => i64::MAX,
+            },
+        },
+        connect_timeout: booking.booking_connect_timeout,
+        lease: keys.lease,
+        retention: keys.key_retention,
+        answer_within: booking.answer_within,
+        public_base: keys.public_base(),
+        rebook: booking.on_absent == OnAbsent::Rebook,
+    }
+}
