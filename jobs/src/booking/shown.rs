@@ -286,13 +286,9 @@ pub(super) fn is_same_text(one: Option<&str>, other: Option<&str>) -> bool {
 }
 
 impl ShownTime {
-    /// Any time of a period that begins then.
-    pub(super) fn within(from: Timestamp, length_us: i64) -> Self {
-        Self {
-            at_us: from.micros(),
-            from_us: from.micros(),
-            until_us: from.micros().saturating_add(length_us),
-        }
+    /// A time that stands for every time of a period, in microseconds.
+    pub(super) fn within(at: Timestamp, us: Range<i64>) -> Self {
+        Self { at_us: at.micros(), from_us: us.start, until_us: us.end }
     }
 
     pub(super) fn read(text: &str) -> Option<Self> {
@@ -511,7 +507,8 @@ mod tests {
         assert_eq!(read(json!({"starts_at": moved})), Some((2, moved, Some(at("01T18:00:00")))));
         assert_eq!(read(json!({"ends_at": moved})), Some((2, start, Some(moved))));
         assert_eq!(read(json!({"ends_at": null})), Some((2, start, None)));
-        let day = ShownTime::within(at("03T00:00:00"), 86_400_000_000);
+        let midnight = at("03T00:00:00");
+        let day = ShownTime::within(midnight, midnight.micros()..at("04T00:00:00").micros());
         assert_eq!(
             values(Shown::new(None, Some(Some(day)), None)),
             Some((2, at("03T15:00:00.25"), Some(at("03T16:00:00.25"))))

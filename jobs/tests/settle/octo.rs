@@ -610,6 +610,23 @@ async fn a_time_without_an_offset_is_read_in_the_zone_of_the_product() {
     assert_eq!(booking.shown.quantity_and_period().1, at("2031-07-01T14:00:00+01:00"));
 }
 
+/// Neither booking shows `allDay` or `openingHours`. The second day has 25 hours.
+#[tokio::test]
+async fn a_visit_during_the_booked_hours_is_no_difference() {
+    let Supplier { system, mut server } = Supplier::new().await;
+    for (start, end, time) in [
+        ("2031-07-01T09:00:00+01:00", "2031-07-01T13:00:00+01:00", "2031-07-01T10:30:00+01:00"),
+        ("2031-10-26T00:00:00+01:00", "2031-10-27T00:00:00Z", "2031-10-26T23:30:00Z"),
+    ] {
+        let ours = Details { item_code: "MUSEUM".into(), starts_at: at(time), ..details(1) };
+        let (context, booked) = (Context::of(ID, Some(&ours), None), visit("museum", start, end));
+        let responses = [(200, &*booked)];
+        let (standing, ()) = tokio::join!(system.standing(&context), server.respond(&responses));
+        let Standing::Booked(booking) = standing else { panic!("{standing:?}") };
+        assert!(!booking.shown.contradicts(&details(1), &ours), "{time}");
+    }
+}
+
 #[tokio::test]
 async fn a_change_of_the_note_moves_no_guest_back() {
     let (before, after) = (tour(), Details { note: Some("hi".into()), ..tour() });

@@ -27,9 +27,15 @@ pub(super) enum Behaviour {
 }
 
 /// The products and what is special about them.
-pub(super) const PRODUCTS: [(&str, Behaviour, &str); 13] = [
+pub(super) const PRODUCTS: [(&str, Behaviour, &str); 15] = [
     ("room-101", Behaviour::Proper, "needs no date"),
     ("walking-tour", Behaviour::Proper, "starts daily at 10:00 and 14:00 in London, for 20 people"),
+    (
+        "boat-tour",
+        Behaviour::Proper,
+        "starts daily at 10:00 and 12:00 in London, and shows opening hours",
+    ),
+    ("day-trip", Behaviour::Proper, "starts daily at 09:00 in London, and shows `allDay`"),
     ("museum", Behaviour::Proper, "open daily in Tokyo, for 20 people"),
     ("sold-out", Behaviour::SoldOut, "refuses every hold"),
     ("slow-5", Behaviour::Slow, "waits 5 s before it confirms"),
@@ -53,6 +59,8 @@ impl Behaviour {
 fn schedule(product: &str) -> Option<(&'static str, &'static [u32])> {
     match product {
         "walking-tour" => Some(("Europe/London", &[10, 14])),
+        "boat-tour" => Some(("Europe/London", &[10, 12])),
+        "day-trip" => Some(("Europe/London", &[9])),
         "museum" => Some(("Asia/Tokyo", &[])),
         _ => None,
     }
@@ -120,6 +128,10 @@ pub(super) fn availabilities(
     let days = first.iter_days().take_while(|day| *day <= last).take(366);
     let opens = hours.is_empty();
     let all_day = opens && dialect == Dialect::Standard;
+    // The standard allows both members for a product with start times, too.
+    let (shows_all_day, shows_hours) =
+        (all_day || product == "day-trip", opens || product == "boat-tour");
+    let tour_hours = if product == "walking-tour" { 2 } else { 4 };
     let starts = days.flat_map(|day| {
         if opens {
             vec![(day, if all_day { 0 } else { 9 })]
@@ -132,16 +144,16 @@ pub(super) fn availabilities(
         let end = match (all_day, opens) {
             (true, _) => local(zone, day.checked_add_days(Days::new(1))?, 0)?,
             (false, true) => local(zone, day, 17)?,
-            (false, false) => local(zone, day, hour + 2)?,
+            (false, false) => local(zone, day, hour + tour_hours)?,
         };
         let id = start.to_rfc3339();
         let left = CAPACITY.saturating_sub(bookings.units_at(product, &id, now_ms));
         Some(json!({
             "id": id, "localDateTimeStart": id, "localDateTimeEnd": end.to_rfc3339(),
-            "utcCutoffAt": start.to_utc(), "allDay": all_day,
+            "utcCutoffAt": start.to_utc(), "allDay": shows_all_day,
             "available": left > 0, "status": if left > 0 { "AVAILABLE" } else { "SOLD_OUT" },
             "vacancies": left, "capacity": CAPACITY,
-            "maxUnits": null, "openingHours": if opens {
+            "maxUnits": null, "openingHours": if shows_hours {
                 json!([{"from": "09:00", "to": "17:00"}])
             } else { json!([]) },
         }))

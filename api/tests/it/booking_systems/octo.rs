@@ -10,6 +10,7 @@ tests!(both [
     the_supplier_may_decide_later,
     an_item_that_cannot_be_booked_is_refused_with_its_reason,
 ] sqlite [
+    a_tour_is_booked_only_for_its_start,
     a_202_that_the_supplier_still_decides_is_not_at_risk,
     a_mistake_in_the_items_stops_the_start,
     a_supplier_that_is_down_does_not_stop_the_start,
@@ -126,6 +127,42 @@ async fn a_supplier_may_show_a_change_in_its_own_way(case: &Case) {
             );
         }
     }
+}
+
+/// The boat tours last from 10 to 14 and from 12 to 16, and show opening hours. The day trip starts
+/// at 9 and shows `allDay`.
+async fn a_tour_is_booked_only_for_its_start(case: &Case) {
+    let supplier = Supplier::start(case, SYSTEMS[1]).await;
+    let service = supplier.api(case).start().await;
+    let at = |time: &str| format!("2031-07-01T{time}:00+01:00");
+    let book = async |code, time| {
+        service.settle(&case.key(), &changed(&item(code), json!({"starts_at": at(time)}))).await
+    };
+    for code in ["BOAT-TOUR", "DAY-TRIP"] {
+        let refused = book(code, "13:30").await;
+        refused.expect_problem(422, "booking-rejected");
+        assert!(refused.text().contains("does not start at"), "{refused:?}");
+    }
+    book("DAY-TRIP", "09:00").await.expect_created();
+
+    let id = book("BOAT-TOUR", "10:00").await.expect_reserved().id();
+    let there = |method| {
+        service
+            .request(method, &format!("/bookings/{id}"))
+            .via_port(supplier.gateway.port)
+            .unchecked()
+    };
+    let noon = json!({"starts_at": at("12:00")});
+    assert_eq!(service.patch(&id, &case.key(), "*", &noon).until_final().await.status, 200);
+    assert_eq!(there("GET").await.json()["availabilityId"], at("12:00"));
+
+    there("PATCH").json(&json!({"availabilityId": at("10:00")})).await;
+    let follow = format!("/reservations/{id}/refresh?follow=changes");
+    let refreshed = service.request("POST", &follow).await.json();
+    assert_eq!(
+        (&refreshed["differences"], &refreshed["reservation"]["starts_at"]),
+        (&json!(["starts_at"]), &json!("2031-07-01T09:00:00Z"))
+    );
 }
 
 async fn an_expired_hold_is_replaced(case: &Case) {

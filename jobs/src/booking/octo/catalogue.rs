@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use chrono::{DateTime, Days, FixedOffset, NaiveDate, TimeDelta, Utc};
+use chrono::{DateTime, Days, NaiveDate, Utc};
 use entity::extras::Extras;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
@@ -11,8 +11,7 @@ use serde_json::{Value, json};
 
 use super::items::{Item, Items};
 use super::messages::{Availability, Product, ProductOption, Unit};
-use super::time;
-use crate::booking::zone::Zone;
+use super::schedule::{Kind, Schedule};
 use crate::booking::{Reason, Refusal, is_same_id};
 
 /// What we know of a person. Suppliers that ask for more can never confirm a booking of ours.
@@ -28,9 +27,7 @@ pub(super) struct Catalogue(BTreeMap<String, Bookable>);
 #[derive(Debug, Clone)]
 pub(super) struct Bookable {
     pub(super) item: Item,
-    pub(super) time_zone: Option<Zone>,
-    /// The product starts at certain times. Otherwise one books a day.
-    pub(super) has_start_times: bool,
+    pub(super) schedule: Schedule,
     availability_required: bool,
     min_units: i64,
     max_units: i64,
@@ -109,8 +106,7 @@ fn bookable(item: &Item, products: &[Value]) -> Result<Bookable, String> {
     let max = [&option.restrictions, &unit.restrictions].iter().filter_map(|r| r.max_units).min();
     Ok(Bookable {
         item: item.clone(),
-        time_zone: product.time_zone.as_deref().and_then(Zone::named),
-        has_start_times: product.availability_type.as_deref() != Some("OPENING_HOURS"),
+        schedule: Schedule::of(&product),
         availability_required: product.availability_required.unwrap_or(true),
         min_units: min.unwrap_or(1),
         max_units: max.unwrap_or(MOST_UNITS).min(MOST_UNITS),
@@ -198,7 +194,7 @@ impl Bookable {
                 || Refusal::before_sending(Reason::Other, "This item needs `starts_at`.".into());
             return if self.availability_required { Err(needed()) } else { Ok(None) };
         };
-        Ok(Some(match &self.time_zone {
+        Ok(Some(match &self.schedule.zone {
             Some(zone) => (zone.local(starts_at).date_naive(), zone.local(starts_at).date_naive()),
             // Somewhere on earth it may be the day before or after.
             None => {
@@ -224,19 +220,22 @@ impl Bookable {
     ) -> Result<&'a Availability, Refusal> {
         let refused = |reason, detail: String| Err(Refusal::before_sending(reason, detail));
         let at = utc(starts_at);
-        let exact = found
-            .iter()
-            .find(|availability| self.start(availability).is_some_and(|start| start == at));
+        let exact = found.iter().find(|availability| {
+            self.schedule.start(availability).is_some_and(|start| start == at)
+        });
         let Some(chosen) =
             exact.or_else(|| found.iter().find(|availability| self.contains(availability, at)))
         else {
-            let local =
-                self.time_zone.as_ref().map_or_else(|| at.fixed_offset(), |zone| zone.local(at));
+            let local = self
+                .schedule
+                .zone
+                .as_ref()
+                .map_or_else(|| at.fixed_offset(), |zone| zone.local(at));
             return refused(
                 Reason::NotAvailable,
-                match self.has_start_times {
-                    true => format!("This item does not start at {}.", local.to_rfc3339()),
-                    false => format!("This item cannot be booked for {}.", local.to_rfc3339()),
+                match self.schedule.kind == Some(Kind::OpeningHours) {
+                    true => format!("This item cannot be booked for {}.", local.to_rfc3339()),
+                    false => format!("This item does not start at {}.", local.to_rfc3339()),
                 },
             );
         };
@@ -269,7 +268,7 @@ impl Bookable {
         booked: &Availability,
         starts_at: Option<Timestamp>,
     ) -> bool {
-        match (self.start(booked), starts_at.map(utc)) {
+        match (self.schedule.start(booked), starts_at.map(utc)) {
             (Some(start), Some(at)) => start == at || self.contains(booked, at),
             (start, at) => start.is_none() && at.is_none(),
         }
@@ -278,34 +277,14 @@ impl Bookable {
     /// Whether both start at the same moment. Suppliers may write it in different ways.
     pub(super) fn is_same(&self, one: &Availability, other: &Availability) -> bool {
         (one.id.is_some() && one.id == other.id)
-            || self.start(one).is_some_and(|start| self.start(other) == Some(start))
+            || self
+                .schedule
+                .start(one)
+                .is_some_and(|start| self.schedule.start(other) == Some(start))
     }
 
-    fn start(&self, availability: &Availability) -> Option<DateTime<FixedOffset>> {
-        time::read(availability.local_date_time_start.as_deref()?, self.time_zone.as_ref())
-    }
-
-    /// Whether one books this day, or these opening hours, for any time in them. What starts at a
-    /// certain time has no such period.
     fn contains(&self, availability: &Availability, at: DateTime<Utc>) -> bool {
-        let all_day = availability.all_day == Some(true);
-        let Some(start) = self.start(availability) else { return false };
-        if self.has_start_times && !all_day && availability.opening_hours.is_empty() {
-            return false;
-        }
-        let date = |time: DateTime<Utc>| match &self.time_zone {
-            Some(zone) => zone.local(time).date_naive(),
-            None => time.with_timezone(start.offset()).date_naive(),
-        };
-        let end = availability
-            .local_date_time_end
-            .as_deref()
-            .and_then(|end| time::read(end, self.time_zone.as_ref()));
-        let is_open = end.is_none_or(|end| end <= start || (start <= at && at < end));
-        // Opening hours may last past midnight. A pass for several days begins on its first.
-        let is_night =
-            !all_day && end.is_some_and(|end| end > start && end - start <= TimeDelta::days(1));
-        (is_night || date(start.to_utc()) == date(at)) && (all_day || is_open)
+        self.schedule.period(availability).is_some_and(|period| period.contains(&at))
     }
 }
 
@@ -501,6 +480,37 @@ mod tests {
         );
         assert!(tour.is_booked_for(&pass, Some(at("2031-07-01T08:00:00Z"))));
         assert!(!tour.is_booked_for(&pass, Some(at("2031-07-02T08:00:00Z"))));
+    }
+
+    #[test]
+    fn the_type_of_a_product_decides_and_only_a_missing_one_is_guessed() {
+        let (ten, midnight) = ("2031-07-01T10:00:00+01:00", "2031-07-01T00:00:00+01:00");
+        let until_two = json!({"localDateTimeEnd": "2031-07-01T14:00:00+01:00"});
+        let mut open = until_two.clone();
+        open["openingHours"] = json!([{"from": "09:00", "to": "17:00"}]);
+        let all_day = json!({"allDay": true});
+        // Whether 13:30 is booked with START_TIME, with OPENING_HOURS, and without a type.
+        for (start, more, expected) in [
+            (ten, &until_two, [false, true, false]),
+            (ten, &open, [false, true, true]),
+            (ten, &all_day, [false, true, true]),
+            (midnight, &all_day, [true, true, true]),
+            (midnight, &open, [false, true, true]),
+            ("2031-06-30T23:00:00Z", &all_day, [true, true, true]),
+            ("2031-07-01T00:00:00Z", &all_day, [false, true, true]),
+        ] {
+            let is_booked =
+                [json!("START_TIME"), json!("OPENING_HOURS"), Value::Null].map(|kind| {
+                    let item = item(|p| p["availabilityType"] = kind.clone()).unwrap();
+                    chosen(&item, &[time(start, more)], "2031-07-01T13:30:00+01:00").is_ok()
+                });
+            assert_eq!(is_booked, expected, "{start} {more}");
+        }
+        let nowhere = item(|p| p["timeZone"] = Value::Null).unwrap();
+        let day = [time(midnight, &all_day)];
+        let is_booked = ["2031-07-01T22:59:00Z", "2031-07-01T23:00:00Z"]
+            .map(|starts_at| chosen(&nowhere, &day, starts_at).is_ok());
+        assert_eq!(is_booked, [true, false]);
     }
 
     #[test]

@@ -40,7 +40,7 @@ impl OctoBookingSystem {
             return Sent::NoEffect(Fault::NotInCatalogue);
         };
         let set = context.members_to_set(details);
-        let kept = shown(&before, item.time_zone.as_ref()).kept(details, &set);
+        let kept = shown(&before, &item.schedule).kept(details, &set);
         // An item without dates takes no time, whatever its booking shows.
         let details = &Details { starts_at: details.starts_at.and(kept.starts_at), ..kept };
 

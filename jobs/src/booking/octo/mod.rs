@@ -11,6 +11,7 @@ mod errors;
 mod items;
 mod messages;
 mod products;
+mod schedule;
 mod time;
 
 use async_trait::async_trait;
@@ -28,7 +29,6 @@ use crate::booking::adapter::{
 };
 use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
-use crate::booking::zone::Zone;
 use crate::booking::{
     Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
     is_same_id,
@@ -37,9 +37,9 @@ use crate::process::boot_clock::{BootInstant, millis};
 use catalogue::{Wanted, contact};
 use errors::{class, code, is_gone, read, unanswered};
 use products::{CATALOGUE_VALID, Known};
+use schedule::Schedule;
 
 const SECOND_US: i64 = 1_000_000;
-const DAY_US: i64 = 86_400 * SECOND_US;
 const REASON: &str = "cancelled by the reseller";
 
 #[derive(Debug)]
@@ -98,8 +98,9 @@ impl OctoBookingSystem {
     }
 
     /// What the booking in a response says.
-    fn found(reply: &Reply, reference: &str) -> Option<Lookup> {
-        Some(Self::booking(reply, reference)?.map_or_else(Lookup::Unknown, |one| state(&one)))
+    fn found(reply: &Reply, reference: &str, schedule: &Schedule) -> Option<Lookup> {
+        let booking = Self::booking(reply, reference)?;
+        Some(booking.map_or_else(Lookup::Unknown, |one| state_by(&one, schedule)))
     }
 
     /// Looks the booking up. `None`: the supplier has none.
@@ -113,23 +114,22 @@ impl OctoBookingSystem {
         }
     }
 
-    /// As [`state`], but reads the times of a booking that stands in the zone of its product. It
-    /// asks for the products only if it needs that zone.
-    async fn state_in_zone(
+    /// As [`state`], but reads the time of a booking that stands as its product says. It asks for the
+    /// products only if there is a time to compare.
+    async fn state_of_item(
         &self,
         booking: &messages::Booking,
         context: &Context<'_>,
     ) -> Result<Lookup, Fault> {
-        let booked = booking.booked();
-        let lacks_offset = |start: &str| time::read(start, None).is_none();
-        let needs_zone =
-            is_period(&booked) || booked.local_date_time_start.as_deref().is_some_and(lacks_offset);
-        match (state(booking), context.details) {
-            (Lookup::Found(found), Some(details)) if needs_zone && details.starts_at.is_some() => {
+        let has_time = |details: &&Details| details.starts_at.is_some();
+        match (
+            state(booking),
+            context.changed_to.filter(has_time).or(context.details.filter(has_time)),
+        ) {
+            (found @ Lookup::Found(_), Some(details)) => {
                 let catalogue = self.catalogue().await?;
                 let item = catalogue.find(&details.item_code);
-                let shown = shown(booking, item.and_then(|item| item.time_zone.as_ref()));
-                Ok(Lookup::Found(Booking { shown, ..found }))
+                Ok(item.map_or(found, |item| state_by(booking, &item.schedule)))
             }
             (state, _) => Ok(state),
         }
@@ -199,7 +199,7 @@ impl Adapter for OctoBookingSystem {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
-        if let Some(found) = Self::found(&reply, new.reference) {
+        if let Some(found) = Self::found(&reply, new.reference, &item.schedule) {
             return created(reply.status, found);
         }
         let result = class(&reply);
@@ -246,7 +246,8 @@ impl Adapter for OctoBookingSystem {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
-        match Self::found(&reply, held.reference) {
+        let schedule = item.map(|item| item.schedule.clone()).unwrap_or_default();
+        match Self::found(&reply, held.reference, &schedule) {
             Some(Lookup::Found(result)) => Sent::Done { status: reply.status, result },
             Some(Lookup::Spent) => Sent::Spent,
             Some(Lookup::Refused(_) | Lookup::HoldCancelled) => {
@@ -286,7 +287,7 @@ impl Adapter for OctoBookingSystem {
             Ok(reply) => reply,
             Err(failed) => return failed.into(),
         };
-        match Self::found(&reply, reference) {
+        match Self::found(&reply, reference, &Schedule::default()) {
             Some(Lookup::Found(_) | Lookup::Held) => Sent::Unknown(Fault::Undecided),
             Some(Lookup::Unknown(why)) => Sent::Unknown(why),
             Some(_) => Sent::Done { status: reply.status, result: Applied::default() },
@@ -298,11 +299,12 @@ impl Adapter for OctoBookingSystem {
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
         match self.find(context.reference).await {
-            // Only the check of a change compares times.
-            Ok(Some(booking)) if context.changed_to.is_some() => {
-                self.state_in_zone(&booking, context).await.unwrap_or_else(Lookup::Unknown)
-            }
-            Ok(Some(booking)) => state(&booking),
+            Ok(Some(booking)) => match self.state_of_item(&booking, context).await {
+                Ok(state) => state,
+                // Only the outcome of a change depends on the times.
+                Err(why) if context.changed_to.is_some() => Lookup::Unknown(why),
+                Err(_) => state(&booking),
+            },
             Ok(None) => Lookup::NotFound,
             Err(why) => Lookup::Unknown(why),
         }
@@ -313,7 +315,7 @@ impl Adapter for OctoBookingSystem {
             Some(booking) if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED") => {
                 Ok(Standing::Ended { booking_id: booking.id })
             }
-            Some(booking) => self.state_in_zone(&booking, context).await?.standing(),
+            Some(booking) => self.state_of_item(&booking, context).await?.standing(),
             None => Ok(Standing::NotFound),
         }
     }
@@ -321,7 +323,7 @@ impl Adapter for OctoBookingSystem {
     async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
         let Some(found) = self.find(context.reference).await? else { return Ok(None) };
         // A guest gets the tickets even if the products cannot be read.
-        let read = self.state_in_zone(&found, context).await.unwrap_or_else(|_| state(&found));
+        let read = self.state_of_item(&found, context).await.unwrap_or_else(|_| state(&found));
         let state = match (read, found.status.as_str()) {
             (Lookup::Found(booking), _) => {
                 let inspected = Inspected::new(booking, BookingState::Booked);
@@ -333,15 +335,16 @@ impl Adapter for OctoBookingSystem {
             (Lookup::Unknown(why @ Fault::Unreadable(_)), _) => return Err(why),
             _ => BookingState::Pending,
         };
-        let booking = Booking { shown: shown(&found, None), booking_id: found.id };
+        let booking = Booking { shown: shown(&found, &Schedule::default()), booking_id: found.id };
         Ok(Some(Inspected::new(booking, state)))
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
         let booking = self.find(reference).await.ok()??;
         let catalogue = self.catalogue().await.ok();
-        self.items
-            .describe(&booking, |item_code| catalogue.as_ref()?.find(item_code)?.time_zone.clone())
+        self.items.describe(&booking, |item_code| {
+            catalogue.as_ref()?.find(item_code)?.schedule.zone.clone()
+        })
     }
 
     fn habits(&self) -> Habits {
@@ -349,14 +352,20 @@ impl Adapter for OctoBookingSystem {
     }
 }
 
-/// What the status of a booking means.
+/// As [`state_by`], without a product.
 fn state(booking: &messages::Booking) -> Lookup {
+    state_by(booking, &Schedule::default())
+}
+
+/// What the status of a booking means.
+fn state_by(booking: &messages::Booking, schedule: &Schedule) -> Lookup {
     match booking.status.as_str() {
         "ON_HOLD" => Lookup::Held,
         // A booking that the supplier has upgraded or moved to another one still has its guest.
-        "CONFIRMED" | "REDEEMED" | "NO_SHOW" | "UPGRADED" | "REBOOKED" => {
-            Lookup::Found(Booking { booking_id: booking.id.clone(), shown: shown(booking, None) })
-        }
+        "CONFIRMED" | "REDEEMED" | "NO_SHOW" | "UPGRADED" | "REBOOKED" => Lookup::Found(Booking {
+            booking_id: booking.id.clone(),
+            shown: shown(booking, schedule),
+        }),
         "PENDING" => Lookup::Unknown(Fault::Undecided),
         "EXPIRED" => Lookup::Spent,
         // A quote holds no place.
@@ -388,27 +397,20 @@ fn tickets(booking: &messages::Booking) -> Option<Map<String, Value>> {
     (!details.is_empty()).then_some(details)
 }
 
-/// Whether one books a day or opening hours, and no certain time.
-fn is_period(booked: &messages::Availability) -> bool {
-    booked.all_day == Some(true) || !booked.opening_hours.is_empty()
-}
-
-/// Without the `zone`, a time that has no offset is not shown.
-fn shown(booking: &messages::Booking, zone: Option<&Zone>) -> Shown {
+/// Without the zone of the product, a time that has no offset is not shown.
+fn shown(booking: &messages::Booking, schedule: &Schedule) -> Shown {
     let booked = booking.booked();
-    let read = |text: Option<&str>| {
-        Timestamp::from_micros(time::read(text?, zone)?.timestamp_micros()).ok()
-    };
-    let starts_at = read(booked.local_date_time_start.as_deref()).map(|start| {
-        let length_us = match is_period(&booked) {
-            true => read(booked.local_date_time_end.as_deref())
-                .map_or(DAY_US, |end| (end.micros() - start.micros()).clamp(SECOND_US, DAY_US)),
-            false => SECOND_US,
+    let period = schedule.period(&booked);
+    let starts_at = schedule.start(&booked).and_then(|start| {
+        let start = Timestamp::from_micros(start.timestamp_micros()).ok()?;
+        let us = match &period {
+            Some(period) => period.start.timestamp_micros()..period.end.timestamp_micros(),
+            None => start.micros()..start.micros() + SECOND_US,
         };
-        Some(ShownTime::within(start, length_us))
+        Some(Some(ShownTime::within(start, us)))
     });
     Shown::new(i64::try_from(booking.units().len()).ok(), starts_at, booking.notes.clone())
-        .with_days_in(zone.filter(|_| is_period(&booked)).cloned())
+        .with_days_in(period.and(schedule.zone.clone()))
 }
 
 #[cfg(test)]

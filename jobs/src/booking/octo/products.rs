@@ -13,6 +13,7 @@ use super::OctoBookingSystem;
 use super::catalogue::{Bookable, Catalogue, Wanted};
 use super::errors::{class, read, unanswered};
 use super::messages::{self, Availability};
+use super::schedule::Kind;
 use crate::booking::adapter::{Fault, Sent};
 use crate::booking::client::Reply;
 use crate::booking::{Reason, Refusal, is_same_id};
@@ -150,7 +151,8 @@ impl OctoBookingSystem {
         // others needs this question: some suppliers refuse dates that are over.
         let chosen = match (on_time, first.pred_opt()) {
             (Err(refusal), Some(before))
-                if !item.has_start_times && refusal.reason == Some(Reason::NotAvailable) =>
+                if item.schedule.kind == Some(Kind::OpeningHours)
+                    && refusal.reason == Some(Reason::NotAvailable) =>
             {
                 match self.availabilities::<T>(item, (before, before), wanted).await {
                     Ok(found) => {
