@@ -103,14 +103,18 @@ impl Shown {
     }
 
     /// The values to send for a change that sets the members in `set` to those of `after`. Each
-    /// other member keeps the shown value, because staff may have changed it.
+    /// other member keeps the shown value, because staff may have changed it. Of a shown day, it
+    /// keeps our time of day.
     pub(super) fn kept(&self, after: &Details, set: &[&str]) -> Details {
         let keeps = |member| !set.contains(&member);
         // The caller's start beside the shown end would be a period that nobody asked for.
         let keeps_period = keeps("starts_at") && (self.ends_at.is_none() || keeps("ends_at"));
         let time = |shown: Option<Option<ShownTime>>, ours| match shown {
             Some(shown) if keeps_period && !ShownTime::is(shown, ours) => {
-                shown.and_then(ShownTime::at)
+                shown.and_then(|shown| match ours {
+                    Some(ours) => shown.instead_of(ours, self.days_in.as_ref()),
+                    None => shown.at(),
+                })
             }
             _ => ours,
         };

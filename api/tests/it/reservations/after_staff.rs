@@ -9,7 +9,8 @@ tests!("needs json-server": both [
     what_cannot_be_restored_is_refused_before_anything_is_sent,
     a_restoration_that_the_system_ignores_ends_as_a_refusal,
     an_end_that_is_not_read_moves_with_the_start,
-    no_change_sends_an_end_before_the_start,
+    no_change_guesses_a_start_that_is_not_read,
+    a_change_keeps_the_time_of_day_on_a_moved_day,
     no_ticket_comes_from_a_search_that_may_lag,
     a_wait_for_the_search_names_both_causes,
     a_move_by_days_keeps_the_local_time_of_day,
@@ -116,12 +117,34 @@ async fn an_end_that_is_not_read_moves_with_the_start(case: &Case) {
     assert_eq!(booked.row(&["from", "until", "note"]).await, json!([at(14), at(15), "hi"]));
 }
 
-async fn no_change_sends_an_end_before_the_start(case: &Case) {
+async fn no_change_guesses_a_start_that_is_not_read(case: &Case) {
     let edits = [ONLY_NOTE, ("starts_at = \"= row.from\"\n", "")];
     let booked = Booked::with(case, &edits, json!({})).await;
-    booked.staff_set(json!({"from": at(7), "until": at(8)})).await;
-    expect_detail(&booked.patch(json!({"note": "hi"})).await, 422, "an end before");
-    assert_eq!(booked.row(&["from", "until"]).await, json!([at(7), at(8)]));
+    for (from, until, why) in [(7, 8, "an end before"), (14, 15, "another `ends_at`")] {
+        booked.staff_set(json!({"from": at(from), "until": at(until)})).await;
+        expect_detail(&booked.patch(json!({"note": "hi"})).await, 422, why);
+        assert_eq!(booked.row(&["from", "until"]).await, json!([at(from), at(until)]));
+    }
+    booked.staff_set(json!({"from": at(10), "until": at(11)})).await;
+    assert_eq!(booked.patch(json!({"note": "hi"})).await.status, 200);
+}
+
+/// Berlin's clocks go back on 26 October 2031.
+async fn a_change_keeps_the_time_of_day_on_a_moved_day(case: &Case) {
+    let day = "| time('%F', 'Europe/Berlin') | read_time('%F', 'Europe/Berlin')";
+    let (from, until) = (format!("= row.from {day}"), format!("= row.until {day}"));
+    let edits = [ONLY_NOTE, ("= row.from", &*from), ("= row.until", &*until)];
+    let stay =
+        json!({"starts_at": "2031-10-20T15:00:00+02:00", "ends_at": "2031-10-22T10:00:00+02:00"});
+    let booked = Booked::with(case, &edits, stay).await;
+    let moved = ["2031-10-25T13:00:00Z", "2031-10-27T09:00:00Z"];
+    booked.staff_set(json!({"from": moved[0], "until": moved[1]})).await;
+    assert_eq!(booked.patch(json!({"note": "hi"})).await.status, 200);
+    assert_eq!(booked.row(&["from", "until"]).await, json!(moved));
+
+    // On one day, our times of day would end before they start.
+    booked.staff_set(json!({"until": "2031-10-25T16:00:00Z"})).await;
+    expect_detail(&booked.patch(json!({"note": "ho"})).await, 422, "an end before");
 }
 
 async fn no_ticket_comes_from_a_search_that_may_lag(case: &Case) {

@@ -62,12 +62,8 @@ impl RestBookingSystem {
             return Ok(Sent::Done { status: 200, result });
         }
         let sent = row.booking.shown.kept(after, &set);
-        // Staff have moved the end, and nothing tells what they have done to the start.
-        if call.sends.has("starts_at")
-            && !self.mapping.booking.shows("starts_at")
-            && sent.starts_at.zip(sent.ends_at).is_some_and(|(start, end)| end <= start)
-        {
-            return Err(refused("The booking system shows an end before `starts_at`.".into()));
+        if call.sends.has("starts_at") {
+            self.check_start(&sent, after)?;
         }
         let scope = self.scope(context, Some(&sent));
         let response = self.send_to(&row, Purpose::Change, call, &scope, context, key).await?;
@@ -111,6 +107,21 @@ impl RestBookingSystem {
             ))),
             None => Ok(()),
         }
+    }
+
+    /// Refuses if the start to send does not belong to the end that the system shows. `ours` has the
+    /// times of the reservation.
+    fn check_start(&self, sent: &Details, ours: &Details) -> Result<(), Unanswered> {
+        let Some((start, end)) = sent.starts_at.zip(sent.ends_at) else { return Ok(()) };
+        // Staff may have moved the booking or extended it, and nothing tells which.
+        let is_guess = !self.mapping.booking.shows("starts_at")
+            && ours.ends_at.is_some_and(|ours| ours != end);
+        let shows = match (end < start, is_guess) {
+            (true, _) => "an end before `starts_at`",
+            (false, true) => "another `ends_at`, and no start",
+            (false, false) => return Ok(()),
+        };
+        Err(refused(format!("The booking system shows {shows}. Nothing was sent.")))
     }
 
     pub(super) async fn send_cancellation(
