@@ -28,6 +28,8 @@ pub struct Past {
     /// When its creation or its last alteration was stored. Its own times are those of the claims,
     /// and a request may wait for minutes after its claim.
     pub stored_at_ms: i64,
+    /// When the last `PATCH` was stored that may have reached the booking system, or 0.
+    changed_at_ms: i64,
     pub now_ms: i64,
     /// An operator made the reservation from its booking.
     pub is_adopted: bool,
@@ -39,6 +41,14 @@ impl Past {
     pub fn has_changed(&self, member: &str) -> bool {
         let position = CHANGEABLE.iter().position(|name| *name == member);
         position.is_some_and(|position| self.changed_members & (1 << position) != 0)
+    }
+
+    /// Whether a search that lags for `lag_ms` may miss a change of ours. A refresh does not count:
+    /// it stores what the search has shown.
+    #[doc(hidden)]
+    #[must_use]
+    pub const fn was_changed_within(&self, lag_ms: i64, now_ms: i64) -> bool {
+        now_ms - self.changed_at_ms < lag_ms
     }
 
     /// Whether a noted change may have given the member another value in the booking system.
@@ -66,7 +76,32 @@ pub async fn of(db: &Database, reservation_id: &str) -> Result<Past, StoreError>
         noted_changes: number(0)?,
         changed_members: number(1)?,
         now_ms: number(2)?,
+        changed_at_ms: number(4)?,
         stored_at_ms: number(3)?.max(number(4)?).max(number(5)?),
         is_adopted: actions.iter().any(|action| action.said == "adopted"),
     })
+}
+
+statement!(
+    FORGET_CHANGE = "forget unsent change",
+    "UPDATE reservation SET changed_at_ms = $3, changed_members = $4 \
+     WHERE id{{by_bytes}} = $1 AND version = $2"
+);
+
+/// Says that the change which made this `version` sent nothing, so no search can lag behind it.
+/// `before` was read under its key. If this is lost, callers only wait as after any other change.
+#[doc(hidden)]
+pub async fn forget_change(
+    db: &Database,
+    reservation_id: &str,
+    version: i64,
+    before: &Past,
+) -> Result<(), StoreError> {
+    let values = vec![
+        reservation_id.into(),
+        version.into(),
+        before.changed_at_ms.into(),
+        before.changed_members.into(),
+    ];
+    db.execute(&FORGET_CHANGE, values).await.map(drop)
 }

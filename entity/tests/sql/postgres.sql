@@ -763,6 +763,12 @@ SELECT id FROM reservation
   AND id COLLATE "C" < $2
   AND booking_id = $3;
 
+-- entity::tables::reservation_past::FORGET_CHANGE
+UPDATE reservation
+  SET changed_at_ms = $3, changed_members = $4
+  WHERE id COLLATE "C" = $1
+  AND version = $2;
+
 -- entity::tables::reservation_past::READ
 SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
   WHERE reference COLLATE "C" = $1), 0) FROM reservation

@@ -699,6 +699,12 @@ SELECT id FROM reservation
   AND id < $2
   AND booking_id = $3;
 
+-- entity::tables::reservation_past::FORGET_CHANGE
+UPDATE reservation
+  SET changed_at_ms = $3, changed_members = $4
+  WHERE id = $1
+  AND version = $2;
+
 -- entity::tables::reservation_past::READ
 SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), CAST(round(unixepoch('subsec') * 1000) AS INTEGER), updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
   WHERE reference = $1), 0) FROM reservation

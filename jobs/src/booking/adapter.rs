@@ -113,11 +113,13 @@ pub struct Applied {
     pub booking_id: Option<String>,
     /// No cancellation was sent, because a search did not find the booking.
     pub was_absent: bool,
+    /// No request of this key has sent the change, because the booking had its values already.
+    pub(crate) was_unsent: bool,
 }
 
 impl Applied {
     pub(crate) const fn to(booking_id: Option<String>) -> Self {
-        Self { booking_id, was_absent: false }
+        Self { booking_id, was_absent: false, was_unsent: false }
     }
 }
 

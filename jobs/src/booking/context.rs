@@ -30,7 +30,7 @@ pub struct Context<'a> {
     pub(crate) has_reservation: bool,
     /// The account of the reservation. Empty until the booking is confirmed.
     pub(crate) account: &'a str,
-    /// The reservation was changed at least once.
+    /// A search may not show the last `PATCH` yet. Without the `past`, every alteration counts.
     pub(crate) was_changed: bool,
     /// It names the members that were changed. Without it, every member counts as changed.
     pub(crate) past: Option<&'a Past>,
@@ -90,7 +90,8 @@ impl<'a> Context<'a> {
     #[must_use]
     pub const fn with_past(self, past: &'a Past, lag_ms: i64) -> Self {
         let is_recent = past.now_ms - past.stored_at_ms < lag_ms;
-        Self { is_recent, was_changed: past.noted_changes > 0, past: Some(past), ..self }
+        let was_changed = past.was_changed_within(lag_ms, past.now_ms);
+        Self { is_recent, was_changed, past: Some(past), ..self }
     }
 
     /// The members that a change to `after` sets in the booking system: those that it changes here.

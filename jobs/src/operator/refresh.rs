@@ -114,8 +114,7 @@ impl Refresher {
     /// predecessor that it has cancelled. Ask before the search, which may outlast the lag.
     pub(super) async fn may_lag(&self, seen: &Reservation) -> Result<bool, StoreError> {
         let past = reservation_past::of(self.keys.db(), &seen.id).await?;
-        let age_ms = past.now_ms - past.stored_at_ms;
-        Ok(past.noted_changes > 0 && age_ms < millis(self.booking.habits().lags_for))
+        Ok(past.was_changed_within(millis(self.booking.habits().lags_for), past.now_ms))
     }
 
     async fn ask(&self, reservation: &Reservation) -> (Refreshed, Option<Reservation>) {

@@ -5,7 +5,10 @@ use crate::support::real_systems::{Edits, JsonServer};
 
 tests!("needs json-server": both [
     a_change_of_nothing_restores_only_what_it_names,
+    a_change_that_sends_nothing_causes_no_wait,
 ] sqlite [
+    a_refresh_causes_no_wait,
+    a_restoration_whose_response_was_lost_causes_a_wait,
     what_cannot_be_restored_is_refused_before_anything_is_sent,
     a_restoration_that_the_system_ignores_ends_as_a_refusal,
     an_end_that_is_not_read_moves_with_the_start,
@@ -163,6 +166,43 @@ async fn no_ticket_comes_from_a_search_that_may_lag(case: &Case) {
     booked.staff_set(json!({"people": 2, "state": "booked"})).await;
     booked.service.delete(&booked.id).await.expect_no_content();
     assert_eq!(booked.booking().await.json()["status"], "cancelled");
+}
+
+async fn a_refresh_causes_no_wait(case: &Case) {
+    let booked = Booked::with(case, &[LAGS], json!({})).await;
+    assert_eq!(booked.patch(json!({"note": "aisle"})).await.status, 200);
+    case.age_reservations().await;
+    case.database.execute("UPDATE reservation SET changed_at_ms = 1").await;
+    for people in [2, 1] {
+        booked.staff_set(json!({"people": people, "note": "staff"})).await;
+        assert_eq!(booked.follow().await["quantity"], people);
+        assert_eq!(booked.booking().await.json()["quantity"], people);
+    }
+    booked.service.delete(&booked.id).await.expect_no_content();
+}
+
+async fn a_change_that_sends_nothing_causes_no_wait(case: &Case) {
+    let booked = Booked::with(case, &[LAGS], json!({})).await;
+    booked.staff_set(json!({"note": "staff"})).await;
+    assert_eq!(booked.patch(json!({"quantity": 3})).await.status, 200);
+    assert_eq!(booked.booking().await.status, 200);
+    booked.staff_set(json!({"people": 2})).await;
+    assert_eq!(booked.follow().await["quantity"], 2);
+
+    // Nor does it end the wait after a change that was sent.
+    assert_eq!(booked.patch(json!({"note": null})).await.status, 200);
+    assert_eq!(booked.patch(json!({"note": null})).await.status, 200);
+    booked.staff_set(json!({"note": "staff"})).await;
+    booked.booking().await.expect_problem(503, "booking-system-unavailable");
+}
+
+/// The repetition finds nothing left to send, but the first request has changed the booking.
+async fn a_restoration_whose_response_was_lost_causes_a_wait(case: &Case) {
+    let booked = Booked::with(case, &[LAGS, ("\"done\"", "\"unknown\"")], json!({})).await;
+    booked.staff_set(json!({"people": 2})).await;
+    assert_eq!(booked.patch(json!({"quantity": 3})).await.status, 200);
+    booked.staff_set(json!({"people": 2})).await;
+    booked.booking().await.expect_problem(503, "booking-system-unavailable");
 }
 
 async fn a_wait_for_the_search_names_both_causes(case: &Case) {

@@ -58,7 +58,8 @@ impl RestBookingSystem {
         // A system may replace the booking at each change. After a change of nothing, no value
         // would tell the old booking from the new one.
         if before == after && to_restore.is_empty() {
-            let result = Applied::to(Some(row.booking.booking_id));
+            let was_unsent = !context.was_sent;
+            let result = Applied { was_unsent, ..Applied::to(Some(row.booking.booking_id)) };
             return Ok(Sent::Done { status: 200, result });
         }
         let sent = row.booking.shown.kept(after, &set);

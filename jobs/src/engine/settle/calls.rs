@@ -40,16 +40,19 @@ impl Attempt<'_> {
         request: Option<&'a Details>,
         lease_lasts: LeaseLasts<'a>,
     ) -> Context<'a> {
+        let now_ms = self.record.now_ms + self.started.elapsed_ms();
         let age_ms = self.before.as_ref().map_or(0, |before| {
             let stored_at_ms = before.updated_at_ms.max(self.past.unwrap_or_default().stored_at_ms);
-            self.record.now_ms + self.started.elapsed_ms() - stored_at_ms
+            now_ms - stored_at_ms
         });
-        let is_recent = age_ms < self.timing().settles_after_ms();
+        let lag_ms = self.timing().settles_after_ms();
         let context = Context::of(self.booking_reference(), request, self.before.as_deref());
         Context {
-            is_recent,
+            is_recent: age_ms < lag_ms,
             // An erasure raises the version too, but only here.
-            was_changed: self.past.map_or(context.was_changed, |past| past.noted_changes > 0),
+            was_changed: self
+                .past
+                .map_or(context.was_changed, |past| past.was_changed_within(lag_ms, now_ms)),
             past: self.past.as_ref(),
             was_sent: !self.situation().may_unclaim(),
             lease_lasts,

@@ -195,7 +195,16 @@ impl Attempt<'_> {
             updated_at_ms: at_ms,
             ..Arc::unwrap_or_clone(before)
         };
-        self.finalize(representation::changed(&after), Effect::Change { after, busy_for_ms }).await
+        let (response, version) = (representation::changed(&after), after.version);
+        let outcome = self.finalize(response, Effect::Change { after, busy_for_ms }).await;
+        if let (true, Outcome::Completed(_), Some(past)) =
+            (applied.was_unsent, &outcome, &self.past)
+            && let Err(error) =
+                reservation_past::forget_change(self.settler.keys().db(), &id, version, past).await
+        {
+            tracing::warn!(%error, "cannot note that a change sent nothing; lookups may wait");
+        }
+        outcome
     }
 
     /// Notes that a reservation is cancelled although its booking was not found. The note comes
