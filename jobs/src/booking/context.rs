@@ -1,10 +1,11 @@
 //! The context tells an adapter about the booking that it makes, looks up, changes or cancels.
 
 use entity::extras::Extras;
+use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::{Details, Reservation};
 use entity::tables::reservation_past::{CHANGEABLE, Past};
 
-use super::LeaseLasts;
+use super::{LeaseLasts, Reason, Refusal};
 
 /// Most systems cannot find a booking by our reference alone. Later releases may add members.
 #[derive(Clone, Copy)]
@@ -110,6 +111,24 @@ impl<'a> Context<'a> {
         let named = [quantity, start || end, start || end, note];
         let is_set = if changes.contains(&true) { changes } else { named };
         CHANGEABLE.into_iter().zip(is_set).filter(|(_, is)| *is).map(|(member, _)| member).collect()
+    }
+
+    /// Whether an operator has erased the guest's name, contact and metadata.
+    pub(crate) fn is_erased(&self) -> bool {
+        self.details.is_some_and(|details| details.reserved_by == ERASED_NAME)
+    }
+
+    /// Call it before a change that needs the guest's data.
+    ///
+    /// # Errors
+    /// They are erased, so the change would write a placeholder into a booking that stands.
+    pub(crate) fn check_person(&self) -> Result<(), Refusal> {
+        let detail = "This change needs the personal data of the reservation, which were erased. \
+             Change the booking in the booking system.";
+        match self.is_erased() {
+            true => Err(Refusal::before_sending(Reason::Other, detail.into())),
+            false => Ok(()),
+        }
     }
 
     /// Whether a search that lags may show another value of this member than the stored one.

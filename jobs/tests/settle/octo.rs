@@ -2,6 +2,7 @@
 //! tests it against whole suppliers.
 
 use entity::extras::Extras;
+use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
 use jobs::booking::adapter::{self, Sent};
@@ -594,6 +595,32 @@ async fn a_change_of_the_note_keeps_the_units_that_staff_have_added() {
     );
     assert!(matches!(sent, SendResult::Done { .. }), "{sent:?}");
     assert_eq!(supplier.last_body(), json!({"notes": "hi"}));
+}
+
+/// Each unit of the cruise has a contact.
+#[tokio::test]
+async fn no_unit_is_added_in_the_name_of_an_erased_person() {
+    let units =
+        |count| booking("CONFIRMED", &json!({"unitItems": vec![json!({"unitId": "u"}); count]}));
+    let mut supplier = Supplier::new().await;
+    for (item, count, is_sent) in [("CRUISE", 3, false), ("CRUISE", 1, true), ("ROOM-101", 3, true)]
+    {
+        let before =
+            Details { item_code: item.into(), reserved_by: ERASED_NAME.into(), ..details(2) };
+        let after = Details { quantity: count.try_into().unwrap(), ..before.clone() };
+        let (context, old, new) = (Context::of(ID, Some(&before), None), units(2), units(count));
+        let responses = [(200, &*old), (200, &*new)];
+        let (sent, ()) = tokio::join!(
+            supplier.system.change_with(&context, "key", &after),
+            supplier.server.respond(&responses[..=usize::from(is_sent)])
+        );
+        let is_right = match &sent {
+            SendResult::Done { .. } => is_sent,
+            SendResult::Refused(refusal) => !is_sent && refusal.status.is_none(),
+            _ => false,
+        };
+        assert!(is_right, "{item} {count}: {sent:?}");
+    }
 }
 
 fn tour() -> Details {

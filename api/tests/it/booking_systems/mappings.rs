@@ -14,6 +14,7 @@ tests!("needs json-server": both [
     the_file_of_the_page_passes_the_check,
     a_cancellation_never_hits_the_next_owner_of_an_id,
     the_system_gets_contact_and_metadata_and_an_item_may_require_them,
+    a_change_that_needs_an_erased_person_is_refused,
     two_bookings_under_one_reference_wait_for_a_person,
     no_operator_cancels_here_only_what_may_stand,
     a_cancelled_order_is_cancelled_once_its_host_approves,
@@ -120,6 +121,34 @@ async fn the_system_gets_contact_and_metadata_and_an_item_may_require_them(case:
             .status,
         200
     );
+}
+
+async fn a_change_that_needs_an_erased_person_is_refused(case: &Case) {
+    let server = JsonServer::start(case).await;
+    let person = json!({"contact": {"email": "taro@example.com"}, "metadata": {"bed": "twin"}});
+    let sends = |name| format!("{{booking_id}}\"\njson.guest = \"= {name}\"\n");
+    let rule = r#"when = "= body.bed | default('twin') == metadata.bed", is = "done""#;
+    for (old, new, status) in [
+        ("{booking_id}\"\n", sends("reserved_by"), 422),
+        ("{booking_id}\"\n", sends("contact.email"), 422),
+        ("is = \"done\"", rule.to_owned(), 422),
+        ("{booking_id}\"\n", sends("row.guest"), 200),
+    ] {
+        let program =
+            |name| server.program(case, name, &[(old, &new)]).set("BOOKING_TIMEOUT", "10s");
+        let service = program("api").start().await;
+        let body = changed(&request("taro"), person.clone());
+        let id = service.settle(&case.key(), &body).await.expect_reserved().id();
+        let erase = ["person", "erase", "--reservation", &id, "--reason", "asked"];
+        program("jobs").arguments(erase).run().await.expect_success();
+        let reply = service.patch(&id, &case.key(), "*", &json!({"quantity": 2})).await;
+        assert_eq!(reply.status, status, "{new}: {reply:?}");
+        let row = server.rows().await.remove(0);
+        let people = if status == 200 { 2 } else { 1 };
+        assert_eq!((&row["guest"], &row["people"]), (&json!("taro"), &json!(people)), "{new}");
+        service.delete(&id).until_final().await.expect_no_content();
+        service.kill_9();
+    }
 }
 
 /// Most systems cannot search by our reference.

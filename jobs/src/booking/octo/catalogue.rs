@@ -34,7 +34,7 @@ pub(super) struct Bookable {
     /// The supplier asks for the first and the last name.
     splits_name: bool,
     /// The supplier asks for the contact of each unit.
-    names_units: bool,
+    pub(super) names_units: bool,
     needs_email: bool,
     needs_phone: bool,
 }

@@ -54,6 +54,12 @@ impl OctoBookingSystem {
         if more == 0 && !moves && is_noted {
             return Sent::Done { status: 200, result: Applied::to(Some(before.id)) };
         }
+        if more > 0
+            && item.names_units
+            && let Err(refusal) = context.check_person()
+        {
+            return Sent::Refused(refusal);
+        }
         // Many suppliers ignore null.
         let mut body = json!({"notes": details.note.as_deref().unwrap_or_default()});
         if more != 0 {

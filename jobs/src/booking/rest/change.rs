@@ -3,7 +3,6 @@
 //! Both look the booking up first. Most systems name a booking by their own id, and some give the
 //! id of a deleted booking to the next one. A repeated request would then hit another guest.
 
-use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
@@ -37,6 +36,9 @@ impl RestBookingSystem {
             names.filter(|name| *name != "client_reference" && old[name] != new[name]);
         if let Some(fixed) = changed.find(|name| !members.contains(name)) {
             return Err(refused(format!("The booking system cannot change `{fixed}`.")));
+        }
+        if call.is_personal {
+            context.check_person().map_err(Unanswered::Refused)?;
         }
         self.accepts(after, None)?;
         let Some(row) = ours(&self.existing(context, &SHOWN).await?, context)?.cloned() else {
@@ -141,10 +143,9 @@ impl RestBookingSystem {
             return Err(Unanswered::NoEffect(Fault::OtherBooking));
         }
         let (call, scope) = (&self.mapping.cancel, self.scope(context, context.details));
-        let is_erased = context.details.is_some_and(|details| details.reserved_by == ERASED_NAME);
         let response = match self.send_to(row, Purpose::Cancel, call, &scope, context, key).await {
             // Nothing was sent. Without a stand-in, nobody could cancel this booking any more.
-            Err(Unanswered::NoEffect(Fault::Expression)) if is_erased => {
+            Err(Unanswered::NoEffect(Fault::Expression)) if context.is_erased() => {
                 let contact = json!({"contact": {"email": "erased@example.invalid", "phone": "0"}});
                 let scope = scope.and(&Scope::of(&contact));
                 self.send_to(row, Purpose::Cancel, call, &scope, context, key).await?

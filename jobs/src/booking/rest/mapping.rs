@@ -76,6 +76,8 @@ pub(super) struct Call {
     pub(super) rules: Vec<Rule>,
     /// The names that the request uses.
     pub(super) sends: Uses,
+    /// The request or a rule uses a member that an erasure removes.
+    pub(super) is_personal: bool,
 }
 
 impl Mapping {
@@ -238,13 +240,16 @@ impl Call {
     ) -> Result<Self, Mistake> {
         let (names, mut sends) = ([&BOOKING[..], &OPTIONAL, own].concat(), Uses::default());
         let request = Request::read(table, &[&names, credentials].concat(), &mut sends)?;
-        uses.add(&sends);
+        let mut used = Uses::default();
+        used.add(&sends);
         let rules = table.required("rules", "a list that says what each response means")?.list();
         let rules = rules
             .into_iter()
-            .map(|node| Rule::read(node, meanings, &names, uses))
+            .map(|node| Rule::read(node, meanings, &names, &mut used))
             .collect::<Result<_, _>>()?;
-        Ok(Self { request, rules, sends })
+        uses.add(&used);
+        let is_personal = PERSONAL.iter().any(|name| used.has(name));
+        Ok(Self { request, rules, sends, is_personal })
     }
 }
 
