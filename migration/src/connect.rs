@@ -161,6 +161,9 @@ pub async fn open(
                 .pragma("fullfsync", "ON")
                 .pragma("checkpoint_fullfsync", "ON")
                 .pragma("foreign_keys", "ON")
+                // Deleted rows hold names too, such as those of expired keys, so every connection
+                // overwrites what it frees.
+                .pragma("secure_delete", "ON")
                 .pragma("journal_size_limit", WRITE_AHEAD_LIMIT)
                 .busy_timeout(timeout)
         });

@@ -181,6 +181,17 @@ impl Database {
         }
     }
 
+    /// Copies SQLite's write-ahead log into the file and empties it, so that neither keeps an earlier
+    /// state of a row. Returns false if other connections still need the log after
+    /// `acquire_timeout`. On PostgreSQL it does nothing.
+    #[doc(hidden)]
+    pub async fn truncate_log(&self) -> Result<bool, StoreError> {
+        match &self.0.backend {
+            Backend::Postgres(_) => Ok(true),
+            Backend::Sqlite(writer) => Ok(writer.truncate_log().await?),
+        }
+    }
+
     /// Closes the pools. Statements under way are finished first.
     pub async fn close(self) {
         // The process is about to end, so nobody could act on an error.

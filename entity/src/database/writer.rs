@@ -18,10 +18,14 @@ use sea_orm::sqlx::{
 use sea_orm::{DbErr, RuntimeErr, Statement};
 use sea_query_sqlx::SqlxValues;
 use tokio::sync::{Mutex, OwnedMutexGuard};
-use tokio::time::timeout;
+use tokio::time::{Instant, sleep, timeout};
 
 use super::batch::SEPARATOR;
 use super::session::Output;
+
+/// A checkpoint that truncates holds the write lock while it waits for readers, and a backup reads
+/// for minutes. So each try is this short, and twice as long a pause follows.
+const CHECKPOINT_WAIT: Duration = Duration::from_millis(100);
 
 #[derive(Debug)]
 pub(super) struct Writer {
@@ -85,6 +89,27 @@ impl Writer {
                 Some(Open { connection: self.pool.connect_options().connect().await?, file });
         }
         Ok(WriterGuard { connection, in_transaction: false })
+    }
+
+    /// As [`super::Database::truncate_log`].
+    pub(super) async fn truncate_log(&self) -> Result<bool, DbErr> {
+        let truncate = async {
+            let options = (*self.pool.connect_options()).clone().busy_timeout(CHECKPOINT_WAIT);
+            let mut connection = options.connect().await?;
+            let deadline = Instant::now() + self.acquire_timeout;
+            loop {
+                // This copies most of the log without the write lock.
+                connection.execute("PRAGMA wal_checkpoint(PASSIVE)").await?;
+                let truncate = sqlx::query_scalar("PRAGMA wal_checkpoint(TRUNCATE)");
+                let is_blocked: bool = truncate.fetch_one(&mut connection).await?;
+                if !is_blocked || Instant::now() >= deadline {
+                    connection.close().await?;
+                    return Ok(!is_blocked);
+                }
+                sleep(CHECKPOINT_WAIT * 2).await;
+            }
+        };
+        truncate.await.map_err(|error| failed(DbErr::Query, error))
     }
 
     /// As [`super::Database::connections`].

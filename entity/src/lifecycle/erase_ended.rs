@@ -33,8 +33,10 @@ pub struct ErasedEnded {
     pub unsettled: u64,
 }
 
-/// A start alone lasts a day, as for a refresh.
-const END: &str = "coalesce(ends_at_us, starts_at_us + 86400000000)";
+/// A start alone lasts a day, as for a refresh. `$4` is true if a reservation without times ends
+/// with its creation.
+const END: &str =
+    "coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END)";
 
 fn is_personal() -> String {
     format!("(reserved_by <> '{ERASED_NAME}' OR note IS NOT NULL OR extras IS NOT NULL)")
@@ -48,13 +50,13 @@ fn reservations(has_ended: &str) -> String {
     )
 }
 
-/// A 204 names nobody, and a 410 is erased. `$4` is true in a dry run, in which no reservation is.
+/// A 204 names nobody, and a 410 is erased. `$5` is true in a dry run, in which no reservation is.
 fn keys() -> String {
     format!(
         "SELECT reference, digest, state, request, change_to, reservation_id, account, \
          next_look_at_ms FROM idempotency_key WHERE reference{{by_bytes}} >= $1 \
          AND reference{{by_bytes}} < $2 AND coalesce(answer_status, 0) NOT IN (204, 410) \
-         AND (SELECT {END} <= $3 AND ($4 OR NOT {}) FROM reservation \
+         AND (SELECT {END} <= $3 AND ($5 OR NOT {}) FROM reservation \
          WHERE id{{by_bytes}} = reservation_id) ORDER BY reference{{by_bytes}}",
         is_personal()
     )
@@ -84,11 +86,12 @@ impl Keys {
     pub async fn erase_ended(
         &self,
         by: Timestamp,
+        undated_by_creation: bool,
         response: &StoredResponse,
         action: Option<&OperatorAction>,
     ) -> Result<ErasedEnded, StoreError> {
         let mut done = ErasedEnded::default();
-        let values: Vec<Value> = vec![by.micros().into()];
+        let values: Vec<Value> = vec![by.micros().into(), undated_by_creation.into()];
         let mut scan = Scan::reservations(&self.db, &RESERVATIONS, values.clone());
         while let Some(mut rows) = scan.next().await? {
             let found = rows.len();
@@ -116,7 +119,7 @@ impl Keys {
             }
         }
 
-        let values: Vec<Value> = vec![by.micros().into(), action.is_none().into()];
+        let values = [values, vec![action.is_none().into()]].concat();
         let mut scan = Scan::keys(&self.db, &KEYS, values.clone());
         while let Some(rows) = scan.next().await? {
             for part in rows.chunks(ROWS) {

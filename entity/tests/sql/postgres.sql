@@ -196,8 +196,8 @@ SELECT reference, digest, state, request, change_to, reservation_id, account, ne
   WHERE reference COLLATE "C" >= $1
   AND reference COLLATE "C" < $2
   AND coalesce(answer_status, 0) NOT IN (204, 410)
-  AND (SELECT coalesce(ends_at_us, starts_at_us + 86400000000) <= $3
-  AND ($4 OR NOT (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)) FROM reservation
+  AND (SELECT coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END) <= $3
+  AND ($5 OR NOT (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)) FROM reservation
   WHERE id COLLATE "C" = reservation_id) ORDER BY reference COLLATE "C";
 
 -- entity::lifecycle::erase_ended::LOCK_KEYS
@@ -205,23 +205,23 @@ SELECT reference, digest, state, request, change_to, reservation_id, account, ne
   WHERE reference COLLATE "C" >= $1
   AND reference COLLATE "C" < $2
   AND coalesce(answer_status, 0) NOT IN (204, 410)
-  AND (SELECT coalesce(ends_at_us, starts_at_us + 86400000000) <= $3
-  AND ($4 OR NOT (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)) FROM reservation
+  AND (SELECT coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END) <= $3
+  AND ($5 OR NOT (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)) FROM reservation
   WHERE id COLLATE "C" = reservation_id) ORDER BY reference COLLATE "C" FOR UPDATE;
 
 -- entity::lifecycle::erase_ended::LOCK_RESERVATIONS
-SELECT id, account, coalesce(ends_at_us, starts_at_us + 86400000000) AS end_us FROM reservation
+SELECT id, account, coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END) AS end_us FROM reservation
   WHERE id COLLATE "C" >= $1
   AND id COLLATE "C" < $2
   AND (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)
-  AND coalesce(ends_at_us, starts_at_us + 86400000000) <= $3 ORDER BY id COLLATE "C" FOR UPDATE;
+  AND coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END) <= $3 ORDER BY id COLLATE "C" FOR UPDATE;
 
 -- entity::lifecycle::erase_ended::RESERVATIONS
-SELECT id, account, coalesce(ends_at_us, starts_at_us + 86400000000) AS end_us FROM reservation
+SELECT id, account, coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END) AS end_us FROM reservation
   WHERE id COLLATE "C" >= $1
   AND id COLLATE "C" < $2
   AND (reserved_by <> '(erased)' OR note IS NOT NULL OR extras IS NOT NULL)
-  AND coalesce(coalesce(ends_at_us, starts_at_us + 86400000000), $3) <= $3 ORDER BY id COLLATE "C";
+  AND coalesce(coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END), $3) <= $3 ORDER BY id COLLATE "C";
 
 -- entity::lifecycle::erase_ended::UNSETTLED
 SELECT reservation_id FROM idempotency_key

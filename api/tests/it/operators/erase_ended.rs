@@ -3,7 +3,11 @@
 use crate::support::prelude::*;
 use crate::support::service::Exit;
 
-tests!(both [only_what_has_ended_and_is_settled_is_erased, every_batch_is_erased]);
+tests!(both [
+    only_what_has_ended_and_is_settled_is_erased,
+    only_a_reservation_without_times_ages_by_its_creation,
+    every_batch_is_erased,
+]);
 
 async fn erase(case: &Case, words: &str) -> Exit {
     let command = ["person", "erase", "--reason", "retention"].into_iter();
@@ -47,6 +51,8 @@ async fn only_what_has_ended_and_is_settled_is_erased(case: &Case) {
         "--older-than 6m",
         "--older-than 6m15d",
         "--older-than 1d --reserved-by Gone-ended",
+        "--undated-by-creation",
+        "--undated-by-creation --reserved-by Gone-ended",
     ] {
         assert_ne!(erase(case, wrong).await.status, Some(0), "{wrong}");
     }
@@ -70,6 +76,34 @@ async fn only_what_has_ended_and_is_settled_is_erased(case: &Case) {
     assert!(rest.expect_success().stdout.contains("reservations: 3, keys: 4,"), "{rest:?}");
     let again = erase(case, "--older-than 400d").await;
     assert!(again.expect_success().stdout.contains("reservations: 0, keys: 0,"), "{again:?}");
+}
+
+async fn only_a_reservation_without_times_ages_by_its_creation(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let later = "2999-05-01T10:00:00Z";
+    for guest in [
+        json!({"reserved_by": "Gone-old"}),
+        json!({"reserved_by": "Kept-starts", "starts_at": later}),
+        json!({"reserved_by": "Kept-ends", "starts_at": "2020-05-01T10:00:00Z", "ends_at": later}),
+        json!({"reserved_by": "Kept-new"}),
+    ] {
+        service.post(&case.key(), &changed(&case.body(), guest)).await.expect_created();
+    }
+    let age = "UPDATE reservation SET created_at_ms = created_at_ms - 86400000 * \
+         CAST(CASE reserved_by WHEN 'Kept-new' THEN 399 ELSE 401 END AS bigint)";
+    case.database.execute(age).await;
+    let kept = case.database.rows_with("Kept-").await;
+    for (flags, erased, skipped) in [
+        ("", "reservations: 0, keys: 0,", "without times: 2,"),
+        ("--undated-by-creation --dry-run", "reservations: 1, keys: 1,", "without times: 0,"),
+        ("--undated-by-creation", "reservations: 1, keys: 1,", "without times: 0,"),
+    ] {
+        let done = erase(case, &format!("--older-than 400d {flags}")).await;
+        let said = &done.expect_success().stdout;
+        assert!(said.contains(erased) && said.contains(skipped), "{flags}: {said}");
+    }
+    assert_eq!(case.database.rows_with("Gone-").await, 0);
+    assert_eq!(case.database.rows_with("Kept-").await, kept);
 }
 
 async fn every_batch_is_erased(case: &Case) {

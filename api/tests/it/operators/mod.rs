@@ -5,6 +5,7 @@ mod attention;
 mod command_line;
 mod desk;
 mod erase_ended;
+mod erase_files;
 pub(crate) mod operator;
 mod operator_api;
 mod operator_many;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use clap::{ArgGroup, ArgMatches, FromArgMatches, Subcommand};
 use entity::lifecycle::{ErasedEnded, Person};
 use entity::timestamp::Timestamp;
-use program::terminal::printable;
+use program::terminal::{print_error, printable};
 
 use super::{Action, time_or_date};
 use crate::engine::representation;
@@ -22,7 +22,13 @@ pub enum PersonCommand {
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(super) enum Ended {
+pub(super) struct Ended {
+    when: When,
+    undated_by_creation: bool,
+}
+
+#[derive(Debug, Clone, Copy)]
+enum When {
     By(Timestamp),
     Ago(Duration),
 }
@@ -45,6 +51,10 @@ enum Arguments {
         /// All reservations that ended at least this long ago, such as 400d
         #[arg(long, value_name = "DURATION", group = "whose", value_parser = age)]
         older_than: Option<Duration>,
+        /// Count a reservation without times as ended when it was made, even if its ticket is still
+        /// valid
+        #[arg(long, conflicts_with_all = ["reserved_by", "reservation"])]
+        undated_by_creation: bool,
         #[command(flatten)]
         action: Action,
     },
@@ -60,9 +70,16 @@ fn age(text: &str) -> Result<Duration, String> {
 
 impl FromArgMatches for PersonCommand {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let Arguments::Erase { reserved_by, reservation, ended_before, older_than, action } =
-            Arguments::from_arg_matches(matches)?;
-        let ended = ended_before.map(Ended::By).or(older_than.map(Ended::Ago));
+        let Arguments::Erase {
+            reserved_by,
+            reservation,
+            ended_before,
+            older_than,
+            undated_by_creation,
+            action,
+        } = Arguments::from_arg_matches(matches)?;
+        let when = ended_before.map(When::By).or(older_than.map(When::Ago));
+        let ended = when.map(|when| Ended { when, undated_by_creation });
         Ok(Self::Erase { reserved_by, reservation, action: Action { ended, ..action } })
     }
 
@@ -85,24 +102,52 @@ impl Subcommand for PersonCommand {
     }
 }
 
-/// As [`run`], and also for all reservations that have ended.
+/// As [`run`], and also for all reservations that have ended. It then empties the log of SQLite.
 pub(super) async fn run_any(
     operator: &Operator,
     command: &PersonCommand,
 ) -> Result<String, Box<dyn Error>> {
     let PersonCommand::Erase { action, .. } = command;
-    let Some(ended) = action.ended else { return Ok(run(operator, command).await?) };
+    let done = match action.ended {
+        Some(ended) => erase_ended(operator, ended, action).await,
+        None => run(operator, command).await.map_err(Into::into),
+    };
+    // Also if nothing was erased: a second run makes up for a first one that could not do this.
+    if !action.dry_run {
+        truncate_log(operator).await;
+    }
+    done
+}
+
+/// The erasure has committed, so a failure here does not change the exit status.
+async fn truncate_log(operator: &Operator) {
+    let why = match operator.keys.db().truncate_log().await {
+        Ok(true) => return,
+        Ok(false) => "another program, such as a backup, is using the database".into(),
+        Err(error) => error.to_string(),
+    };
+    print_error(format_args!(
+        "SQLite's write-ahead log was not emptied, so erased text may still be in the files: \
+         {why}; run the command again later"
+    ));
+}
+
+async fn erase_ended(
+    operator: &Operator,
+    Ended { when, undated_by_creation }: Ended,
+    action: &Action,
+) -> Result<String, Box<dyn Error>> {
     let now_ms = operator.keys.backlog().await?.now_ms;
-    let by = match ended {
-        Ended::By(by) => by,
-        Ended::Ago(age) => Timestamp::from_millis(now_ms - i64::try_from(age.as_millis())?),
+    let by = match when {
+        When::By(by) => by,
+        When::Ago(age) => Timestamp::from_millis(now_ms - i64::try_from(age.as_millis())?),
     };
     if by > Timestamp::from_millis(now_ms) {
         return Err(format!("{by} is in the future, so nothing was erased").into());
     }
     let said = (!action.dry_run).then(|| action.said("erased"));
     let response = representation::erased(&operator.settings.public_base);
-    let erased = operator.keys.erase_ended(by, &response, said.as_ref()).await;
+    let erased = operator.keys.erase_ended(by, undated_by_creation, &response, said.as_ref()).await;
     let ErasedEnded { reservations, keys, without_times, unsettled } =
         erased.map_err(|error| format!("{error}; run the command again to erase the rest"))?;
     let done = if action.dry_run { "would be erased" } else { "erased" };
