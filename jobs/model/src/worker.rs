@@ -82,7 +82,7 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
     IfNotFound { certain: rules.absence_is_certain(&began), then }
 }
 
-/// Like `Attempt::facts`.
+/// Like `Attempt::decide_facts`.
 fn facts(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) -> Facts {
     let origin = match state.key.map(|key| key.state) {
         _ if worker.is_first => Origin::First,

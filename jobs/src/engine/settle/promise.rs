@@ -143,8 +143,8 @@ impl PromiseState {
         }
     }
 
-    /// From now on, a caller without a 202 gets none.
-    pub(super) fn has_202(&self) -> bool {
+    /// Returns whether the caller has a 202. If not, it never gets one.
+    pub(super) fn decide_202(&self) -> bool {
         self.acceptance.decide()
     }
 
@@ -320,13 +320,13 @@ impl Attempt<'_> {
 
     /// After a lookup that failed. The gate holds the next one back.
     pub(super) fn looks_up_again(&self) -> bool {
-        self.trigger != Trigger::Request && self.facts().looks_up_again()
+        self.trigger != Trigger::Request && self.decide_facts().looks_up_again()
     }
 
     /// After a send of a recheck that had no effect. The gate holds the next one back.
     pub(super) async fn sends_again(&mut self, why: &Fault) -> bool {
         self.call_failed(why);
-        self.facts().sends_again() && self.is_order_closed().await == Some(false)
+        self.decide_facts().sends_again() && self.is_order_closed().await == Some(false)
     }
 
     /// Acts on a send without an effect, when no earlier one may have had any. Returns the outcome
@@ -334,7 +334,7 @@ impl Attempt<'_> {
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
         self.call_failed(&why);
         self.promise.effects = self.promise.effects.without_last_send();
-        match self.facts().after_no_effect(why.class()) {
+        match self.decide_facts().after_no_effect(why.class()) {
             AfterNoEffect::Unclaim => return Some(self.unclaim_or_leave_to_job(why).await),
             AfterNoEffect::Stop => return Some(self.stop().await),
             AfterNoEffect::MarkAndLineUp => {
@@ -363,11 +363,11 @@ impl Attempt<'_> {
     /// is lost. In the second case, the statements that follow change nothing either.
     async fn unclaim_or_leave_to_job(&mut self, why: Fault) -> Outcome {
         let outcome = self.unclaim(why.clone()).await;
-        if outcome != Outcome::LeaseLost || self.promise.has_202() {
+        if outcome != Outcome::LeaseLost || self.promise.decide_202() {
             return outcome;
         }
         self.promise.acceptance = Acceptance(Arc::new(true.into()));
-        match self.facts().after_no_effect(why.class()) {
+        match self.decide_facts().after_no_effect(why.class()) {
             AfterNoEffect::Unclaim => self.unclaim(why).await,
             // The heartbeat has ended, so this worker cannot wait for another turn.
             AfterNoEffect::Stop | AfterNoEffect::MarkAndLineUp | AfterNoEffect::LineUp => {
@@ -379,7 +379,7 @@ impl Attempt<'_> {
     /// Ends an attempt that has sent nothing although its caller has a 202, and leaves the key to
     /// the release job. `None`: the usual rules apply.
     pub(super) async fn stop_unsent(&mut self) -> Option<Outcome> {
-        match self.facts().stop() {
+        match self.decide_facts().stop() {
             Stop::AsUsual => {
                 if self.promise.is_failing() && self.record.operation == Operation::Create {
                     self.repeat(|| self.settler.keys().note_failure(&self.lease)).await;
@@ -394,7 +394,8 @@ impl Attempt<'_> {
         }
     }
 
-    fn facts(&self) -> Facts {
+    /// As [`PromiseState::decide_202`], with all that the policy needs.
+    fn decide_facts(&self) -> Facts {
         let got_429 = matches!(
             self.promise.last_fault,
             Some(Fault::Busy { .. } | Fault::Status { status: 429, .. })
@@ -403,7 +404,7 @@ impl Attempt<'_> {
             origin: self.origin,
             trigger: self.trigger,
             effects: self.promise.effects,
-            has_202: self.promise.has_202(),
+            has_202: self.promise.decide_202(),
             is_overdue: self.promise.given_up_for.is_some(),
             may_wait: got_429 && self.promise.slots.as_deref().is_some_and(Slots::has_time),
         }
@@ -428,7 +429,7 @@ impl Attempt<'_> {
     /// Follows the statement that gives a key up. A caller with a 202 may never ask again, so an
     /// operator has to hear that nothing was done, unless the caller has cancelled the order since.
     pub(super) async fn tell_if_broken(&self, stored: Option<Transition>, outcome: &Outcome) {
-        if self.promise.has_202()
+        if self.promise.decide_202()
             && !self.promise.is_waived
             && (stored == Some(Transition::Applied) || self.is_given_up().await)
             && self.is_order_closed_since(self.record.created_at_ms).await != Some(true)

@@ -52,7 +52,7 @@ impl Attempt<'_> {
     /// looks like a lost lease. So does the 202 of a duplicate, of which the worker did not know.
     pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
         self.unclaimed_for = Some(why.clone());
-        let knows_202 = self.promise.has_202();
+        let knows_202 = self.promise.decide_202();
         let stored = self.store(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await;
         let outcome = Outcome::Unclaimed(why.into());
         self.tell_if_broken(stored, &outcome).await;
@@ -64,7 +64,7 @@ impl Attempt<'_> {
         let final_check =
             self.settings().capabilities.lookup.then(|| self.timing().settles_after_ms());
         let (sent, retention_ms) = (self.last_sent_ms_ago(), millis(self.settings().retention));
-        let (keys, knows_202) = (self.settler.keys(), self.promise.has_202());
+        let (keys, knows_202) = (self.settler.keys(), self.promise.decide_202());
         let release = || keys.try_release(&self.lease, sent, final_check, retention_ms, knows_202);
         let stored = self.store(release).await;
         self.tell_if_broken(stored, &Outcome::Released).await;
