@@ -23,7 +23,7 @@ tests:
       - { series: 'reservation_api_job_last_success_age_seconds{job="reservation-api",exported_job="release-stale-leases",scheduled_job="release-stale-leases"}', values: "5x80" }
       - { series: 'reservation_api_oldest_unknown_key_seconds', values: "60x80" }
       - { series: 'reservation_api_oldest_promise_at_risk_seconds', values: "0x54 15+15x5 0x20" }
-      - { series: 'reservation_api_broken_promises_total', values: "3x80" }
+      - { series: 'reservation_api_open_broken_promises', values: "3x20 0x60" }
       - { series: 'reservation_api_oldest_expired_key_seconds', values: "300x80" }
       - { series: 'reservation_api_oldest_webhook_event_seconds', values: "300x80" }
       - { series: 'reservation_api_disabled_webhooks', values: "0x80" }
@@ -76,7 +76,7 @@ tests:
     interval: 15s
     input_series:
       - { series: 'reservation_api_oldest_promise_at_risk_seconds', values: "0x80 15+15x19 0x100" }
-      - { series: 'reservation_api_broken_promises_total', values: "0x100 20x100" }
+      - { series: 'reservation_api_open_broken_promises', values: "0x100 20x70 0x30" }
     alert_rule_test:
       - eval_time: 22m30s
         alertname: ReservationPromiseAtRisk
@@ -84,15 +84,8 @@ tests:
       - { eval_time: 22m30s, alertname: ReservationPromiseBroken }
       - eval_time: 26m
         alertname: ReservationPromiseBroken
-        exp_alerts: &broken [{ exp_labels: { severity: page }, exp_annotations: { summary: Requests with a 202 were given up } }]
+        exp_alerts: [{ exp_labels: { severity: page }, exp_annotations: { summary: Requests with a 202 were given up } }]
       - { eval_time: 45m, alertname: ReservationPromiseBroken }
-
-  - name: a new process gives requests up before its first scrape
-    interval: 15s
-    input_series:
-      - { series: 'reservation_api_broken_promises_total', values: "_x8 20x20" }
-    alert_rule_test:
-      - { eval_time: 3m, alertname: ReservationPromiseBroken, exp_alerts: *broken }
 
   - name: everything fails
     interval: 15s

@@ -76,10 +76,8 @@ groups:
         annotations: { summary: Requests with a 202 have failed for two minutes and will be given up }
 
       - alert: ReservationPromiseBroken
-        # A new process may give requests up before its first scrape.
-        expr: >
-          sum(increase(reservation_api_broken_promises_total[15m])) > 0
-          or sum(reservation_api_broken_promises_total unless last_over_time(reservation_api_broken_promises_total[1h] offset 15m)) > 0
+        # The database has them, so it does not matter which process gave them up.
+        expr: max(reservation_api_open_broken_promises) > 0
         labels: { severity: page }
         annotations: { summary: Requests with a 202 were given up }
 

@@ -109,6 +109,16 @@ impl Settler {
 }
 
 impl Operator {
+    /// Makes the release job look up an `outcome_unknown` key on its next run. Without an `action`
+    /// it only checks whether that would work.
+    pub async fn look_again(
+        &self,
+        seen: &Record,
+        action: Option<&OperatorAction>,
+    ) -> Result<(), OperatorError> {
+        self.recheck_soon(seen, action).await.map_err(|why| why.error)
+    }
+
     /// Settles an `outcome_unknown` key by hand, and stores the `action` in the audit. The key must
     /// still be as it was `seen`. `force`: even if the booking system says otherwise.
     pub async fn resolve(

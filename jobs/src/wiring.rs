@@ -14,12 +14,13 @@ use tokio_util::task::TaskTracker;
 
 use crate::booking::rest::check_continuity;
 use crate::booking::{BookingSystem, adapter};
-use crate::config::{self, AcceptedArgs, BookingArgs, KeyArgs, ScheduleArgs};
+use crate::config::{self, AcceptedArgs, BookingArgs, Follower, KeyArgs, ScheduleArgs};
 use crate::engine::settle::Settler;
 use crate::engine::settle::journal::Journal;
 use crate::process::drain::{drain, for_work};
 use crate::process::telemetry::worker_id;
 use crate::scheduled;
+use crate::scheduled::release_stale_leases::ReleaseStaleLeases;
 use crate::scheduled::scheduler::{ScheduledJob, Scheduler};
 
 /// Prepares the adapter of the booking system at `url`, unless it would not find the bookings of
@@ -44,6 +45,8 @@ pub struct Work {
     pub(crate) journal: Journal,
     /// Names this process in the journal and in the runs of jobs.
     pub(crate) worker: String,
+    /// Absent in `api`, whose own settings count.
+    pub(crate) follower: Option<Arc<Follower>>,
     tasks: TaskTracker,
     recovery_calls: usize,
     key_retention: Duration,
@@ -79,6 +82,7 @@ impl Work {
             stop: CancellationToken::new(),
             journal,
             worker,
+            follower: None,
             tasks,
             recovery_calls: usize::try_from(booking.recovery_calls)?,
             key_retention: key_settings.key_retention,
@@ -88,7 +92,10 @@ impl Work {
 
     pub(crate) fn release_job(&self) -> ScheduledJob {
         let (worker, stop) = (self.worker.clone(), self.stop.clone());
-        scheduled::release_job(self.settler.clone(), self.recovery_calls, worker, stop)
+        let (settler, calls) = (self.settler.clone(), self.recovery_calls);
+        let db = settler.keys().db().clone();
+        let job = ReleaseStaleLeases { settler, calls, time_limit: scheduled::RELEASE_TIME_LIMIT };
+        ScheduledJob::release_following(job, self.follower.clone(), db, worker, stop)
     }
 
     pub(crate) fn webhook_job(&self) -> ScheduledJob {

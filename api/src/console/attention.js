@@ -27,12 +27,13 @@ const nameOf = (entry) => entry.client_reference ?? entry.reservation_id;
 async function dismiss(entry, changed) {
     const form = /** @type {HTMLFormElement} */ ($("dismissal"));
     form.reset();
-    $("dismiss-question").textContent = fill("askDismiss", { order: nameOf(entry) });
+    const of = entry.kind === "broken_promise" ? "Promise" : "";
+    $("dismiss-question").textContent = fill(`askDismiss${of}`, { order: nameOf(entry) });
     if (!(await agreed("dismiss"))) return;
     try {
         await ask(`reservations/${entry.reservation_id}/dismiss`, { reason: form.reason.value });
         await changed();
-        say(t("dismissed"), true);
+        say(t(`dismissed${of}`), true);
     } catch (error) {
         say(/** @type {Error} */ (error).message);
     }
@@ -40,18 +41,21 @@ async function dismiss(entry, changed) {
 
 /** @type {(entry: Entry, changed: () => unknown) => HTMLElement} */
 function item(entry, changed) {
-    const href = entry.key ? `#${entry.key}` : `${ROOT}/console/reservations#${entry.reservation_id}`;
+    // A request that was given up may have left nothing but the history of its key.
+    const key = entry.key ?? (entry.kind === "broken_promise" ? entry.reservation_id : null);
+    const href = key ? `#${key}` : `${ROOT}/console/reservations#${entry.reservation_id}`;
+    const changes = entry.key && entry.key !== entry.reservation_id ? entry.reservation_id : null;
     const why = explain(entry.cause, entry.text);
     const text = element("div");
     text.append(
         element("a", nameOf(entry), { href }),
         element("strong", t(`needs_${entry.kind}`)),
         element("div", why[0].toUpperCase() + why.slice(1)),
-        element("small", [entry.item_code, entry.account, time(entry.since)].filter(Boolean).join(" · ")),
+        element("small", [changes, entry.item_code, entry.account, time(entry.since)].filter(Boolean).join(" · ")),
     );
     const row = element("li");
     row.append(text);
-    if (entry.kind === "not_cancelled") {
+    if (!entry.key) {
         const onclick = () => dismiss(entry, changed);
         row.append(element("button", t("dismiss"), { type: "button", onclick }));
     }

@@ -32,7 +32,7 @@ export const CAUSES = {
   ],
   cancellation_refused: ["the booking system refused the cancellation", "キャンセルを拒否されました"],
   refused_because: ["the booking system refused: “{value}”", "予約システムが拒否しました:「{value}」"],
-  not_dismissible: ["only a refused cancellation on the list can be dismissed", "一覧から外せるのは、拒否されたキャンセルだけです"],
+  not_dismissible: ["the list has no cancellation and no broken promise of this reservation", "この予約には、一覧から外せる項目がありません"],
 
   // Something needs a person.
   reason_not_stored: [
@@ -41,6 +41,17 @@ export const CAUSES = {
   ],
   no_result_yet: ["the cancellation has no result yet", "キャンセルの結果はまだ分かりません"],
   cannot_find_out: ["the service cannot find out what happened", "このサービスでは結果を確認できません"],
+  unknown_for_long: [
+    "the outcome has been unknown for more than ten minutes; the service keeps asking",
+    "10 分以上、結果が不明のままです。照会は続けています",
+  ],
+  booked_twice: [
+    "the booking system has a second booking with this reference; cancel that one there",
+    "予約システムに、同じ参照番号の予約がもう 1 件あります。余分な予約を予約システムでキャンセルしてください",
+  ],
+  parked: ["the key was parked after a restore, so only a person settles it", "リストア後に保留にしたキーです。担当者が結果を登録してください"],
+  send_again: ["its caller must send it again", "呼び出し元に再送を依頼してください"],
+  order_has_reservation: ["its order has the reservation {value}, so send nothing again", "この注文には予約 {value} があります。再送は不要です"],
 
   // The booking system says otherwise.
   booking_exists: ["the booking system does not confirm this: it has the booking {value}", "予約システムには予約 {value} があります"],

@@ -95,10 +95,13 @@ export const TEXTS = {
     "The cancellation has not succeeded yet. The service keeps trying.",
     "キャンセルがまだ完了していません。サービスが再試行を続けます。",
   ],
+  needs_broken_promise: ["The request got a 202, and was given up.", "202 で受け付けたリクエストを、実行できないまま打ち切りました。"],
   needs_outcome_unknown: ["Check the booking system, and settle the key.", "予約システムで確認し、結果を登録してください。"],
   dismiss: ["Dismiss…", "一覧から外す…"], dismissNow: ["Dismiss", "一覧から外す"], keepListed: ["Keep it on the list", "やめる"],
   askDismiss: ["Take {order} off the list? Its booking stays, and may be charged.", "{order} を一覧から外しますか？ 予約は残るため、料金が発生する場合があります。"],
   dismissed: ["It is off the list. The booking stands.", "一覧から外しました。予約は残っています。"],
+  askDismissPromise: ["Take {order} off the list? Nobody sends its request again.", "{order} を一覧から外しますか？ リクエストは再送されません。"],
+  dismissedPromise: ["It is off the list.", "一覧から外しました。"],
   noNames: ["Write no name here: the audit is never erased.", "監査記録は消去できません。氏名は書かないでください。"],
   unclearBecause: ["unclear: {why}", "不明: {why}"],
 };

@@ -23,9 +23,9 @@ pub(super) async fn store(service: &Service, claimed: &Record) -> bool {
 /// As [`store`], for a duplicate. The request that has the claim may have no 202.
 /// Mostly the 202 is stored already, so a caller who polls costs no commit.
 pub(super) async fn store_for_duplicate(service: &Service, found: &Record) -> bool {
-    let read = timeout(service.storage_timeout, service.keys.promise(&lease_of(found))).await;
+    let read = timeout(service.storage_timeout, service.keys.marks(found)).await;
     match read {
-        Ok(Ok(promise)) => promise.is_accepted || store(service, found).await,
+        Ok(Ok(marks)) => marks.is_accepted || store(service, found).await,
         Ok(Err(_)) | Err(_) => false,
     }
 }

@@ -38,7 +38,7 @@ pub(super) async fn overrule_key(
     let keys = service.keys.clone();
     let read = service.storage(async move {
         let found = reservation::of_order(keys.db(), &order.account, &order.number).await?;
-        let is_closed = found.is_none() && keys.order_closed_at_ms(&order).await?.is_some();
+        let is_closed = found.is_none() && keys.closed_order(&order).await?.is_some();
         Ok((found, is_closed))
     });
     match read.await? {

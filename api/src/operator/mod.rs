@@ -231,7 +231,7 @@ impl OperatorApi {
             operator: caller.name,
         };
         let said = (!body.0.dry_run).then(said);
-        service.operator.look_again(&key, said.as_ref()).await.map_err(problem)?;
+        service.operator.recheck_soon(&key, said.as_ref()).await.map_err(problem)?;
         Ok(Json(DoneBody { state: KeyState::OutcomeUnknown.to_string(), done: !body.0.dry_run }))
     }
 
@@ -477,7 +477,7 @@ fn problem(error: impl Into<Declined>) -> Problem {
     if let OperatorError::Store(error) = &declined.error {
         return storage_problem(error);
     }
-    let cause = declined.cause();
+    let (cause, words) = (declined.cause(), declined.to_string());
     let problem = match declined.error {
         OperatorError::NotFound => {
             Problem::new(Code::NotFound, "There is no such key, reference or reservation.")
@@ -496,7 +496,7 @@ fn problem(error: impl Into<Declined>) -> Problem {
         OperatorError::Changed => {
             refused("The key has changed, or the release job is working on it. Read it again.")
         }
-        other => refused(format!("{other}. Nothing was done.")),
+        _ => refused(format!("{words}. Nothing was done.")),
     };
     problem.cause(&cause)
 }

@@ -236,10 +236,10 @@ impl ReservationsApi {
         Ok(Json(service.storage(async move { operator.attention().await }).await?))
     }
 
-    /// Dismiss a refused cancellation
+    /// Dismiss a cancellation or a broken promise
     ///
-    /// Takes it off the list of what needs a person, until its order is cancelled again. The
-    /// booking stands.
+    /// Takes it off the list of what needs a person. A cancellation comes back if its order is
+    /// cancelled again, and the service keeps trying one that was not refused.
     #[oai(path = "/reservations/:id/dismiss", method = "post", operation_id = "dismissRefusal")]
     async fn dismiss(
         &self,

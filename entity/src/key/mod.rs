@@ -2,11 +2,14 @@
 //! record.
 
 mod fingerprint;
+mod marks;
 mod record;
 mod scope;
 mod state;
 
-pub(crate) use record::COLUMNS;
+#[doc(hidden)]
+pub use marks::{Marks, Obstacle};
+pub(crate) use record::{COLUMNS, Row};
 pub use record::{Fingerprint, Record, State, StoredResponse};
 pub use scope::{KeyDigest, Operation};
 pub use state::{Event, IllegalTransition, KeyState, next};

@@ -90,10 +90,16 @@ pub struct StoredResponse {
 
 /// The row, and the database's clock when it was read.
 #[derive(FromQueryResult)]
-struct Row {
+pub(crate) struct Row {
     #[sea_orm(nested)]
-    key: Model,
-    now_ms: i64,
+    pub(crate) key: Model,
+    pub(crate) now_ms: i64,
+}
+
+impl Row {
+    pub(crate) fn read(row: &QueryResult) -> Result<Self, DbErr> {
+        Self::from_query_result(row, "")
+    }
 }
 
 /// The columns that [`Record::read`] needs, as a list for hand-written SQL.
@@ -104,7 +110,7 @@ pub(crate) static COLUMNS: LazyLock<String> = LazyLock::new(|| {
 
 impl Record {
     pub(crate) fn read(row: &QueryResult) -> Result<Self, StoreError> {
-        let Row { key, now_ms } = Row::from_query_result(row, "")?;
+        let Row { key, now_ms } = Row::read(row)?;
         let unreadable = |column: &str| StoreError::Unreadable(format!("idempotency_key.{column}"));
         let state = match key.state {
             KeyState::InProgress => State::InProgress {

@@ -11,17 +11,6 @@ use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{KeyDigest, Operation};
 
-/// The promise as a takeover or a recheck finds it.
-#[doc(hidden)]
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub struct StoredPromise {
-    /// The key is marked as not sent.
-    pub is_marked: bool,
-    /// Its caller has a 202.
-    pub is_accepted: bool,
-    pub first_failure_ms_ago: Option<i64>,
-}
-
 // The token is still that of the claim, so no other worker has decided without this. A release
 // keeps the token.
 statement!(ACCEPT as BatchSql<2>, {
@@ -41,12 +30,6 @@ statement!(
 statement!(
     FORGET_FAILURE = "forget failure",
     "UPDATE idempotency_key SET unsent_failed_at_ms = NULL WHERE digest = $1 AND lease_token = $2"
-);
-
-statement!(
-    READ = "read promise",
-    "SELECT CASE WHEN {UNSENT} THEN attempt END, accepted_at_ms, {{now}} - unsent_failed_at_ms \
-     FROM idempotency_key WHERE digest = $1 AND lease_token = $2"
 );
 
 // A change that was sent is never given up, and neither is a key that only a person can settle.
@@ -103,21 +86,6 @@ impl Keys {
     pub async fn forget_failure(&self, lease: &Lease) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into()];
         self.db.execute(&FORGET_FAILURE, values).await.map(drop)
-    }
-
-    /// A worker that has lost its lease finds no promise.
-    pub async fn promise(&self, lease: &Lease) -> Result<StoredPromise, StoreError> {
-        let values = vec![lease.digest.into(), lease.token.clone().into()];
-        let Some(row) = self.db.read(&READ, values).await?.pop() else {
-            return Ok(StoredPromise::default());
-        };
-        let (marked, accepted, first_failure_ms_ago): (Option<i64>, Option<i64>, _) =
-            row.try_get_many_by_index()?;
-        Ok(StoredPromise {
-            is_marked: marked.is_some(),
-            is_accepted: accepted.is_some(),
-            first_failure_ms_ago,
-        })
     }
 
     /// The longest time since the first failure of a request with a 202 that may still be given up.

@@ -3,12 +3,12 @@
 use super::Keys;
 use super::finalize::{Target, create};
 use crate::database::StoreError;
-use crate::key::{Record, StoredResponse};
+use crate::key::{KeyState, Record, StoredResponse};
 use crate::tables::booking_reference;
 use crate::tables::operator_action::{OperatorAction, Subject};
 use crate::tables::reservation::Reservation;
 
-/// The released key of an adopted booking, and the response that completes it.
+/// The released or parked key of an adopted booking, and the response that completes it.
 #[doc(hidden)]
 pub struct ReleasedKey<'a> {
     pub seen: &'a Record,
@@ -46,7 +46,11 @@ impl Keys {
         // The insert decides between two operators who do this at once.
         let mut is_stored = create(&tx, new).await?;
         if is_stored && let Some(ReleasedKey { seen, response, retention_ms }) = key {
-            is_stored = Target::FinalCheck(seen).store(&tx, response, retention_ms).await?;
+            let target = match seen.key_state() {
+                KeyState::OutcomeUnknown => Target::Operator(seen, action),
+                _ => Target::FinalCheck(seen),
+            };
+            is_stored = target.store(&tx, response, retention_ms).await?;
         }
         if !is_stored {
             tx.rollback().await?;

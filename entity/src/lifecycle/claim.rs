@@ -246,9 +246,9 @@ statement!(
 /// Takes the key as it was seen, if its state and deadline still allow it. `$5` is its order, or
 /// null, which no reservation has.
 fn take_if(event: Event, deadline: &str) -> String {
-    // The promise of a 202 has ended with the release.
+    // The promise of a 202 has ended with the release, and so has the parking.
     let promise = match event {
-        Event::Claim => ", accepted_at_ms = NULL, unsent_failed_at_ms = NULL",
+        Event::Claim => ", accepted_at_ms = NULL, unsent_failed_at_ms = NULL, parked_at_ms = NULL",
         _ => "",
     };
     format!(

@@ -61,7 +61,7 @@ statement!(CLOSE as Sql, {
             "INSERT INTO closed_order (digest, account, client_reference, \
              closed_at_ms, next_check_at_ms) SELECT $1, $2, $3, {{now}}, {{now}} + $4 \
              WHERE {is_locked} ON CONFLICT (digest) DO UPDATE \
-             SET closings = closed_order.closings + 1, \
+             SET closings = closed_order.closings + 1, last_closed_at_ms = {{now}}, \
              next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms) \
              RETURNING account, client_reference, closings"
         )
@@ -130,11 +130,10 @@ impl Keys {
         OrderCheck::read(&row.ok_or(DbErr::RecordNotInserted)?)
     }
 
-    /// When the order was closed, if it was.
-    pub async fn order_closed_at_ms(&self, order: &OrderId) -> Result<Option<i64>, StoreError> {
+    /// `None` if the order is open.
+    pub async fn closed_order(&self, order: &OrderId) -> Result<Option<Model>, StoreError> {
         let query = Entity::find_by_id(order.digest().as_bytes().to_vec()).into_query();
-        let closed = self.db.all::<Model>("find closed order", &query).await?.pop();
-        Ok(closed.map(|closed| closed.closed_at_ms))
+        Ok(self.db.all("find closed order", &query).await?.pop())
     }
 
     /// The unsettled creations with the number of this order, by `ensure` or under a key of their

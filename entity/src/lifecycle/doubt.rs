@@ -12,21 +12,11 @@ statement!(
     "UPDATE idempotency_key SET doubted_reference = $3 WHERE digest = $1 AND lease_token = $2"
 );
 
-statement!(
-    IS_DOUBTED = "read doubted reference",
-    "SELECT 1 FROM idempotency_key WHERE digest = $1 AND doubted_reference = $2"
-);
-
 #[doc(hidden)]
 impl Keys {
     /// Notes the doubt for all later attempts of the key, also after a release.
     pub async fn doubt(&self, lease: &Lease, reference: &str) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), reference.into()];
         self.db.execute(&DOUBT, values).await.map(drop)
-    }
-
-    pub async fn is_doubted(&self, lease: &Lease, reference: &str) -> Result<bool, StoreError> {
-        let rows = self.db.read(&IS_DOUBTED, vec![lease.digest.into(), reference.into()]).await?;
-        Ok(!rows.is_empty())
     }
 }

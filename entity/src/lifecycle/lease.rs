@@ -11,7 +11,7 @@ use crate::key::{COLUMNS, Event, Record};
 
 statement!(
     END_LEASE = Event::EndLease.as_str(),
-    "UPDATE idempotency_key SET lease_until_ms = {{now}}, lease_ended_at_ms = {{now}}, \
+    "UPDATE idempotency_key SET lease_until_ms = {{now}} + $4, lease_ended_at_ms = {{now}}, \
      maybe_sent_until_ms = {} WHERE digest = $1 AND lease_token = $2 AND {}",
     later_of("maybe_sent_until_ms", "$3"),
     Event::EndLease.state_filter()
@@ -40,7 +40,9 @@ statement!(
     "{}",
     sweep(
         Event::Recheck,
-        "next_look_at_ms <= {now} AND (lease_until_ms IS NULL OR lease_until_ms <= {now})",
+        // The `look-again` of an earlier release gives a parked key a next recheck.
+        "next_look_at_ms <= {now} AND (lease_until_ms IS NULL OR lease_until_ms <= {now}) \
+         AND parked_at_ms IS NULL",
         "next_look_at_ms"
     )
 );
@@ -82,7 +84,19 @@ impl Keys {
         lease: &Lease,
         last_sent_ms_ago: Option<i64>,
     ) -> Result<Transition, StoreError> {
-        let values = vec![lease.digest.into(), lease.token.clone().into(), last_sent_ms_ago.into()];
+        self.end_lease_in(lease, last_sent_ms_ago, 0).await
+    }
+
+    /// As [`Keys::end_lease`], but the next worker can start only after `leave_for_ms`.
+    #[doc(hidden)]
+    pub async fn end_lease_in(
+        &self,
+        lease: &Lease,
+        last_sent_ms_ago: Option<i64>,
+        leave_for_ms: i64,
+    ) -> Result<Transition, StoreError> {
+        let (digest, token) = (lease.digest.into(), lease.token.clone().into());
+        let values = vec![digest, token, last_sent_ms_ago.into(), leave_for_ms.into()];
         Ok(Transition::from_rows(self.db.execute(&END_LEASE, values).await?))
     }
 

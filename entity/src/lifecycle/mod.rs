@@ -22,6 +22,7 @@ mod meaning;
 mod new_key;
 mod order;
 mod outcomes;
+mod park;
 mod read;
 mod refresh;
 mod resolve;
@@ -31,8 +32,6 @@ mod write_check;
 
 use std::sync::Arc;
 
-#[doc(hidden)]
-pub use accepted::StoredPromise;
 #[doc(hidden)]
 pub use adopt::ReleasedKey;
 pub use claim::{ClaimMode, ClaimResult};
@@ -53,7 +52,7 @@ pub use unsent::Mark;
 use sea_orm::{DbErr, QueryResult};
 
 use crate::database::group_commit::GroupCommit;
-use crate::database::{Database, StoreError};
+use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Record};
 #[doc(hidden)]
 pub use crate::released::Verdict;
@@ -153,5 +152,14 @@ pub enum Transition {
 impl Transition {
     const fn from_rows(rows: u64) -> Self {
         if rows == 0 { Self::NotApplied } else { Self::Applied }
+    }
+
+    /// Commits the transaction of a transition that was applied, and rolls back any other.
+    async fn end(self, tx: Transaction<'_>) -> Result<Self, StoreError> {
+        match self {
+            Self::Applied => tx.commit().await?,
+            Self::NotApplied => tx.rollback().await?,
+        }
+        Ok(self)
     }
 }

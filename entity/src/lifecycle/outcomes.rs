@@ -2,12 +2,14 @@
 //!
 //! A duplicate may store a 202 at any moment, and the worker does not hear of that. So a statement
 //! that gives a key up is told whether the worker knows of a 202. If not, a key with one stays.
+//! The commit that gives up a key with a 202 also stores its broken promise.
 
 use super::fragments::later_of;
 use super::{Keys, Lease, Transition};
-use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
-use crate::key::{Event, Operation};
+use crate::database::{StoreError, Transaction};
+use crate::key::{COLUMNS, Event, Operation, Row};
+use crate::tables::broken_promise;
 
 statement!(
     pub(super) UNCLAIM = Event::Unclaim.as_str(),
@@ -21,30 +23,39 @@ statement!(
     UNCLAIM_WITHOUT_EVENT = Event::Unclaim.as_str(),
     "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 \
      AND {} AND NOT (operation = '{}' AND EXISTS (SELECT 1 FROM webhook \
-     WHERE webhook.account = idempotency_key.account)) AND ($3 OR accepted_at_ms IS NULL)",
+     WHERE webhook.account = idempotency_key.account)) AND accepted_at_ms IS NULL",
     Event::Unclaim.state_filter(),
     Operation::Create.as_str()
 );
 
 // Only the trigger writes events, and it writes `not_booked` for a final release. Nobody sees this
-// state: the same transaction deletes the key.
+// state: the same transaction deletes the key. A change has no such event.
 statement!(
     TELL_NOT_BOOKED = "tell not booked",
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
      lease_ended_at_ms = NULL, expires_at_ms = {{now}}, next_look_at_ms = NULL \
-     WHERE digest = $1 AND lease_token = $2 AND {} AND ($3 OR accepted_at_ms IS NULL)",
-    Event::Unclaim.state_filter()
+     WHERE digest = $1 AND lease_token = $2 AND {} AND operation = '{}'",
+    Event::Unclaim.state_filter(),
+    Operation::Create.as_str()
 );
-statement!(DELETE_TOLD = Event::Unclaim.as_str(), "DELETE FROM idempotency_key WHERE digest = $1");
+statement!(
+    UNCLAIM_AND_TELL = Event::Unclaim.as_str(),
+    "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 \
+     AND ({} OR $4) AND ($3 OR accepted_at_ms IS NULL) RETURNING {}",
+    Event::Unclaim.state_filter(),
+    *COLUMNS
+);
 
 statement!(
     RELEASE = Event::Release.as_str(),
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
      lease_ended_at_ms = NULL, looks = 0, maybe_sent_until_ms = {}, \
      next_look_at_ms = {{now}} + $4, expires_at_ms = {{now}} + $5 \
-     WHERE digest = $1 AND lease_token = $2 AND {} AND ($6 OR accepted_at_ms IS NULL)",
+     WHERE digest = $1 AND lease_token = $2 AND {} AND ($6 OR accepted_at_ms IS NULL) \
+     RETURNING {}",
     later_of("maybe_sent_until_ms", "$3"),
-    Event::Release.state_filter()
+    Event::Release.state_filter(),
+    *COLUMNS
 );
 
 statement!(
@@ -55,6 +66,17 @@ statement!(
     later_of("maybe_sent_until_ms", "$3"),
     Event::MarkUnknown.state_filter()
 );
+
+/// Runs a statement that gives a key up and returns it.
+pub(super) async fn give_up(
+    tx: &Transaction<'_>,
+    sql: &Sql,
+    values: Vec<sea_orm::Value>,
+) -> Result<Transition, StoreError> {
+    let Some(row) = tx.query(sql, values).await?.pop() else { return Ok(Transition::NotApplied) };
+    broken_promise::note(tx, Row::read(&row)?.key).await?;
+    Ok(Transition::Applied)
+}
 
 impl Keys {
     /// Undoes the claim: deletes the key. Only allowed if no request to the booking system can have
@@ -73,18 +95,14 @@ impl Keys {
         lease: &Lease,
         knows_202: bool,
     ) -> Result<Transition, StoreError> {
-        let values = || vec![lease.digest.into(), lease.token.clone().into(), knows_202.into()];
-        if self.db.execute(&UNCLAIM_WITHOUT_EVENT, values()).await? > 0 {
+        let owner = || vec![lease.digest.into(), lease.token.clone().into()];
+        if self.db.execute(&UNCLAIM_WITHOUT_EVENT, owner()).await? > 0 {
             return Ok(Transition::Applied);
         }
         let tx = self.db.begin().await?;
-        if tx.execute(&TELL_NOT_BOOKED, values()).await? == 0 {
-            tx.rollback().await?;
-            return Ok(Transition::NotApplied);
-        }
-        tx.execute(&DELETE_TOLD, vec![lease.digest.into()]).await?;
-        tx.commit().await?;
-        Ok(Transition::Applied)
+        let is_told = tx.execute(&TELL_NOT_BOOKED, owner()).await? > 0;
+        let values = [owner(), vec![knows_202.into(), is_told.into()]].concat();
+        give_up(&tx, &UNCLAIM_AND_TELL, values).await?.end(tx).await
     }
 
     /// Marks the key `released`: there is no such booking, and the same request may run again.
@@ -124,7 +142,8 @@ impl Keys {
             expires_in_ms.into(),
             knows_202.into(),
         ];
-        Ok(Transition::from_rows(self.db.execute(&RELEASE, values).await?))
+        let tx = self.db.begin().await?;
+        give_up(&tx, &RELEASE, values).await?.end(tx).await
     }
 
     /// Marks the key `outcome_unknown`. The release job asks again in `next_check_in_ms`; without

@@ -14,7 +14,7 @@ use crate::database::group_commit::Batched;
 use crate::database::scan::{Scan, other_keys};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
-use crate::key::{COLUMNS, KeyDigest, KeyState, Operation, Record};
+use crate::key::{COLUMNS, KeyDigest, KeyState, Marks, Operation, Record};
 use crate::tables::idempotency_key::row::{Column, Entity};
 
 /// Selects keys for an operator.
@@ -72,12 +72,18 @@ statement!(BACKLOG as Sql, {
     )
 });
 
-statement!(
-    UNDECIDABLE = "list undecidable keys",
-    "SELECT {} FROM idempotency_key WHERE state = 'outcome_unknown' AND next_look_at_ms IS NULL \
-     ORDER BY created_at_ms LIMIT $1",
-    *COLUMNS
-);
+// Each part has its index.
+statement!(FOR_A_PERSON as Sql, {
+    let select = |condition| format!("SELECT {} FROM idempotency_key WHERE {condition}", *COLUMNS);
+    let parts = [
+        "state = 'outcome_unknown' AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL \
+         OR created_at_ms <= {now} - $2)",
+        "state = 'in_progress' AND obstacle IS NOT NULL",
+        "state = 'released' AND next_look_at_ms IS NOT NULL AND obstacle IS NOT NULL",
+    ];
+    let all = parts.map(select).join(" UNION ALL ");
+    Sql::new("list keys for a person", &format!("{all} ORDER BY created_at_ms LIMIT $1"))
+});
 
 // Every replay and every poll sends one of these, so their text is built only once.
 statement!(FIND = "find", "SELECT {} FROM idempotency_key WHERE digest = $1", *COLUMNS);
@@ -221,10 +227,27 @@ impl Keys {
         if may_scan { self.db.in_turn(read).await } else { read.await }
     }
 
-    /// Lists the unknown keys that the release job has left to an operator, oldest first.
+    /// Lists the keys that will not settle by themselves, oldest first: those without a recheck,
+    /// those with an obstacle, and unknown ones that are older than `patience_ms`.
     #[doc(hidden)]
-    pub async fn undecidable(&self, limit: u32) -> Result<Vec<Record>, StoreError> {
-        Ok(Record::read_all(&self.db.read(&UNDECIDABLE, vec![i64::from(limit).into()]).await?))
+    pub async fn for_a_person(
+        &self,
+        patience_ms: i64,
+        limit: u32,
+    ) -> Result<Vec<(Record, Marks)>, StoreError> {
+        let rows = self.db.read(&FOR_A_PERSON, vec![i64::from(limit).into(), patience_ms.into()]);
+        let read = |row| Some((Record::read(row).ok()?, Marks::read(row).ok()?));
+        Ok(rows.await?.iter().filter_map(read).collect())
+    }
+
+    /// Reads the marks of a key. It has none if another attempt has begun since it was `seen`.
+    #[doc(hidden)]
+    pub async fn marks(&self, seen: &Record) -> Result<Marks, StoreError> {
+        let same = Entity::find()
+            .filter(self.db.bytewise(Column::Reference).eq(&seen.reference))
+            .filter(Column::Attempt.eq(seen.attempt));
+        let row = self.db.select("read marks", &self.with_clock(same)).await?.pop();
+        Ok(row.as_ref().map(Marks::read).transpose()?.unwrap_or_default())
     }
 
     /// Counts the keys that are not settled, and measures how long the oldest ones wait. The

@@ -3,18 +3,21 @@
 
 use super::finalize::{Effect, Target};
 use super::fragments::UNKNOWN_AND_IDLE;
+use super::outcomes::give_up;
 use super::{Keys, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
-use crate::key::{Event, Record, StoredResponse};
+use crate::key::{COLUMNS, Event, Record, StoredResponse};
 use crate::tables::operator_action::OperatorAction;
 
 statement!(
     RELEASE = Event::Release.as_str(),
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, looks = 0, \
+     parked_at_ms = NULL, \
      maybe_sent_until_ms = NULL, next_look_at_ms = {{now}} + $3, expires_at_ms = {{now}} + $4 \
-     WHERE {UNKNOWN_AND_IDLE} AND {}",
-    Event::Release.state_filter()
+     WHERE {UNKNOWN_AND_IDLE} AND {} RETURNING {}",
+    Event::Release.state_filter(),
+    *COLUMNS
 );
 
 statement!(
@@ -65,13 +68,9 @@ impl Keys {
             expires_in_ms.into(),
         ];
         let tx = self.db.begin().await?;
-        if tx.execute(&RELEASE, values).await? == 0 {
-            tx.rollback().await?;
-            return Ok(Transition::NotApplied);
-        }
+        let released = give_up(&tx, &RELEASE, values).await?;
         action.write(&tx, seen).await?;
-        tx.commit().await?;
-        Ok(Transition::Applied)
+        released.end(tx).await
     }
 
     /// The operator says what the booking system has done. The response is stored as if the booking

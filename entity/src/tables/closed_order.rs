@@ -20,6 +20,8 @@ pub struct Model {
     pub next_check_at_ms: Option<i64>,
     /// Equals `closings` once `standing_booking` has all that the finished order has left.
     pub reviewed_closings: i64,
+    /// When it was last closed again. Releases before 0.7.0 do not write it.
+    pub last_closed_at_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

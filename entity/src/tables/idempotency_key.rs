@@ -12,7 +12,7 @@ pub use crate::released::first_key::*;
 pub mod row {
     use sea_orm::entity::prelude::*;
 
-    use crate::key::{KeyState, Operation};
+    use crate::key::{KeyState, Obstacle, Operation};
 
     /// All times are milliseconds since the Unix epoch by the database's clock.
     #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
@@ -69,6 +69,11 @@ pub mod row {
         pub accepted_at_ms: Option<i64>,
         /// The item of a key that the release job left because that item was paused.
         pub unsent_item: Option<String>,
+        /// When an operator parked the key after a restore. It counts while the key is
+        /// `outcome_unknown`.
+        pub parked_at_ms: Option<i64>,
+        /// What the last lookup showed that only a person can put right.
+        pub obstacle: Option<Obstacle>,
     }
 
     #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

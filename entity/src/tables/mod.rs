@@ -6,6 +6,8 @@ pub mod attempt_journal;
 pub mod booking_reference;
 pub mod booking_system;
 #[doc(hidden)]
+pub mod broken_promise;
+#[doc(hidden)]
 pub mod closed_order;
 pub mod daily_count;
 #[doc(hidden)]
@@ -19,6 +21,8 @@ mod reservation_list;
 pub mod reservation_past;
 #[doc(hidden)]
 pub mod reservation_versions;
+#[doc(hidden)]
+pub mod server_settings;
 #[doc(hidden)]
 pub mod standing_booking;
 pub mod webhook;

@@ -142,8 +142,7 @@ statement!(
 
 statement!(
     DISMISS = "dismiss standing booking",
-    "UPDATE standing_booking SET listed_at_ms = NULL WHERE reservation_id = $1 AND is_refused = 1 \
-     AND {}",
+    "UPDATE standing_booking SET listed_at_ms = NULL WHERE reservation_id = $1 AND {}",
     is_listed()
 );
 
@@ -209,7 +208,7 @@ pub async fn count(db: &Database) -> Result<i64, StoreError> {
     Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())
 }
 
-/// Takes a refused cancellation off the list, and writes the audit in the same commit. Returns
+/// Takes a cancellation off the list, and writes the audit in the same commit. Returns
 /// false if the list has none for this reservation. Without an `action` it only checks that.
 pub async fn dismiss(
     db: &Database,

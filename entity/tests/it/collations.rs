@@ -84,13 +84,17 @@ async fn an_upgrade_leaves_no_unique_index_over_text_to_the_operating_system() {
     migration::up_to(&raw, BEFORE).await.unwrap();
     // The statements of this release stand in for those of the earlier one, but they need what
     // later migrations add.
-    let column = "ALTER TABLE idempotency_key ADD COLUMN trace text; ALTER TABLE reservation ADD \
-         COLUMN client_reference text; ALTER TABLE reservation ADD COLUMN extras text; CREATE \
-         TABLE booking_reference (id bigserial PRIMARY KEY, reference text, reservation_id text, \
-         created_at_ms bigint); INSERT INTO seaql_migrations (version, applied_at) \
-         VALUES ('m20261217_000008_create_booking_reference', 0), ('m20261217_000009_add_trace', \
-         0), ('m20261220_000015_add_client_reference', 0), ('m20261225_000029_add_extras', 0)";
-    raw.execute_unprepared(column).await.unwrap();
+    let today = Fresh::postgres().await;
+    assert_eq!(names(&today.raw, OTHER_COLLATIONS).await, [""; 0]);
+    let columns = "SELECT format('ALTER TABLE %s ADD COLUMN IF NOT EXISTS %s %s', table_name, \
+         column_name, data_type) FROM information_schema.columns \
+         WHERE table_name IN ('idempotency_key', 'reservation')";
+    let applied = "SELECT format('INSERT INTO seaql_migrations VALUES (%L, 0)', version) \
+         FROM seaql_migrations WHERE version ~ '_add_|_booking_reference|_broken_promise'";
+    let table = "CREATE TABLE booking_reference (id bigserial PRIMARY KEY, reference text, \
+         reservation_id text, created_at_ms bigint)";
+    let statements = [names(&today.raw, columns).await, names(&today.raw, applied).await].concat();
+    raw.execute_unprepared(&format!("{table}; {}", statements.join("; "))).await.unwrap();
     let db = Database::connect(&DatabaseSettings {
         url: url.clone(),
         pool: 4,

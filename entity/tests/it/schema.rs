@@ -48,6 +48,7 @@ async fn every_table_has_an_entity_with_all_its_columns(fresh: Fresh) {
         columns_of(attempt_journal::Entity),
         columns_of(booking_reference::Entity),
         columns_of(booking_system::Entity),
+        columns_of(broken_promise::Entity),
         columns_of(closed_order::Entity),
         columns_of(daily_count::Entity),
         columns_of(failed_cancellation::Entity),
@@ -55,14 +56,18 @@ async fn every_table_has_an_entity_with_all_its_columns(fresh: Fresh) {
         columns_of(job_run::Entity),
         columns_of(operator_action::Entity),
         columns_of(reservation::row::Entity),
+        columns_of(server_settings::Entity),
         columns_of(standing_booking::Entity),
         columns_of(webhook::Entity),
         columns_of(webhook::event::Entity),
     ];
+    // On PostgreSQL, a unique index that compares bytes stands for a primary key of text.
     let postgres = "SELECT relname || '.' || attname || CASE atttypid::regtype::text \
          WHEN 'bigint' THEN ' number' WHEN 'integer' THEN ' number' WHEN 'text' THEN ' text' \
          WHEN 'bytea' THEN ' bytes' ELSE ' other' END || CASE WHEN EXISTS (SELECT FROM pg_index \
-         WHERE indrelid = attrelid AND indisprimary AND attnum = ANY (indkey)) THEN ' key' \
+         WHERE indrelid = attrelid AND attnum = ANY (indkey) AND (indisprimary OR indisunique \
+         AND NOT EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisprimary))) \
+         THEN ' key' \
          WHEN attnotnull THEN ' required' ELSE ' optional' END \
          FROM pg_class JOIN pg_attribute ON attrelid = pg_class.oid WHERE relkind = 'r' \
          AND relnamespace = 'public'::regnamespace AND attnum > 0 AND NOT attisdropped";

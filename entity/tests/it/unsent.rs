@@ -25,6 +25,10 @@ fn lapsed(key: &str) -> NewKey {
     NewKey { lease_ms: 0, ..new_key(key) }
 }
 
+async fn marks(fresh: &Fresh, lease: &Lease) -> entity::key::Marks {
+    fresh.keys.marks(&fresh.keys.find(&lease.digest).await.unwrap().unwrap()).await.unwrap()
+}
+
 fn order_id(number: &str) -> OrderId {
     OrderId { account: "local".into(), number: number.into() }
 }
@@ -36,7 +40,7 @@ async fn a_takeover_carries_the_mark_and_counts_no_send(fresh: Fresh) {
     assert_eq!(keys.take_over_stale("t", LONG_MS, 9).await.unwrap(), []);
     let second = keys.take_over_unsent("t", 0, 9, &[]).await.unwrap().remove(0);
     assert_eq!(second.record.maybe_sent_until_ms, None);
-    assert!(keys.promise(&second.lease).await.unwrap().is_marked);
+    assert!(marks(&fresh, &second.lease).await.is_unsent);
     assert_eq!(keys.mark(&first, 8, Mark::Sending).await.unwrap(), NotApplied);
     assert_eq!(keys.mark(&second.lease, 1, Mark::Sending).await.unwrap(), Applied);
     let third = keys.take_over_stale("u", LONG_MS, 9).await.unwrap().remove(0);
@@ -63,7 +67,7 @@ async fn only_the_latest_write_of_the_worker_counts(fresh: Fresh) {
     assert_eq!(keys.mark(&own, 2, Mark::Sending).await.unwrap(), Applied);
     assert_eq!(keys.mark(&own, 2, Mark::Sending).await.unwrap(), Applied);
     assert_eq!(keys.mark(&own, 1, NOT_SENT).await.unwrap(), NotApplied);
-    assert!(!keys.promise(&own).await.unwrap().is_marked);
+    assert!(!marks(&fresh, &own).await.is_unsent);
 
     // The first write keeps the database busy, so the other two share a statement.
     let (_, set, sending) = tokio::join!(
@@ -71,7 +75,7 @@ async fn only_the_latest_write_of_the_worker_counts(fresh: Fresh) {
         keys.mark(&own, 3, NOT_SENT),
         keys.mark(&own, 4, Mark::Sending)
     );
-    let is_marked = keys.promise(&own).await.unwrap().is_marked;
+    let is_marked = marks(&fresh, &own).await.is_unsent;
     assert_eq!(sending.unwrap() == Applied, !is_marked, "{set:?}");
 }
 
@@ -84,7 +88,7 @@ async fn a_key_that_may_have_been_sent_gets_no_mark(fresh: Fresh) {
 async fn a_202_outlives_its_worker_but_not_a_release(fresh: Fresh) {
     let keys = &fresh.keys;
     let first = lease(keys, &lapsed("k")).await.lease;
-    assert!(!keys.promise(&first).await.unwrap().is_accepted);
+    assert!(!marks(&fresh, &first).await.is_accepted);
     assert_eq!(keys.accept(&first).await.unwrap(), Applied);
     assert_eq!(keys.oldest_promise_at_risk_ms().await.unwrap(), None);
     keys.note_failure(&first).await.unwrap();
@@ -92,14 +96,14 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: Fresh) {
 
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0).lease;
     assert_eq!(keys.accept(&first).await.unwrap(), NotApplied);
-    let found = keys.promise(&next).await.unwrap();
-    assert!(found.is_accepted && !found.is_marked && found.first_failure_ms_ago.is_some());
+    let found = marks(&fresh, &next).await;
+    assert!(found.is_accepted && !found.is_unsent && found.first_failure_ms_ago.is_some());
 
     keys.release(&next, None, None, LONG_MS).await.unwrap();
     assert_eq!(keys.accept(&next).await.unwrap(), NotApplied);
     assert_eq!(keys.oldest_promise_at_risk_ms().await.unwrap(), None);
     let retry = lease(keys, &new_key("k")).await.lease;
-    assert_eq!(keys.promise(&retry).await.unwrap(), Default::default());
+    assert_eq!(marks(&fresh, &retry).await, Default::default());
 }
 
 async fn the_keys_of_a_paused_item_are_passed_over(fresh: Fresh) {

@@ -45,12 +45,6 @@ SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(unsent_f
   AND operation = 'createReservation'
   AND next_look_at_ms IS NOT NULL) AS unsettled;
 
--- entity::lifecycle::accepted::READ
-SELECT CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt END, accepted_at_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint - unsent_failed_at_ms FROM idempotency_key
-  WHERE digest = $1
-  AND lease_token = $2;
-
 -- entity::lifecycle::claim::INSERT_CANCELLATION
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
   SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $10, $11, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, $13 FROM (SELECT id FROM reservation
@@ -61,7 +55,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND ($12 IS NULL OR version = $12) FOR UPDATE) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -73,7 +67,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND version = $12 FOR UPDATE) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -90,7 +84,7 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -98,7 +92,7 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL, parked_at_ms = NULL
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND state IN ('released')
@@ -108,14 +102,14 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
   SELECT $1, $2, $3, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
   WHERE order_is_locked($1)
   ON CONFLICT (digest) DO UPDATE
-  SET closings = closed_order.closings + 1, next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
+  SET closings = closed_order.closings + 1, last_closed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::END_CHECKS
@@ -137,17 +131,17 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -159,11 +153,6 @@ UPDATE idempotency_key
   SET doubted_reference = $3
   WHERE digest = $1
   AND lease_token = $2;
-
--- entity::lifecycle::doubt::IS_DOUBTED
-SELECT 1 FROM idempotency_key
-  WHERE digest = $1
-  AND doubted_reference = $2;
 
 -- entity::lifecycle::erase::DELETE_KEY
 DELETE FROM idempotency_key
@@ -270,7 +259,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest IN (SELECT digest FROM due)
   AND state IN ('released')
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -324,7 +313,7 @@ UPDATE reservation
 
 -- entity::lifecycle::lease::END_LEASE
 UPDATE idempotency_key
-  SET lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, lease_ended_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
+  SET lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4, lease_ended_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress');
@@ -333,7 +322,8 @@ UPDATE idempotency_key
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('outcome_unknown')
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND parked_at_ms IS NULL ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -343,7 +333,8 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND state IN ('outcome_unknown')
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND parked_at_ms IS NULL
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -361,7 +352,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (state = 'in_progress'
   AND unsent_attempt = attempt) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER_UNSENT
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -381,17 +372,13 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND state = 'in_progress'
   AND unsent_attempt = attempt
   AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND state IN ('completed', 'released');
-
--- entity::lifecycle::outcomes::DELETE_TOLD
-DELETE FROM idempotency_key
-  WHERE digest = $1;
 
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
@@ -406,7 +393,8 @@ UPDATE idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown')
-  AND ($6 OR accepted_at_ms IS NULL);
+  AND ($6 OR accepted_at_ms IS NULL)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -414,13 +402,21 @@ UPDATE idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress')
-  AND ($3 OR accepted_at_ms IS NULL);
+  AND operation = 'createReservation';
 
 -- entity::lifecycle::outcomes::UNCLAIM
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress');
+
+-- entity::lifecycle::outcomes::UNCLAIM_AND_TELL
+DELETE FROM idempotency_key
+  WHERE digest = $1
+  AND lease_token = $2
+  AND (state IN ('in_progress') OR $4)
+  AND ($3 OR accepted_at_ms IS NULL)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
 DELETE FROM idempotency_key
@@ -430,7 +426,21 @@ DELETE FROM idempotency_key
   AND NOT (operation = 'createReservation'
   AND EXISTS (SELECT 1 FROM webhook
   WHERE webhook.account = idempotency_key.account))
-  AND ($3 OR accepted_at_ms IS NULL);
+  AND accepted_at_ms IS NULL;
+
+-- entity::lifecycle::park::NOTE_OBSTACLE
+UPDATE idempotency_key
+  SET obstacle = $3
+  WHERE reference COLLATE "C" = $1
+  AND attempt = $2;
+
+-- entity::lifecycle::park::PARK
+UPDATE idempotency_key
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, parked_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE operation <> 'cancelReservation'
+  AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
+  AND next_look_at_ms IS NOT NULL))
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
@@ -446,20 +456,32 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) AS oldest_expired_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[]) AS item)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM batch);
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::bytea)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch);
 
+-- entity::lifecycle::read::FOR_A_PERSON
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $2) UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE state = 'in_progress'
+  AND obstacle IS NOT NULL UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  WHERE state = 'released'
+  AND next_look_at_ms IS NOT NULL
+  AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
+
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key
   WHERE reference COLLATE "C" >= $1
   AND reference COLLATE "C" < $2 EXCEPT
@@ -468,11 +490,6 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND id COLLATE "C" < $2
   AND id <> $3 ORDER BY id COLLATE "C" DESC LIMIT 2000) AS made ORDER BY 1 DESC))
   AND reservation_id = $3;
-
--- entity::lifecycle::read::UNDECIDABLE
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
-  WHERE state = 'outcome_unknown'
-  AND next_look_at_ms IS NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::refresh::CANCEL
 UPDATE reservation
@@ -506,12 +523,13 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::resolve::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, looks = 0, maybe_sent_until_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
+  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, maybe_sent_until_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3, expires_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
   WHERE reference COLLATE "C" = $1
   AND attempt = $2
   AND state = 'outcome_unknown'
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  AND state IN ('in_progress', 'outcome_unknown');
+  AND state IN ('in_progress', 'outcome_unknown')
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bytea[], $8::bigint[], $9::text[], $10::text[], $11::bigint[], $12::text[], $13::bigint[], $14::bigint[], $15::text[], $16::text[], $17::text[]) AS item), completed AS (UPDATE idempotency_key
@@ -543,18 +561,18 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE true ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE true ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
@@ -568,9 +586,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE digest = new_digest) IS NULL
   AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
@@ -583,9 +601,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE digest = new_digest) IS NULL
   AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::renewal::RENEW
@@ -723,6 +741,63 @@ INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms) OVE
   AND attempt = $3
   AND state = 'released' FOR UPDATE;
 
+-- entity::tables::broken_promise::DELETE_ENDED
+DELETE FROM broken_promise
+  WHERE NOT ((SELECT 1 FROM idempotency_key
+  WHERE digest = broken_promise.digest
+  AND state = 'completed' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE digest = broken_promise.order_digest
+  AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account COLLATE "C" = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference COLLATE "C" = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE id COLLATE "C" = broken_promise.reservation_id
+  AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL);
+
+-- entity::tables::broken_promise::DISMISS
+DELETE FROM broken_promise
+  WHERE (reference = $1 OR reservation_id = $1)
+  AND (SELECT 1 FROM idempotency_key
+  WHERE digest = broken_promise.digest
+  AND state = 'completed' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE digest = broken_promise.order_digest
+  AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account COLLATE "C" = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference COLLATE "C" = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE id COLLATE "C" = broken_promise.reservation_id
+  AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL
+  RETURNING account, reservation_id;
+
+-- entity::tables::broken_promise::IS_OPEN
+(SELECT 1 FROM idempotency_key
+  WHERE digest = broken_promise.digest
+  AND state = 'completed' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE digest = broken_promise.order_digest
+  AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account COLLATE "C" = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference COLLATE "C" = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE id COLLATE "C" = broken_promise.reservation_id
+  AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL;
+
+-- entity::tables::broken_promise::NOTE
+INSERT INTO broken_promise (digest, account, operation, reference, attempt, reservation_id, item_code, client_reference, order_digest, claimed_at_ms, broken_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  ON CONFLICT (digest) DO UPDATE
+  SET reference = $4, attempt = $5, reservation_id = $6, item_code = $7, client_reference = $8, order_digest = $9, claimed_at_ms = $10, broken_at_ms = excluded.broken_at_ms;
+
 -- entity::tables::failed_cancellation::ERASE
 UPDATE failed_cancellation
   SET detail = NULL
@@ -795,7 +870,6 @@ WITH gone AS MATERIALIZED (SELECT reservation_id FROM standing_booking
 UPDATE standing_booking
   SET listed_at_ms = NULL
   WHERE reservation_id = $1
-  AND is_refused = 1
   AND listed_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (SELECT status FROM reservation
   WHERE id COLLATE "C" = reservation_id) = 'confirmed';

@@ -52,6 +52,21 @@ CREATE TABLE booking_system (
 );
 CREATE UNIQUE INDEX booking_system_pkey ON booking_system USING btree (id);
 
+CREATE TABLE broken_promise (
+    digest bytea NOT NULL,
+    account text NOT NULL,
+    operation text NOT NULL,
+    reference text NOT NULL,
+    attempt bigint NOT NULL,
+    reservation_id text NOT NULL,
+    item_code text,
+    client_reference text,
+    order_digest bytea,
+    claimed_at_ms bigint NOT NULL,
+    broken_at_ms bigint NOT NULL
+);
+CREATE UNIQUE INDEX broken_promise_pkey ON broken_promise USING btree (digest);
+
 CREATE TABLE closed_order (
     digest bytea NOT NULL,
     account text NOT NULL,
@@ -59,7 +74,8 @@ CREATE TABLE closed_order (
     closed_at_ms bigint NOT NULL,
     closings bigint NOT NULL DEFAULT 1,
     next_check_at_ms bigint,
-    reviewed_closings bigint NOT NULL DEFAULT 0
+    reviewed_closings bigint NOT NULL DEFAULT 0,
+    last_closed_at_ms bigint
 );
 CREATE INDEX closed_order_check_idx ON closed_order USING btree (next_check_at_ms) WHERE (next_check_at_ms IS NOT NULL);
 CREATE INDEX closed_order_review_idx ON closed_order USING btree (closed_at_ms) WHERE ((next_check_at_ms IS NULL) AND (reviewed_closings < closings));
@@ -113,7 +129,9 @@ CREATE TABLE idempotency_key (
     unsent_failed_at_ms bigint,
     doubted_reference text,
     accepted_at_ms bigint,
-    unsent_item text
+    unsent_item text,
+    parked_at_ms bigint,
+    obstacle text
 );
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);
@@ -174,6 +192,18 @@ CREATE INDEX reservation_start_idx ON reservation USING btree (account COLLATE "
 CREATE UNIQUE INDEX reservation_id_c_idx ON reservation USING btree (id COLLATE "C");
 -- constraint reservation_is_valid
 -- trigger reservation_client_reference
+
+CREATE TABLE server_settings (
+    id bigint NOT NULL,
+    booking_protocol text NOT NULL,
+    booking_idempotent bigint NOT NULL,
+    booking_lookup bigint NOT NULL,
+    booking_timeout_ms bigint NOT NULL,
+    absent_after_ms bigint NOT NULL,
+    key_retention_ms bigint NOT NULL,
+    booking_key_retention_ms bigint NOT NULL
+);
+CREATE UNIQUE INDEX server_settings_pkey ON server_settings USING btree (id);
 
 CREATE TABLE standing_booking (
     reservation_id text COLLATE "C" NOT NULL,

@@ -42,6 +42,20 @@ CREATE INDEX booking_reference_reservation_idx ON booking_reference (reservation
 
 CREATE TABLE "booking_system" ( "id" integer NOT NULL PRIMARY KEY, "origin" text NOT NULL , mapping text) STRICT;
 
+CREATE TABLE broken_promise (
+    digest           blob PRIMARY KEY NOT NULL,
+    account          text NOT NULL,
+    operation        text NOT NULL,
+    reference        text NOT NULL,
+    attempt          integer NOT NULL,
+    reservation_id   text NOT NULL,
+    item_code        text,
+    client_reference text,
+    order_digest     blob,
+    claimed_at_ms    integer NOT NULL,
+    broken_at_ms     integer NOT NULL
+) STRICT;
+
 CREATE TABLE closed_order (
         digest           blob PRIMARY KEY NOT NULL,
         account          text NOT NULL,
@@ -49,7 +63,7 @@ CREATE TABLE closed_order (
         closed_at_ms     integer NOT NULL,
         closings         integer NOT NULL DEFAULT 1,
         next_check_at_ms integer
-    , reviewed_closings integer NOT NULL DEFAULT 0) STRICT;
+    , reviewed_closings integer NOT NULL DEFAULT 0, last_closed_at_ms integer) STRICT;
 CREATE INDEX closed_order_check_idx ON closed_order (next_check_at_ms)
         WHERE next_check_at_ms IS NOT NULL;
 CREATE INDEX closed_order_review_idx ON closed_order (closed_at_ms) WHERE next_check_at_ms IS NULL AND reviewed_closings < closings;
@@ -95,7 +109,7 @@ CREATE TABLE idempotency_key (
     answer_body         blob,
     created_at_ms       integer NOT NULL,
     completed_at_ms     integer,
-    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text,
+    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text,
     CONSTRAINT idempotency_key_digest CHECK (length(digest) = 32 AND length(fingerprint) = 32),
     CONSTRAINT idempotency_key_operation CHECK (operation IN ('createReservation', 'changeReservation', 'cancelReservation')),
     CONSTRAINT idempotency_key_change CHECK ((operation = 'changeReservation') = (change_to IS NOT NULL)),
@@ -189,6 +203,17 @@ CREATE TRIGGER reservation_client_reference AFTER INSERT ON reservation WHEN NEW
                             (SELECT json_extract(CAST(request AS text), '$.client_reference') FROM idempotency_key WHERE reference = NEW.id)
                         WHERE id = NEW.id;
                     END;
+
+CREATE TABLE server_settings (
+    id                       integer PRIMARY KEY NOT NULL,
+    booking_protocol         text NOT NULL,
+    booking_idempotent       integer NOT NULL,
+    booking_lookup           integer NOT NULL,
+    booking_timeout_ms       integer NOT NULL,
+    absent_after_ms          integer NOT NULL,
+    key_retention_ms         integer NOT NULL,
+    booking_key_retention_ms integer NOT NULL
+) STRICT;
 
 CREATE TABLE standing_booking (
         reservation_id text  PRIMARY KEY NOT NULL,

@@ -39,12 +39,6 @@ SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(unsent_failed_at
   AND operation = 'createReservation'
   AND next_look_at_ms IS NOT NULL) AS unsettled;
 
--- entity::lifecycle::accepted::READ
-SELECT CASE WHEN state = 'in_progress'
-  AND unsent_attempt = attempt THEN attempt END, accepted_at_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - unsent_failed_at_ms FROM idempotency_key
-  WHERE digest = $1
-  AND lease_token = $2;
-
 -- entity::lifecycle::claim::INSERT_CANCELLATION
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
   SELECT $1, $2, $3, $4, $5, $6, $7, $8, $9, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $10, $11, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), $13 FROM (SELECT id FROM reservation
@@ -55,7 +49,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND ($12 IS NULL OR version = $12) ) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -67,7 +61,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND version = $12 ) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -84,7 +78,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -92,7 +86,7 @@ UPDATE idempotency_key
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
   AND lease_until_ms IS NOT NULL
-  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, expires_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = NULL, unsent_failed_at_ms = NULL, parked_at_ms = NULL
   WHERE reference = $1
   AND attempt = $2
   AND state IN ('released')
@@ -103,14 +97,14 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
   SELECT $1, $2, $3, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
   WHERE true
   ON CONFLICT (digest) DO UPDATE
-  SET closings = closed_order.closings + 1, next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
+  SET closings = closed_order.closings + 1, last_closed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), next_check_at_ms = coalesce(closed_order.next_check_at_ms, excluded.next_check_at_ms)
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::END_CHECKS
@@ -132,17 +126,17 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -154,11 +148,6 @@ UPDATE idempotency_key
   SET doubted_reference = $3
   WHERE digest = $1
   AND lease_token = $2;
-
--- entity::lifecycle::doubt::IS_DOUBTED
-SELECT 1 FROM idempotency_key
-  WHERE digest = $1
-  AND doubted_reference = $2;
 
 -- entity::lifecycle::erase::DELETE_KEY
 DELETE FROM idempotency_key
@@ -264,7 +253,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest IN (SELECT digest FROM due)
   AND state IN ('released')
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -318,7 +307,7 @@ UPDATE reservation
 
 -- entity::lifecycle::lease::END_LEASE
 UPDATE idempotency_key
-  SET lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), lease_ended_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END
+  SET lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4, lease_ended_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress');
@@ -327,7 +316,8 @@ UPDATE idempotency_key
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('outcome_unknown')
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) ORDER BY next_look_at_ms LIMIT $3 ) UPDATE idempotency_key
+  AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  AND parked_at_ms IS NULL ORDER BY next_look_at_ms LIMIT $3 ) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -337,7 +327,8 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND state IN ('outcome_unknown')
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  AND parked_at_ms IS NULL
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -355,7 +346,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (state = 'in_progress'
   AND unsent_attempt = attempt) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER_UNSENT
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -375,17 +366,13 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND state = 'in_progress'
   AND unsent_attempt = attempt
   AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
   WHERE reference = $1
   AND attempt = $2
   AND state IN ('completed', 'released');
-
--- entity::lifecycle::outcomes::DELETE_TOLD
-DELETE FROM idempotency_key
-  WHERE digest = $1;
 
 -- entity::lifecycle::outcomes::MARK_UNKNOWN
 UPDATE idempotency_key
@@ -400,7 +387,8 @@ UPDATE idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown')
-  AND ($6 OR accepted_at_ms IS NULL);
+  AND ($6 OR accepted_at_ms IS NULL)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -408,13 +396,21 @@ UPDATE idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress')
-  AND ($3 OR accepted_at_ms IS NULL);
+  AND operation = 'createReservation';
 
 -- entity::lifecycle::outcomes::UNCLAIM
 DELETE FROM idempotency_key
   WHERE digest = $1
   AND lease_token = $2
   AND state IN ('in_progress');
+
+-- entity::lifecycle::outcomes::UNCLAIM_AND_TELL
+DELETE FROM idempotency_key
+  WHERE digest = $1
+  AND lease_token = $2
+  AND (state IN ('in_progress') OR $4)
+  AND ($3 OR accepted_at_ms IS NULL)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
 DELETE FROM idempotency_key
@@ -424,7 +420,21 @@ DELETE FROM idempotency_key
   AND NOT (operation = 'createReservation'
   AND EXISTS (SELECT 1 FROM webhook
   WHERE webhook.account = idempotency_key.account))
-  AND ($3 OR accepted_at_ms IS NULL);
+  AND accepted_at_ms IS NULL;
+
+-- entity::lifecycle::park::NOTE_OBSTACLE
+UPDATE idempotency_key
+  SET obstacle = $3
+  WHERE reference = $1
+  AND attempt = $2;
+
+-- entity::lifecycle::park::PARK
+UPDATE idempotency_key
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, lease_until_ms = NULL, lease_ended_at_ms = NULL, next_look_at_ms = NULL, accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, maybe_sent_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), parked_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  WHERE operation <> 'cancelReservation'
+  AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
+  AND next_look_at_ms IS NOT NULL))
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
@@ -440,17 +450,29 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE expires_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS oldest_expired_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE wanted IS NOT NULL)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM batch);
 
+-- entity::lifecycle::read::FOR_A_PERSON
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR created_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $2) UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  WHERE state = 'in_progress'
+  AND obstacle IS NOT NULL UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  WHERE state = 'released'
+  AND next_look_at_ms IS NOT NULL
+  AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
+
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE reference IN (SELECT reference FROM idempotency_key
   WHERE reference >= $1
   AND reference < $2 EXCEPT
@@ -459,11 +481,6 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND id < $2
   AND id <> $3 ORDER BY id DESC LIMIT 2000) AS made ORDER BY 1 DESC)
   AND reservation_id = $3;
-
--- entity::lifecycle::read::UNDECIDABLE
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
-  WHERE state = 'outcome_unknown'
-  AND next_look_at_ms IS NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::refresh::CANCEL
 UPDATE reservation
@@ -497,12 +514,13 @@ UPDATE idempotency_key
 
 -- entity::lifecycle::resolve::RELEASE
 UPDATE idempotency_key
-  SET state = 'released', lease_until_ms = NULL, looks = 0, maybe_sent_until_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $3, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
+  SET state = 'released', lease_until_ms = NULL, looks = 0, parked_at_ms = NULL, maybe_sent_until_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $3, expires_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
   WHERE reference = $1
   AND attempt = $2
   AND state = 'outcome_unknown'
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
-  AND state IN ('in_progress', 'outcome_unknown');
+  AND state IN ('in_progress', 'outcome_unknown')
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -526,7 +544,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -541,7 +559,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN new_order IS NULL THEN true ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = new_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::renewal::RENEW
 WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -659,6 +677,63 @@ INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms)
   AND attempt = $3
   AND state = 'released';
 
+-- entity::tables::broken_promise::DELETE_ENDED
+DELETE FROM broken_promise
+  WHERE NOT ((SELECT 1 FROM idempotency_key
+  WHERE digest = broken_promise.digest
+  AND state = 'completed' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE digest = broken_promise.order_digest
+  AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE id = broken_promise.reservation_id
+  AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL);
+
+-- entity::tables::broken_promise::DISMISS
+DELETE FROM broken_promise
+  WHERE (reference = $1 OR reservation_id = $1)
+  AND (SELECT 1 FROM idempotency_key
+  WHERE digest = broken_promise.digest
+  AND state = 'completed' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE digest = broken_promise.order_digest
+  AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE id = broken_promise.reservation_id
+  AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL
+  RETURNING account, reservation_id;
+
+-- entity::tables::broken_promise::IS_OPEN
+(SELECT 1 FROM idempotency_key
+  WHERE digest = broken_promise.digest
+  AND state = 'completed' LIMIT 1) IS NULL
+  AND (SELECT 1 FROM closed_order
+  WHERE digest = broken_promise.order_digest
+  AND coalesce(last_closed_at_ms, closed_at_ms) >= broken_promise.claimed_at_ms LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE broken_promise.order_digest = broken_promise.digest
+  AND account = broken_promise.account
+  AND client_reference <> ''
+  AND client_reference = broken_promise.client_reference LIMIT 1) IS NULL
+  AND (SELECT 1 FROM reservation
+  WHERE id = broken_promise.reservation_id
+  AND (status = 'cancelled' OR broken_promise.operation = 'createReservation') LIMIT 1) IS NULL;
+
+-- entity::tables::broken_promise::NOTE
+INSERT INTO broken_promise (digest, account, operation, reference, attempt, reservation_id, item_code, client_reference, order_digest, claimed_at_ms, broken_at_ms) VALUES ($1, $2, $3, $4, $5, $6, $7, $8, $9, $10, CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  ON CONFLICT (digest) DO UPDATE
+  SET reference = $4, attempt = $5, reservation_id = $6, item_code = $7, client_reference = $8, order_digest = $9, claimed_at_ms = $10, broken_at_ms = excluded.broken_at_ms;
+
 -- entity::tables::failed_cancellation::ERASE
 UPDATE failed_cancellation
   SET detail = NULL
@@ -731,7 +806,6 @@ WITH gone AS MATERIALIZED (SELECT reservation_id FROM standing_booking
 UPDATE standing_booking
   SET listed_at_ms = NULL
   WHERE reservation_id = $1
-  AND is_refused = 1
   AND listed_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (SELECT status FROM reservation
   WHERE id = reservation_id) = 'confirmed';

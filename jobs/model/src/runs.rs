@@ -192,6 +192,13 @@ fn no_booking_of_a_cancelled_order_stands() {
 }
 
 #[test]
+fn a_202_that_is_sent_again_leaves_no_booking_of_a_cancelled_order() {
+    for settings in [LOOKUP, DEDUPLICATION] {
+        assert_promises_hold(Settings { resends: true, operator: true, ..cancelled(settings) });
+    }
+}
+
+#[test]
 fn every_broken_rule_of_a_cancelled_order_breaks_its_promise() {
     for mutation in [
         Mutation::ClosingCheckedBeforeClaim,

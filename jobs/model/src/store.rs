@@ -7,7 +7,6 @@ use std::sync::atomic::{AtomicU16, Ordering};
 
 use entity::key::{Event, KeyState, next};
 use entity::lifecycle::Origin;
-use jobs::engine::settle::promise_policy::Inherited;
 use strum::VariantArray as _;
 
 use crate::mutations::Mutation;
@@ -153,12 +152,7 @@ impl Store<'_> {
     /// The worker that has just got the lease of the key.
     fn leased(&self, state: &State, kind: Kind) -> Worker {
         let key = state.key.unwrap_or_else(|| unreachable!("the key was just leased"));
-        let found = Inherited {
-            is_marked: key.is_marked,
-            has_202: key.is_accepted && !self.settings.breaks(Mutation::SentKeyReleased),
-            is_overdue: false,
-            is_closed: state.order.is_closed(),
-        };
+        let has_202 = key.is_accepted && !self.settings.breaks(Mutation::SentKeyReleased);
         Worker {
             kind,
             has_token: true,
@@ -170,7 +164,7 @@ impl Store<'_> {
             absent: false,
             is_untouched: key.is_marked,
             may_be_marked: key.is_marked,
-            is_promised: found.rebooks(),
+            is_promised: key.is_marked || has_202,
             is_first: false,
             stage: Stage::ReadyToSend,
         }

@@ -5,9 +5,9 @@
 
 use entity::key::KeyState;
 use entity::lifecycle::Origin;
-use jobs::booking::adapter::FaultClass;
+use jobs::booking::adapter::Fault;
 use jobs::engine::settle::policy::{Leave, Situation, Step, Trigger, backoff_ms};
-use jobs::engine::settle::promise_policy::{AfterNoEffect, Effects, Facts, Stop};
+use jobs::engine::settle::promise_policy::{AfterNoEffect, Demand, Effects, Facts, Stop, Verdict};
 
 use crate::actions::Reply;
 use crate::booking;
@@ -26,13 +26,31 @@ fn ticks(ms: i64) -> i16 {
         .unwrap_or(i16::MAX)
 }
 
-fn trigger(settings: &Settings, worker: &Worker) -> Trigger {
+/// Like `Attempt::trigger`.
+const fn trigger(worker: &Worker) -> Trigger {
     match worker.kind {
         Kind::Request => Trigger::Request,
-        Kind::Job | Kind::FinalCheck => {
-            let is_promised = worker.is_promised && !settings.breaks(Mutation::MarkedKeyReleased);
-            Trigger::Recovery { rebook: settings.rebook || is_promised }
-        }
+        Kind::Job | Kind::FinalCheck => Trigger::Recovery { rebook: true },
+    }
+}
+
+/// Like `Attempt::verdict`, for a send. Returns the outcome if nobody wants it.
+fn unless_wanted(settings: &Settings, worker: &Worker, state: &State) -> Option<Outcome> {
+    let demand = Demand {
+        trigger: match trigger(worker) {
+            Trigger::Request => Trigger::Request,
+            Trigger::Recovery { .. } => Trigger::Recovery { rebook: settings.rebook },
+        },
+        is_marked: worker.may_be_marked,
+        is_promised: worker.is_promised && !settings.breaks(Mutation::MarkedKeyReleased),
+        is_closed: state.order.is_closed(),
+        is_outranked: settings.order && state.has_reservation(),
+    };
+    match demand.verdict(Step::Send, &situation(settings, worker, state), &settings.timing()) {
+        Verdict::Go => None,
+        Verdict::Release => Some(Outcome::Release),
+        Verdict::Withdraw => Some(Outcome::Rejected),
+        Verdict::CancelHold | Verdict::Stop => Some(stop(settings, worker, state, false)),
     }
 }
 
@@ -49,11 +67,8 @@ fn rules(settings: &Settings) -> Rules {
 
 /// Starts an attempt.
 pub fn begin(settings: &Settings, worker: Worker, origin: Origin, state: &State) -> Worker {
-    let step = rules(settings).begin(
-        &situation(settings, &worker, state),
-        origin,
-        trigger(settings, &worker),
-    );
+    let step =
+        rules(settings).begin(&situation(settings, &worker, state), origin, trigger(&worker));
     enter(settings, worker, step, state)
 }
 
@@ -61,7 +76,9 @@ pub fn begin(settings: &Settings, worker: Worker, origin: Origin, state: &State)
 fn enter(settings: &Settings, worker: Worker, step: Step, state: &State) -> Worker {
     let stage = match step {
         Step::LookUp => Stage::LookingUp { if_not_found: if_not_found(settings, &worker, state) },
-        Step::Send => Stage::ReadyToSend,
+        Step::Send => {
+            unless_wanted(settings, &worker, state).map_or(Stage::ReadyToSend, Stage::Ending)
+        }
         Step::Release => Stage::Ending(Outcome::Release),
         Step::Stop => Stage::Ending(stop(settings, &worker, state, false)),
         Step::Confirm | Step::NewReference => {
@@ -74,7 +91,7 @@ fn enter(settings: &Settings, worker: Worker, step: Step, state: &State) -> Work
 /// Decided when the lookup begins, because its result is as old as that.
 fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFound {
     let (rules, began) = (rules(settings), situation(settings, worker, state));
-    let then = match rules.after_not_found(&began, trigger(settings, worker)) {
+    let then = match rules.after_not_found(&began, trigger(worker)) {
         Step::Send => Then::Send,
         Step::Release => Then::Release,
         Step::Stop | Step::LookUp | Step::Confirm | Step::NewReference => Then::Stop,
@@ -83,7 +100,7 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
 }
 
 /// Like `Attempt::decide_facts`.
-fn facts(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) -> Facts {
+fn facts(worker: &Worker, state: &State, is_overdue: bool) -> Facts {
     let origin = match state.key.map(|key| key.state) {
         _ if worker.is_first => Origin::First,
         Some(KeyState::OutcomeUnknown) => Origin::Recheck,
@@ -93,7 +110,7 @@ fn facts(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) 
     let has_no_effect = worker.is_untouched && worker.maybe_sent.is_none();
     Facts {
         origin,
-        trigger: trigger(settings, worker),
+        trigger: trigger(worker),
         effects: if has_no_effect { Effects::None } else { Effects::Any },
         has_202: worker.is_untouched || worker.is_promised,
         is_overdue,
@@ -104,17 +121,13 @@ fn facts(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) 
 
 /// Like `Attempt::stop`.
 pub fn stop(settings: &Settings, worker: &Worker, state: &State, is_overdue: bool) -> Outcome {
-    match facts(settings, worker, state, is_overdue).stop() {
+    match facts(worker, state, is_overdue).stop() {
         Stop::HandOver => return Outcome::HandOver,
         Stop::Unclaim => return Outcome::Unclaim,
         Stop::AsUsual => {}
     }
     let situation = situation(settings, worker, state);
-    match situation.leave(
-        trigger(settings, worker),
-        worker.maybe_sent.is_some_and(|m| m.own),
-        false,
-    ) {
+    match situation.leave(trigger(worker), worker.maybe_sent.is_some_and(|m| m.own), false) {
         Leave::MarkUnknown => {
             let next_check = situation
                 .next_check_in_ms(&settings.timing(), i64::from(worker.recheck_count))
@@ -127,7 +140,7 @@ pub fn stop(settings: &Settings, worker: &Worker, state: &State, is_overdue: boo
 
 /// Like `Attempt::next_step`.
 fn after_inconclusive(settings: &Settings, worker: Worker, state: &State, retries: bool) -> Worker {
-    let next = situation(settings, &worker, state).after_inconclusive(trigger(settings, &worker));
+    let next = situation(settings, &worker, state).after_inconclusive(trigger(&worker));
     let next = if worker.kind == Kind::Request && !retries { Step::Stop } else { next };
     enter(settings, worker, next, state)
 }
@@ -175,6 +188,9 @@ pub fn lookup_fails(settings: &Settings, worker: Worker, state: &State, retries:
 /// Checks the lease and whether a send is safe. What the worker knows now decides what it may
 /// conclude from the response.
 pub fn check_lease(settings: &Settings, worker: Worker, state: &State) -> Worker {
+    if let Some(outcome) = unless_wanted(settings, &worker, state) {
+        return Worker { stage: Stage::Ending(outcome), ..worker };
+    }
     let (rules, before) = (rules(settings), situation(settings, &worker, state));
     let has_lease = worker.lease_left > CONNECT || rules.sends_without_lease();
     if !has_lease || !rules.may_send(&before, worker.absent) {
@@ -242,8 +258,8 @@ pub fn send_returns(
         }
         Reply::Refused { .. } if believes_refusal => end(Outcome::Rejected),
         Reply::NoEffect if may_unclaim => {
-            let busy = FaultClass::Busy { retry_after_s: 1 };
-            match facts(settings, &worker, state, !retries).after_no_effect(busy) {
+            let busy = Fault::Busy { retry_after_s: 1 };
+            match facts(&worker, state, !retries).after_no_effect(&busy) {
                 AfterNoEffect::Unclaim => end(Outcome::Unclaim),
                 AfterNoEffect::Stop => enter(settings, worker, Step::Stop, state),
                 // The mark is a step of its own, in `unsent.rs`.

@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use entity::key::Obstacle;
 use entity::tables::reservation::Details;
 use serde_json::{Map, Value};
 
@@ -269,6 +270,15 @@ impl Fault {
 
     pub(super) const fn unreadable(cause: &'static str) -> Self {
         Self::Unreadable(Some(cause))
+    }
+
+    pub(crate) const fn is_429(&self) -> bool {
+        matches!(self, Self::Busy { .. } | Self::Status { status: 429, .. })
+    }
+
+    /// What only a person can put right.
+    pub(crate) fn obstacle(&self) -> Option<Obstacle> {
+        (*self == Self::SEVERAL || *self == Self::OtherBooking).then_some(Obstacle::SeveralBookings)
     }
 
     /// Decides the caller's problem, the label in the metrics, and whether a 202 is sent again.

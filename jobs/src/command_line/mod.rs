@@ -13,7 +13,7 @@ use program::arguments::{parse_as, show_used_settings};
 use program::terminal::print_error;
 
 use crate::config::{AcceptedArgs, BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
-use crate::operator::cli::{self, Command};
+use crate::operator::cli::{self, AnyCommand};
 
 /// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and
 /// delivers webhooks
@@ -21,7 +21,7 @@ use crate::operator::cli::{self, Command};
 #[command(version)]
 struct Arguments {
     #[command(subcommand)]
-    command: Option<Command>,
+    command: Option<AnyCommand>,
     /// Run each scheduled job once, say what it did, and exit with status 0 if all succeeded
     #[arg(long)]
     once: bool,
@@ -106,7 +106,7 @@ async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error>> {
         Some(_) if *once => {
             Err("--once runs the scheduled jobs, so it cannot be used with a command".into())
         }
-        Some(command) => {
+        Some(AnyCommand(command)) => {
             command.run(cli::Settings { database, booking, keys }).await.map(|()| ExitCode::SUCCESS)
         }
     }

@@ -3,16 +3,17 @@
 use std::error::Error;
 use std::future::ready;
 use std::process::ExitCode;
+use std::sync::Arc;
 use std::time::Duration;
 
 use entity::lifecycle::Keys;
 use entity::tables::booking_system;
 use program::StopSignal;
-use program::terminal::say;
+use program::terminal::{print_error, say};
 use tokio_util::sync::CancellationToken;
 
 use super::{Arguments, JobName, once};
-use crate::config;
+use crate::config::{self, Followed, Follower};
 use crate::process::metrics::{Exposition, Metrics};
 use crate::process::monitor::{self, Monitor};
 use crate::process::telemetry::worker_id;
@@ -41,7 +42,9 @@ async fn run_by_schedule(
     keys: Keys,
     stop_signal: &mut StopSignal,
 ) -> Result<ExitCode, Failure> {
-    let mut work = start_work(arguments, keys, stop_signal).await?;
+    let follower = Arc::new(Follower::new(&arguments.booking, &arguments.keys));
+    let followed = stop_signal.unless("the database", follower.read(keys.db())).await?;
+    let mut work = start_work(arguments, (follower, followed), keys, stop_signal).await?;
     if let Some(address) = arguments.listen {
         let settler = &work.settler;
         let monitor = Monitor {
@@ -72,17 +75,25 @@ async fn run_once(
     stop_signal: &mut StopSignal,
 ) -> Result<ExitCode, Failure> {
     let db = keys.db().clone();
-    let mut cleanup = DeleteExpiredKeys::new(keys.clone(), arguments.keys.key_retention);
+    let follower = Arc::new(Follower::new(&arguments.booking, &arguments.keys));
+    let followed = stop_signal.unless("the database", follower.read(&db)).await?;
+    let mut cleanup = DeleteExpiredKeys::new(keys.clone(), followed.keys.key_retention);
     cleanup.time_limit = Duration::MAX;
     let cleanup = |worker, stop| ScheduledJob::cleanup(cleanup, db.clone(), worker, stop);
     let (mut stop, mut journal) = (CancellationToken::new(), None);
-    let jobs = match arguments.job {
-        Some(JobName::Cleanup) => vec![cleanup(worker_id(), stop.clone())],
-        Some(JobName::Webhooks) => {
-            vec![scheduled::webhook_job(db.clone(), Metrics::default(), worker_id(), stop.clone())]
+    let webhooks =
+        scheduled::webhook_job(db.clone(), Metrics::default(), worker_id(), stop.clone());
+    let mut is_refused = false;
+    let jobs = match (arguments.job, followed.check_protocol()) {
+        (Some(JobName::Cleanup), _) => vec![cleanup(worker_id(), stop.clone())],
+        (Some(JobName::Webhooks), _) => vec![webhooks],
+        (None, Err(why)) => {
+            print_error(why);
+            is_refused = true;
+            vec![webhooks, cleanup(worker_id(), stop.clone())]
         }
-        Some(JobName::Release) | None => {
-            let work = start_work(arguments, keys, stop_signal).await?;
+        (Some(JobName::Release) | None, _) => {
+            let work = start_work(arguments, (follower, followed), keys, stop_signal).await?;
             let mut jobs = vec![work.release_job()];
             if arguments.job.is_none() {
                 // The cleanup comes last, because it may take long and no caller waits for it.
@@ -97,13 +108,14 @@ async fn run_once(
         if let Some(journal) = journal {
             journal.close().await;
         }
-        succeeded
+        succeeded && !is_refused
     };
     once::until_stopped(runs, &stop, stop_signal, arguments.schedule.shutdown_grace).await
 }
 
 async fn start_work(
     arguments: &Arguments,
+    (follower, followed): (Arc<Follower>, Followed),
     keys: Keys,
     stop_signal: &mut StopSignal,
 ) -> Result<Work, Failure> {
@@ -123,7 +135,17 @@ async fn start_work(
              not call the booking system"
             .into());
     };
-    let system = wiring::connect(&keys, &arguments.booking, url, stop_signal).await?;
-    Work::start(keys, system, &arguments.booking, &arguments.keys, arguments.accepted, stop_signal)
-        .await
+    followed.check_protocol()?;
+    let Followed { booking, keys: key_settings, protocol_of_server } = &followed;
+    if protocol_of_server.is_none() {
+        tracing::warn!(
+            "no server has noted its settings in this database yet; until `api` of this version \
+             starts, the release job relies on its own"
+        );
+    }
+    let system = wiring::connect(&keys, booking, url, stop_signal).await?;
+    let mut work =
+        Work::start(keys, system, booking, key_settings, arguments.accepted, stop_signal).await?;
+    work.follower = Some(follower);
+    Ok(work)
 }

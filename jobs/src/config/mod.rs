@@ -4,6 +4,7 @@
 mod booking;
 mod database;
 mod keys;
+mod noted;
 mod parts;
 
 #[doc(hidden)]
@@ -12,6 +13,9 @@ pub(crate) use booking::RETRY_ACCEPTED_FOR;
 pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
 pub use database::{DatabaseArgs, open, open_existing};
 pub use keys::{KeyArgs, ScheduleArgs};
+#[doc(hidden)]
+pub use noted::note_settings;
+pub(crate) use noted::{Followed, Follower};
 pub use parts::{booking_system, check_booking_system, gate, octo, settle_settings};
 
 pub use crate::process::values::{duration, duration_or_zero};

@@ -68,6 +68,13 @@ impl Cancelled {
     }
 }
 
+impl Refusal {
+    pub(super) fn withdrawn() -> Self {
+        let detail = Some("The reservation was cancelled before it was booked.".into());
+        Self { detail, ..Self::default() }
+    }
+}
+
 /// The key under which a reservation is cancelled, whoever asks for it. `DELETE` is idempotent by
 /// itself, so the reservation's id serves as its key.
 #[derive(Debug)]
@@ -114,9 +121,8 @@ impl Settler {
     /// [`StoreError`]: the refusal may be stored.
     pub async fn withdraw(&self, creation: &Record) -> Result<bool, StoreError> {
         let (keys, settings) = (self.keys(), self.settings());
-        let detail = Some("The reservation was cancelled before it was booked.".into());
-        let refusal = Refusal { detail, ..Refusal::default() };
-        let response = representation::refusal_of(creation, &settings.public_base, &refusal);
+        let response =
+            representation::refusal_of(creation, &settings.public_base, &Refusal::withdrawn());
         let retention_ms = millis(settings.retention);
         let stored = match creation.state {
             State::Completed { .. } => return Ok(true),

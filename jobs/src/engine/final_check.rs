@@ -7,28 +7,39 @@ use entity::tables::booking_reference;
 use super::representation;
 use super::retry::add_jitter_ms;
 use super::settle::policy::backoff_ms;
-use super::settle::{Settler, booked, counts};
+use super::settle::{Settler, Slots, booked, counts};
 use crate::booking::Context;
 use crate::booking::adapter::{Adapter as _, Fault, Lookup, Sent};
-use crate::gate::Priority;
+use crate::gate::{CallResult as _, Kind, Lane, Priority};
 use crate::process::boot_clock::millis;
 
 impl Settler {
     /// Looks up the booking of a released key, and cancels a late hold: nobody will confirm it. A
     /// retry may claim the key at this moment. So the key first gets a new reference, under which
     /// any later worker books, and only if it is still released.
-    async fn look_up_released(&self, record: &Record) -> Lookup {
+    async fn look_up_released(&self, record: &Record, slots: &Slots) -> Lookup {
         let reference = match self.latest_reference(record.operation, &record.reservation_id).await
         {
             Ok(reference) => reference.unwrap_or_else(|| record.reference.clone()),
             Err(_) => return Lookup::Unknown(Fault::Undecided),
         };
-        let booking = self.gated(Priority::Settling);
         let (request, extras) = representation::stored_creation(record).ok().unzip();
         let extras = extras.unwrap_or_default();
         let context = Context::of(&reference, request.as_ref(), None).or_extras(&extras);
-        match booking.look_up(&context).await {
+        let item_code = request.as_ref().map(|request| request.item_code.clone());
+        let item = (record.account.clone(), item_code.unwrap_or_default());
+        let lane = Lane::new(&item.0, &item.1, Kind::Lookup);
+        let turn = tokio::select! {
+            biased;
+            turn = self.gate().turn(lane, Priority::Settling, self.settings().answer_within) => turn,
+            _ = slots.must_leave(&item, Kind::Lookup) => None,
+        };
+        let Some(turn) = turn else {
+            return Lookup::Unknown(Fault::NoTurn { retry_after_s: self.gate().retry_after_s() });
+        };
+        match turn.call(self.booking().look_up(&context)).await {
             Lookup::Held => {
+                let booking = self.gated(Priority::Settling);
                 let next = uuid::Uuid::new_v4().to_string();
                 match booking_reference::note_released(self.keys().db(), record, &next).await {
                     Ok(true) => match booking.cancel(&context, &record.reference).await {
@@ -44,12 +55,16 @@ impl Settler {
     }
 
     /// The final check of a released key. A late booking becomes a confirmed reservation.
-    pub(crate) async fn run_final_check(&self, record: &Record) -> Option<Transition> {
+    pub(crate) async fn run_final_check(
+        &self,
+        record: &Record,
+        slots: &Slots,
+    ) -> Option<Transition> {
         let keys = self.keys();
         let retention_ms = millis(self.settings().retention);
         // Lookup may have been switched off since the release.
         let looked = match self.settings().capabilities.lookup {
-            true => self.look_up_released(record).await,
+            true => self.look_up_released(record, slots).await,
             false => Lookup::NotFound,
         };
         self.metrics().final_check_ended(match &looked {
@@ -59,6 +74,10 @@ impl Settler {
                 "not booked"
             }
         });
+        if let Some(obstacle) = looked.fault().and_then(Fault::obstacle) {
+            // If this fails, the next final check notes it.
+            let _ = keys.note_obstacle(record, Some(obstacle)).await;
+        }
         let stored = match &looked {
             Lookup::Found(booking) => match representation::stored_creation(record) {
                 Ok(creation) => {

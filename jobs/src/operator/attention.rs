@@ -3,36 +3,40 @@
 
 use chrono::{DateTime, Utc};
 use entity::database::StoreError;
-use entity::key::Record;
+use entity::key::{Marks, Obstacle, Operation, Record, State};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::standing_booking::{self, Listed};
+use entity::tables::{broken_promise, reservation};
 use entity::timestamp::Timestamp;
 use poem_openapi::Object;
 use serde_json::Value;
 
 use super::cancel::{NotDone, cause_of};
-use super::story::FailureCause;
+use super::story::{FailureCause, id_of};
 use super::{Cause, Operator};
 
-/// The list has at most this many bookings, and as many keys.
+/// The list has at most this many bookings, as many broken promises, and as many keys.
 const SHOWN: u32 = 50;
+/// An unknown key that is older than this will hardly settle by itself.
+const PATIENCE_MS: i64 = 600_000;
 
-/// What needs a person: refused cancellations, failing ones, and then unknown outcomes. The oldest
-/// of each kind come first.
+/// What needs a person: refused cancellations, failing ones, broken promises, and then keys. The
+/// oldest of each kind come first.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionList")]
 pub struct Attention {
     pub items: Vec<Entry>,
-    /// There are more than 50 bookings or more than 50 keys.
+    /// There are more than 50 bookings, broken promises or keys.
     pub more: bool,
 }
 
-/// A booking that a closed order still has, or a key that only a person can settle.
+/// A booking that a closed order still has, a request with a 202 that was given up, or a key that
+/// does not settle.
 #[derive(Debug, Object)]
 #[oai(rename = "AttentionEntry")]
 pub struct Entry {
-    /// `not_cancelled` (the service has given up; it can be dismissed), `cancellation_failing` (the
-    /// service goes on) or `outcome_unknown`.
+    /// `not_cancelled` (the service has given up), `cancellation_failing` (the service goes on),
+    /// `broken_promise` or `outcome_unknown`. The first three can be dismissed.
     pub kind: String,
     pub since: DateTime<Utc>,
     pub account: String,
@@ -69,10 +73,37 @@ impl Entry {
         }
     }
 
-    fn of_key(key: Record) -> Self {
+    fn of_broken_promise(broken: broken_promise::Model, cause: Cause) -> Self {
+        Self {
+            kind: "broken_promise".into(),
+            since: Timestamp::from_millis(broken.broken_at_ms).into(),
+            account: broken.account,
+            reservation_id: broken.reservation_id,
+            client_reference: broken.client_reference,
+            item_code: broken.item_code,
+            key: None,
+            cause: (&cause).into(),
+            text: cause.text,
+        }
+    }
+
+    fn of_key(key: Record, marks: &Marks) -> Self {
         let request: Value = serde_json::from_slice(&key.request).unwrap_or_default();
         let member = |name: &str| request[name].as_str().map(str::to_owned);
-        let cause = Cause::new("cannot_find_out", "the service cannot find out what happened");
+        let cause = match (marks.obstacle, &key.state) {
+            _ if marks.is_parked => Cause::parked(),
+            (Some(Obstacle::SeveralBookings), _) => Cause::new(
+                "booked_twice",
+                "the booking system has a second booking with this reference; cancel that one there",
+            ),
+            (None, State::OutcomeUnknown { next_check_at_ms: None }) => {
+                Cause::new("cannot_find_out", "the service cannot find out what happened")
+            }
+            (None, _) => Cause::new(
+                "unknown_for_long",
+                "the outcome has been unknown for more than ten minutes; the service keeps asking",
+            ),
+        };
         Self {
             kind: "outcome_unknown".into(),
             since: Timestamp::from_millis(key.created_at_ms).into(),
@@ -90,30 +121,72 @@ impl Entry {
 #[doc(hidden)]
 impl Operator {
     pub async fn attention(&self) -> Result<Attention, StoreError> {
-        let bookings = standing_booking::list(self.keys.db(), (SHOWN + 1).into()).await?;
-        let (keys, shown) = (self.keys.undecidable(SHOWN + 1).await?, SHOWN as usize);
-        let more = bookings.len().max(keys.len()) > shown;
-        let bookings = bookings.into_iter().take(shown).map(Entry::of_booking);
-        let items = bookings.chain(keys.into_iter().take(shown).map(Entry::of_key)).collect();
+        let (db, shown) = (self.keys.db(), SHOWN as usize);
+        let bookings = standing_booking::list(db, (SHOWN + 1).into()).await?;
+        let promises = broken_promise::list(db, (SHOWN + 1).into()).await?;
+        let keys = self.keys.for_a_person(PATIENCE_MS, SHOWN + 1).await?;
+        let more = bookings.len().max(promises.len()).max(keys.len()) > shown;
+        let mut items = Vec::from_iter(bookings.into_iter().take(shown).map(Entry::of_booking));
+        for broken in promises.into_iter().take(shown) {
+            let (operation, cause) = (broken.operation, self.advice_for(&broken).await?);
+            items.push(self.named(operation, Entry::of_broken_promise(broken, cause)).await?);
+        }
+        for (key, marks) in keys.into_iter().take(shown) {
+            items.push(self.named(key.operation, Entry::of_key(key, &marks)).await?);
+        }
         Ok(Attention { items, more })
     }
 
-    /// Takes a refused cancellation off the list. The booking stands.
+    /// The caller may have booked the order under another key since.
+    async fn advice_for(&self, broken: &broken_promise::Model) -> Result<Cause, StoreError> {
+        let given_up = "the request got a 202 and was given up";
+        if let Some(number) = &broken.client_reference
+            && let Some(found) =
+                reservation::of_order(self.keys.db(), &broken.account, number).await?
+        {
+            let text = format!("{given_up}, but its order has the reservation {}", found.id);
+            return Ok(Cause::about("order_has_reservation", &found.id, text));
+        }
+        Ok(Cause::new("send_again", format!("{given_up}; its caller must send it again")))
+    }
+
+    /// The request of a change or a cancellation names neither its order nor its item.
+    async fn named(&self, operation: Operation, mut entry: Entry) -> Result<Entry, StoreError> {
+        let what = match operation {
+            Operation::Create => return Ok(entry),
+            Operation::Change => "change",
+            Operation::Cancel => "cancellation",
+        };
+        if let Some(found) = reservation::find_any(self.keys.db(), &entry.reservation_id).await? {
+            entry.client_reference = found.details.client_reference;
+            entry.item_code = Some(found.details.item_code);
+        }
+        entry.text = format!("{what} of {}: {}", entry.reservation_id, entry.text);
+        Ok(entry)
+    }
+
+    /// Takes the cancellation of a reservation off the list, or else its broken promises. Returns
+    /// what stays as it is. A cancellation that has not been refused is still tried.
     pub async fn dismiss(
         &self,
         id: &str,
         reason: String,
         operator: String,
         dry_run: bool,
-    ) -> Result<(), NotDone> {
-        let seen = self.booked(id).await?;
+    ) -> Result<&'static str, NotDone> {
+        let (db, booked) = (self.keys.db(), self.booked(id).await);
         let action =
             (!dry_run).then(|| OperatorAction { said: "dismissed".into(), reason, operator });
-        if standing_booking::dismiss(self.keys.db(), &seen, action.as_ref()).await? {
-            return Ok(());
+        if let Ok(seen) = &booked
+            && standing_booking::dismiss(db, seen, action.as_ref()).await?
+        {
+            return Ok("the booking stands");
         }
-        let text = "the list has no refused cancellation of this reservation, and nothing else can \
-             be dismissed";
+        if broken_promise::dismiss(db, &id_of(id), action.as_ref()).await? {
+            return Ok("the request was not carried out");
+        }
+        booked?;
+        let text = "the list has no cancellation and no broken promise of this reservation";
         Err(Cause::new("not_dismissible", text).into())
     }
 }

@@ -66,7 +66,7 @@ impl Operator {
             None if standing == Standing::Cancelled => None,
             None => {
                 let key = self.keys.find_by_reference(&listed.reference).await?;
-                (!key.as_ref().is_some_and(is_unsettled)).then_some(Difference::Missing(listed))
+                (!self.is_left_to_job(key.as_ref()).await?).then_some(Difference::Missing(listed))
             }
             Some(ours) if ours.booking_id != listed.booking_id => {
                 Some(Difference::OtherBooking(listed, ours.booking_id))
@@ -150,7 +150,7 @@ impl Operator {
     /// is the reference under which it knows the booking, if that is not the reservation's id. It
     /// does not know the caller's own `client_reference`.
     ///
-    /// If the booking has a released key, its request fills in the rest, and the key is completed.
+    /// If the booking has a released or parked key, its request fills in the rest, and the key is completed.
     ///
     /// # Errors
     /// [`OperatorError`]
@@ -239,7 +239,7 @@ impl Operator {
         if is_stored { Ok(details) } else { Err(OperatorError::Changed) }
     }
 
-    /// The released key of this reservation, and its request. The operator must not contradict it:
+    /// The released or parked key of this reservation, and its request. The operator must not contradict it:
     /// the caller's retry would get a reservation that it cannot read, or book its order again.
     async fn released_key(
         &self,
@@ -248,11 +248,11 @@ impl Operator {
         order: Option<&str>,
     ) -> Result<Option<(Record, (Details, Extras))>, OperatorError> {
         let key = self.keys.find_by_reference(reference).await?;
-        if key.as_ref().is_some_and(is_unsettled) {
+        if self.is_left_to_job(key.as_ref()).await? {
             return Err(OperatorError::KeyExists);
         }
         let Some(key) =
-            key.filter(|key| key.key_state() == KeyState::Released && !key.is_expired())
+            key.filter(|key| key.key_state() != KeyState::Completed && !key.is_expired())
         else {
             return Ok(None);
         };
@@ -267,15 +267,17 @@ impl Operator {
         };
         Err(OperatorError::NoSuchBooking(other))
     }
-}
 
-/// Whether the release job still has to settle this key. It will make the reservation if there is a
-/// booking.
-fn is_unsettled(key: &Record) -> bool {
-    match key.state {
-        State::InProgress { .. } | State::OutcomeUnknown { .. } => true,
-        State::Released { next_check_at_ms, .. } => next_check_at_ms.is_some(),
-        State::Completed { .. } => false,
+    /// Whether the release job still has to settle this key. It will make the reservation if there
+    /// is a booking.
+    async fn is_left_to_job(&self, key: Option<&Record>) -> Result<bool, OperatorError> {
+        let Some(key) = key else { return Ok(false) };
+        Ok(match key.state {
+            State::InProgress { .. } => true,
+            State::OutcomeUnknown { .. } => !self.keys.marks(key).await?.is_parked,
+            State::Released { next_check_at_ms, .. } => next_check_at_ms.is_some(),
+            State::Completed { .. } => false,
+        })
     }
 }
 

@@ -20,6 +20,10 @@ impl Cause {
         Self { code, value: None, text: text.into() }
     }
 
+    pub(super) fn parked() -> Self {
+        Self::new("parked", "the key was parked after a restore, so only a person settles it")
+    }
+
     pub(super) fn about(
         code: &'static str,
         value: &(impl ToString + ?Sized),
@@ -62,28 +66,35 @@ impl Contradiction {
         Declined {
             error: OperatorError::Contradicted(self.words.replace("{}", value)),
             contradiction: Some((self.code, self.words.contains("{}").then(|| value.into()))),
+            instead: None,
         }
     }
 }
 
 /// An error, with the code that [`OperatorError::Contradicted`] has no room for.
 #[derive(Debug, thiserror::Error)]
-#[error("{error}")]
+#[error("{}", instead.as_ref().map_or_else(|| error.to_string(), Cause::to_string))]
 pub struct Declined {
     pub error: OperatorError,
     contradiction: Option<(&'static str, Option<String>)>,
+    /// A cause for which [`OperatorError`] has no variant.
+    instead: Option<Cause>,
 }
 
 impl<E: Into<OperatorError>> From<E> for Declined {
     fn from(error: E) -> Self {
-        Self { error: error.into(), contradiction: None }
+        Self { error: error.into(), contradiction: None, instead: None }
     }
 }
 
 impl Declined {
+    pub(super) fn because(nearest: OperatorError, cause: Cause) -> Self {
+        Self { instead: Some(cause), ..nearest.into() }
+    }
+
     #[must_use]
     pub fn cause(&self) -> Cause {
-        Cause::of(&self.error, self.contradiction.clone())
+        self.instead.clone().unwrap_or_else(|| Cause::of(&self.error, self.contradiction.clone()))
     }
 }
 

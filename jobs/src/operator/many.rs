@@ -235,7 +235,7 @@ impl Operator {
         };
         match decision {
             Decision::LookAgain => {
-                self.look_again(seen, action("look again".into()).as_ref()).await?;
+                self.recheck_soon(seen, action("look again".into()).as_ref()).await?;
                 Ok(KeyState::OutcomeUnknown)
             }
             Decision::Settle(finding) => {

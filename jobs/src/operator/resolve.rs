@@ -11,7 +11,7 @@ use entity::tables::daily_count;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 
-use super::cause::{Contradiction, Declined};
+use super::cause::{Cause, Contradiction, Declined};
 use super::{Finding, Operator, OperatorError};
 use crate::booking::shown::{Change, Shown};
 use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown};
@@ -155,23 +155,24 @@ impl Operator {
 
     /// Makes the release job look up an `outcome_unknown` key on its next run. Without an `action`
     /// it only checks whether that would work.
-    ///
-    /// # Errors
-    /// [`OperatorError`]
-    pub async fn look_again(
+    #[doc(hidden)]
+    pub async fn recheck_soon(
         &self,
         seen: &Record,
         action: Option<&OperatorAction>,
-    ) -> Result<(), OperatorError> {
+    ) -> Result<(), Declined> {
         if seen.key_state() != KeyState::OutcomeUnknown {
-            return Err(OperatorError::NotUnknown(seen.key_state()));
+            return Err(OperatorError::NotUnknown(seen.key_state()).into());
         }
         if !self.settings.capabilities.reveal_outcomes() {
-            return Err(OperatorError::NothingToAsk);
+            return Err(OperatorError::NothingToAsk.into());
+        }
+        if self.keys.marks(seen).await?.is_parked {
+            return Err(Declined::because(OperatorError::NothingToAsk, Cause::parked()));
         }
         match action {
             Some(action) if self.keys.look_again(seen, action).await? == Transition::NotApplied => {
-                Err(OperatorError::Changed)
+                Err(OperatorError::Changed.into())
             }
             Some(_) | None => Ok(()),
         }

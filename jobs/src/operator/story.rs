@@ -244,8 +244,8 @@ impl Operator {
         }
         if let Some(number) = now.reservation.client_reference.clone() {
             let order = OrderId { account: now.account.clone(), number };
-            history.extend(self.keys.order_closed_at_ms(&order).await?.map(|at_ms| Step {
-                at: Timestamp::from_millis(at_ms).into(),
+            history.extend(self.keys.closed_order(&order).await?.map(|closed| Step {
+                at: Timestamp::from_millis(closed.closed_at_ms).into(),
                 what: "close".into(),
                 result: "done".into(),
                 ..Step::default()

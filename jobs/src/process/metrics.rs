@@ -8,7 +8,7 @@ use entity::database::StoreError;
 use entity::key::Operation;
 use entity::lifecycle::{Backlog, Keys};
 use entity::tables::job_run::{self, LastSuccess};
-use entity::tables::{standing_booking, webhook};
+use entity::tables::{broken_promise, standing_booking, webhook};
 use prometheus_client::encoding::EncodeLabelSet;
 use prometheus_client::encoding::text::encode;
 use prometheus_client::metrics::counter::Counter;
@@ -175,6 +175,7 @@ struct Reading {
     oldest_promise_ms: Option<i64>,
     disabled_webhooks: usize,
     standing_bookings: i64,
+    open_broken_promises: i64,
     /// How far the database's clock has moved against the steady clock of this process, since the
     /// first reading.
     clock_jump_ms: i64,
@@ -232,6 +233,7 @@ impl Exposition {
                 oldest_promise_ms: keys.oldest_promise_at_risk_ms().await?,
                 disabled_webhooks,
                 standing_bookings: standing_booking::count(keys.db()).await?,
+                open_broken_promises: broken_promise::count(keys.db()).await?,
                 clock_jump_ms: 0,
             })
         });
@@ -375,6 +377,7 @@ impl Exposition {
                 oldest_promise_ms,
                 disabled_webhooks,
                 standing_bookings,
+                open_broken_promises,
                 clock_jump_ms,
             },
         )) = last
@@ -450,6 +453,11 @@ impl Exposition {
             "uncancelled_bookings",
             "Bookings of closed orders that stand, and need a person",
             gauge(standing_bookings),
+        );
+        registry.register(
+            "open_broken_promises",
+            "Requests with a 202 that any process has given up, and that need a person",
+            gauge(open_broken_promises),
         );
         let ages = Family::<[(&'static str, String); 2], Gauge>::default();
         for run in runs {

@@ -7,6 +7,7 @@ use entity::database::StoreError;
 use entity::lifecycle::Keys;
 use entity::tables::attempt_journal;
 use entity::tables::booking_reference;
+use entity::tables::broken_promise;
 use entity::tables::standing_booking;
 use entity::tables::webhook;
 use tokio::time::Instant;
@@ -55,6 +56,7 @@ impl DeleteExpiredKeys {
     pub async fn run_once(&self, stop: &CancellationToken) -> Result<u64, StoreError> {
         let began = BootInstant::now();
         let (db, retention_ms, rows) = (self.keys.db(), millis(self.retention), self.batch * 10);
+        broken_promise::delete_ended(db).await?;
         let deleted =
             self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
         self.in_batches(

@@ -22,7 +22,7 @@ use release_stale_leases::ReleaseStaleLeases;
 use scheduler::{ScheduledJob, Scheduler};
 
 /// After this long a run of the release job takes no more keys.
-const RELEASE_TIME_LIMIT: Duration = Duration::from_secs(60);
+pub(crate) const RELEASE_TIME_LIMIT: Duration = Duration::from_secs(60);
 /// The same for the webhook job.
 const WEBHOOK_TIME_LIMIT: Duration = Duration::from_secs(60);
 

@@ -5,6 +5,7 @@
 //! leases or postpones it. If a run dies, the leases lapse and the next run goes on. The job has no
 //! lock of its own that could go stale.
 
+use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,6 +15,7 @@ use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
+use crate::config::{self, Follower};
 use crate::engine::settle::policy::Trigger;
 use crate::engine::settle::{Outcome, Promise, Settler, Slots};
 use crate::process::boot_clock::{BootInstant, millis};
@@ -113,6 +115,21 @@ impl ReleaseStaleLeases {
         failed.map_or(Ok(report), Err)
     }
 
+    /// Takes over the settings that the server has noted by now.
+    pub(super) async fn follow(
+        &mut self,
+        follower: &Follower,
+    ) -> Result<(), Box<dyn Error + Send + Sync>> {
+        let followed = follower.read(self.settler.keys().db()).await?;
+        followed.check_protocol()?;
+        let mut settings = config::settle_settings(&followed.booking, &followed.keys);
+        // The adapter keeps the timeout that it got at the start.
+        let timeout_ms = &mut settings.timing.booking_timeout_ms;
+        *timeout_ms = self.settler.settings().timing.booking_timeout_ms.max(*timeout_ms);
+        self.settler = self.settler.with_settings(settings);
+        Ok(())
+    }
+
     /// The longest duration of a run whose database answers: the last key may be looked up, sent,
     /// looked up again, and stored. Each call may wait for its turn.
     pub(crate) fn takes_at_most(&self) -> Duration {
@@ -149,10 +166,10 @@ impl ReleaseStaleLeases {
         if let Some(left) = room(running) {
             for record in keys.take_final_checks(lease_ms, left).await? {
                 report.final_checks += 1;
-                let settler = self.settler.clone();
-                running.spawn(
-                    async move { Done::FinalChecked(settler.run_final_check(&record).await) },
-                );
+                let (settler, slots) = (self.settler.clone(), Arc::clone(&shares.keys));
+                running.spawn(async move {
+                    Done::FinalChecked(settler.run_final_check(&record, &slots).await)
+                });
             }
         }
         let for_orders = shares.orders.available_permits() as u64;

@@ -496,3 +496,17 @@ async fn a_supplier_that_refuses_every_reference_gets_only_one_more() {
     let turns = [Turn::Create(SendResult::Spent), Turn::Create(SendResult::Spent)];
     assert_eq!(run(&world, leased, Trigger::Request, turns).await.0, Outcome::Pending);
 }
+
+#[tokio::test]
+async fn the_job_cancels_the_hold_of_a_closed_order_once_no_confirmation_can_arrive() {
+    let done = || Turn::Cancel(SendResult::Done { status: 200, result: () });
+    for (sent_ms_ago, cancellation) in [(0, None), (SETTLES_AFTER_MS, Some(done()))] {
+        let world = World::new().await;
+        let leased = world.take_over(&world.claim_order(false).await, Some(sent_ms_ago)).await;
+        world.close_order().await;
+        let is_cancelled = cancellation.is_some();
+        let turns = [Turn::LookUp(LookupResult::Held)].into_iter().chain(cancellation);
+        let (outcome, _) = run(&world, leased, JOB, turns).await;
+        assert_eq!(is_completed(&outcome, 422), is_cancelled, "{outcome:?}");
+    }
+}

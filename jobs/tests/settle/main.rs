@@ -13,6 +13,7 @@ mod holds;
 mod octo;
 mod operator;
 mod order;
+mod promises;
 mod release_job;
 mod rest;
 mod turns;

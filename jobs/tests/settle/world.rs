@@ -6,7 +6,9 @@ use std::sync::Arc;
 
 use entity::database::{Database, DatabaseSettings};
 use entity::key::{Fingerprint, KeyDigest, Operation, Record, State};
-use entity::lifecycle::{ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, Precondition};
+use entity::lifecycle::{
+    ClaimMode, ClaimResult, Effect, Keys, LeasedKey, NewKey, OrderId, Precondition,
+};
 use entity::tables::reservation::{self, Details, Reservation};
 use jobs::booking::HttpSettings;
 use jobs::booking::http::HttpBookingSystem;
@@ -14,7 +16,7 @@ use jobs::engine::representation;
 use jobs::engine::settle::journal::Journal;
 use jobs::engine::settle::policy::{Capabilities, Timing, Trigger};
 use jobs::engine::settle::{Outcome, SettleSettings, Settler};
-use jobs::gate::Gate;
+use jobs::gate::{Concurrency, Gate, GateSettings};
 use jobs::process::boot_clock::BootInstant;
 use sea_orm::{ConnectionTrait as _, DatabaseConnection};
 use tokio::task::JoinHandle;
@@ -42,6 +44,8 @@ pub struct World {
     pub booking: BookingSystem,
     /// Without one, calls have no limit.
     pub gate: Option<Gate>,
+    /// `RETRY_ACCEPTED_FOR`.
+    pub retry_accepted_for: Duration,
     file: String,
     _folder: tempfile::TempDir,
 }
@@ -57,6 +61,7 @@ impl World {
             keys: Keys::new(db),
             booking: BookingSystem::listen().await,
             gate: None,
+            retry_accepted_for: Duration::from_secs(300),
             file,
             _folder: folder,
         }
@@ -126,17 +131,28 @@ impl World {
         };
         change(&mut settings);
         let journal = Journal::start(self.keys.db().clone(), "test".into());
-        match self.gate.clone() {
-            Some(gate) => Settler::with_gate(
-                self.keys.clone(),
-                booking,
-                gate,
-                settings,
-                journal,
-                TaskTracker::new(),
-            ),
-            None => Settler::new(self.keys.clone(), booking, settings, journal, TaskTracker::new()),
-        }
+        let timeout = Duration::from_millis(settings.timing.booking_timeout_ms.unsigned_abs());
+        let open =
+            || Gate::new(&GateSettings { concurrency: Concurrency::Off, rate: None, timeout });
+        let (keys, gate) = (self.keys.clone(), self.gate.clone().unwrap_or_else(open));
+        let (booking, tasks) = (jobs::booking::adapter::of(booking), TaskTracker::new());
+        Settler::of_parts(keys, booking, gate, settings, self.retry_accepted_for, journal, tasks)
+    }
+
+    /// Claims a key with the order number 17, whose caller has a 202. `is_ensure`: it is the
+    /// order's own key.
+    pub async fn claim_order(&self, is_ensure: bool) -> LeasedKey {
+        let details = Details { client_reference: Some("17".into()), ..details(1) };
+        let new = NewKey { request: serde_json::to_vec(&details).unwrap(), ..new_key("k") };
+        let digest = if is_ensure { KeyDigest::of_order("local", "17") } else { new.digest };
+        let leased = self.claim_key(NewKey { digest, ..new }).await;
+        self.keys.accept(&leased.lease).await.unwrap();
+        leased
+    }
+
+    pub async fn close_order(&self) {
+        let order = OrderId { account: "local".into(), number: "17".into() };
+        self.keys.close_order(&order, 3_600_000).await.unwrap();
     }
 
     /// Claims a key for a new reservation.

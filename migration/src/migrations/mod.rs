@@ -37,6 +37,8 @@ mod m20261226_000044_count_events_of_refreshes;
 mod m20261226_000045_create_failed_cancellation;
 mod m20261226_000046_index_orders_to_review;
 mod m20261226_000048_add_earlier_versions;
+mod m20261228_000050_create_server_settings;
+mod m20261228_000051_create_broken_promise;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
@@ -81,5 +83,7 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261226_000045_create_failed_cancellation::Migration),
         Box::new(m20261226_000046_index_orders_to_review::Migration),
         Box::new(m20261226_000048_add_earlier_versions::Migration),
+        Box::new(m20261228_000050_create_server_settings::Migration),
+        Box::new(m20261228_000051_create_broken_promise::Migration),
     ]
 }

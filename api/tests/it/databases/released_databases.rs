@@ -36,7 +36,9 @@ const KEYS: [(&str, &str, &str); 6] = [
 ];
 
 async fn a_database_of_release_0_1_opens_whole(case: &Case) {
-    opens_whole(case, "0.1.0").await;
+    opens_whole(case, "0.1.0").await.1.kill_9();
+    let parked = case.program("reservation-ctl").arguments(["keys", "park"]).run().await;
+    assert!(parked.expect_success().stdout.contains("\n2 keys are parked"), "{parked:?}");
 }
 
 async fn a_database_of_release_0_2_opens_whole(case: &Case) {

@@ -18,19 +18,14 @@ tests!(both [
     the_202_of_a_duplicate_is_kept_if_the_first_request_fails,
     the_202_of_a_duplicate_is_kept_if_the_release_job_has_the_key,
     a_202_whose_order_is_closed_during_a_send_is_not_sent_again,
-    a_restored_202_that_was_booked_again_is_not_sent,
     a_throttled_item_leaves_slots_to_others,
 ] sqlite [
     a_stopping_process_serves_its_queue,
-    a_promise_ends_after_its_time,
     a_202_that_only_waits_through_a_pause_is_at_risk,
     a_202_that_fails_for_too_long_is_released_and_reported,
     the_202_of_a_closed_order_is_not_sent_again,
-    the_202_of_a_duplicate_is_reported_as_broken_after_a_401,
+    the_202_of_a_duplicate_is_kept_after_a_401,
     the_202_of_a_change_is_reported_as_broken_by_the_next_worker,
-    the_release_job_waits_for_a_rate_limit,
-    a_recheck_waits_for_a_rate_limit_without_another_lookup,
-    a_marked_key_is_looked_up_once,
     closed_orders_leave_slots_to_a_202,
     a_queue_that_was_taken_over_is_not_fed_into_failures,
     a_paused_item_does_not_keep_the_release_job_from_others,
@@ -183,21 +178,6 @@ async fn a_change_that_waited_is_sent_after_an_outage(case: &Case) {
         (service.reservation(&made.id()).await.json()["quantity"] == 2).then_some(())
     })
     .await;
-}
-
-async fn a_promise_ends_after_its_time(case: &Case) {
-    let upstream = case.upstream().await;
-    let setup = || case.api(&upstream).set("RETRY_ACCEPTED_FOR", "2s");
-    let (probes, waits) = (setup().start().await, setup().set("BOOKING_RATE", "1/h").start().await);
-    upstream.close().await;
-    // The last request never gets a turn, so it never fails by itself.
-    for service in [&probes, &waits, &waits] {
-        accept(case, service).await;
-    }
-    let keys = "SELECT count(*) AS n FROM idempotency_key";
-    eventually("all are unclaimed", async || (case.database.number(keys).await == 0).then_some(()))
-        .await;
-    until_broken(&waits, 2).await;
 }
 
 async fn a_request_that_waits_is_cancelled_at_once_and_never_sent(case: &Case) {
@@ -444,23 +424,24 @@ async fn the_202_of_a_duplicate_is_kept_if_the_release_job_has_the_key(case: &Ca
     assert_eq!(upstream.bookings_of(&body).len(), 1);
 }
 
-async fn the_202_of_a_duplicate_is_reported_as_broken_after_a_401(case: &Case) {
+async fn the_202_of_a_duplicate_is_kept_after_a_401(case: &Case) {
     let (upstream, key, body) = (case.upstream().await, case.key(), case.body());
-    upstream.on_post(&body, [vec![Gate("answer"), Status(401)]]);
+    upstream.on_post(&body, [vec![Gate("answer"), Status(401)], vec![Page(404)], vec![Answer]]);
     let service = one_at_a_time(case, &upstream).start().await;
     let first = service.post(&key, &body).in_flight();
     upstream.wait_for_post(&body).await;
     assert_eq!(service.post(&key, &body).prefer("respond-async").await.status, 202);
     upstream.open_gate("answer");
-    assert_eq!(first.await.unwrap().status, 502);
-    until_broken(&service, 1).await;
+    first.await.unwrap().expect_problem(503, "outcome-pending");
+    service.wait_for_state(&key, "completed").await;
+    until_broken(&service, 0).await;
 }
 
 /// The first worker left the key without a send and without a mark. That its order was once closed
 /// excuses nothing.
 async fn the_202_of_a_change_is_reported_as_broken_by_the_next_worker(case: &Case) {
-    let ((upstream, service), order) =
-        (case.start_service().await, json!({"client_reference": "17"}));
+    let (upstream, order) = (case.upstream().await, json!({"client_reference": "17"}));
+    let service = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "0s").start().await;
     assert_eq!(service.request("POST", "/reservations/cancel").json(&order).await.status, 204);
     let made = service.post(&case.key(), &changed(&case.body(), order)).await.expect_reserved();
     upstream.on_change([vec![Gate("never"), Status(502)], vec![Status(401)]]);
@@ -474,6 +455,12 @@ async fn the_202_of_a_change_is_reported_as_broken_by_the_next_worker(case: &Cas
     case.lapse_leases().await;
     service.restart().await;
     until_broken(&service, 1).await;
+    let list = async || case.jobs(&upstream).arguments(["attention", "list"]).run().await.stdout;
+    let listed = list().await;
+    assert!(listed.contains(&format!("change of {}", made.id())) && listed.contains(" 17 "));
+    upstream.on_change([]);
+    service.delete(&made.id()).await.expect_no_content();
+    assert_eq!(list().await, "nothing needs a person\n");
 }
 
 /// A request that comes after the cancellation is a new wish.
@@ -530,62 +517,6 @@ async fn the_202_of_a_closed_order_is_not_sent_again(case: &Case) {
     until_count(case, "idempotency_key WHERE expires_at_ms IS NULL", 0).await;
     assert_eq!(upstream.posts(&body).len(), 1);
     until_broken(&service, 0).await;
-}
-
-async fn a_restored_202_that_was_booked_again_is_not_sent(case: &Case) {
-    let (upstream, key, body) = (case.upstream_with(false, true).await, case.key(), case.body());
-    let service = fail_once(case, &upstream, &key, &body).await;
-    case.database.execute("CREATE TABLE backup AS SELECT * FROM idempotency_key").await;
-    // The key was given up, and its caller books again under another reference.
-    case.database.execute("DELETE FROM idempotency_key").await;
-    service.post(&key, &body).unchecked().await.expect_created();
-    service.kill_9();
-
-    let page = include_str!("../../../../docs/backups.md");
-    let step_6 =
-        page.lines().map(str::trim).filter(|line| line.starts_with("UPDATE idempotency_key"));
-    let restore =
-        ["DELETE FROM idempotency_key", "INSERT INTO idempotency_key SELECT * FROM backup"];
-    for statement in restore.into_iter().chain(["DROP TABLE backup"]).chain(step_6) {
-        case.database.execute(statement).await;
-    }
-    // The restored lease counts as that of a worker that vanished.
-    case.lapse_leases().await;
-    case.api(&upstream).start().await.wait_for_state(&key, "released").await;
-    assert_eq!(upstream.bookings_of(&body).len(), 1);
-}
-
-async fn the_release_job_waits_for_a_rate_limit(case: &Case) {
-    let (upstream, body) = (case.upstream().await, case.body());
-    leave_marked(case, &upstream, &[&body]).await;
-    upstream.on_lookup([vec![Busy(429, "1")], vec![Answer]]);
-    upstream.on_post(&body, [vec![Busy(429, "1")], vec![Answer]]);
-    let job = case.jobs(&upstream).set("BOOKING_TIMEOUT", "10s");
-    job.arguments(["--once", "--job", "release"]).run().await.expect_success();
-    assert_eq!(upstream.bookings_of(&body).len(), 1);
-    until_count(case, "idempotency_key WHERE attempt > 2", 0).await;
-}
-
-async fn a_recheck_waits_for_a_rate_limit_without_another_lookup(case: &Case) {
-    let (upstream, key, body) = (case.upstream_with(false, true).await, case.key(), case.body());
-    fail_once(case, &upstream, &key, &body).await.kill_9();
-    let is_due = "UPDATE idempotency_key SET state = 'outcome_unknown', lease_until_ms = NULL, \
-         lease_ended_at_ms = NULL, maybe_sent_until_ms = 1, next_look_at_ms = 1";
-    case.database.execute(is_due).await;
-    let lookups = upstream.requests("GET").len();
-    upstream.on_post(&body, [vec![Busy(429, "1")], vec![Busy(429, "1")], vec![Answer]]);
-    case.api(&upstream).start().await.wait_for_state(&key, "completed").await;
-    assert_eq!((upstream.requests("GET").len() - lookups, upstream.posts(&body).len()), (1, 4));
-}
-
-async fn a_marked_key_is_looked_up_once(case: &Case) {
-    let (upstream, body) = (case.upstream().await, case.body());
-    let keys = leave_marked(case, &upstream, &[&body]).await;
-    upstream.on_post(&body, [vec![Busy(429, "1")], vec![Busy(429, "1")], vec![Answer]]);
-    // With one slot, the job leaves the key after each 429.
-    let service = one_at_a_time(case, &upstream).set("RECOVERY_CALLS", 1).start().await;
-    service.wait_for_state(&keys[0], "completed").await;
-    assert_eq!((upstream.requests("GET").len(), upstream.posts(&body).len()), (1, 3));
 }
 
 async fn a_throttled_item_leaves_slots_to_others(case: &Case) {

@@ -2,16 +2,21 @@
 //! the list *Needs a person* and in its gauge.
 
 use super::desk::Desk;
+use crate::support::gateway::{Call, Fault};
 use crate::support::prelude::*;
+use crate::support::real_systems::JsonServer;
 
 tests!(both [
     a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled,
     a_refusal_is_repeated_only_if_the_shop_asks_again,
     a_refusal_keeps_its_reason_when_an_operator_fails_otherwise,
-    a_cancellation_that_keeps_failing_is_listed_and_cannot_be_dismissed,
+    a_cancellation_that_keeps_failing_is_listed_and_goes_on_if_it_is_dismissed,
     orders_that_the_release_before_has_finished_are_found_without_a_call,
     an_erasure_removes_the_words_of_a_refusal,
     an_unknown_outcome_is_listed_once_only_a_person_can_settle_it,
+    a_cancellation_that_gets_a_stored_500_is_listed_and_has_a_way_out,
+] sqlite [
+    two_bookings_under_one_reference_are_listed_at_once: "needs json-server",
 ]);
 
 /// Books an order, and returns the id of its reservation.
@@ -125,7 +130,7 @@ async fn a_refusal_keeps_its_reason_when_an_operator_fails_otherwise(case: &Case
     assert_eq!(listed(&service).await, ["not_cancelled refused_because"]);
 }
 
-async fn a_cancellation_that_keeps_failing_is_listed_and_cannot_be_dismissed(case: &Case) {
+async fn a_cancellation_that_keeps_failing_is_listed_and_goes_on_if_it_is_dismissed(case: &Case) {
     let (upstream, service) = case.start_service().await;
     let (desk, id) = (Desk::at(&service).await, book(case, &service, "order-1").await);
     upstream.on_change([vec![Status(403)]]);
@@ -136,9 +141,16 @@ async fn a_cancellation_that_keeps_failing_is_listed_and_cannot_be_dismissed(cas
     case.database.execute("UPDATE standing_booking SET listed_at_ms = 1").await;
     assert_eq!(cancel(&service, "order-1").await / 100, 5);
     assert_eq!(listed(&service).await, ["cancellation_failing call_not_accepted"]);
-    assert_eq!(dismiss(&service, &id, json!({"reason": "r"})).await, 400);
     let failed = desk.history(&id).await.into_iter().filter(|step| step == "cancel failed");
     assert_eq!(failed.count(), 1);
+    assert_eq!(dismiss(&service, &id, json!({"reason": "r"})).await, 200);
+    let sent = upstream.requests("DELETE").len();
+    eventually("the service keeps trying", async || {
+        case.database.execute("UPDATE closed_order SET next_check_at_ms = 1").await;
+        (upstream.requests("DELETE").len() > sent + 1).then_some(())
+    })
+    .await;
+    assert_eq!(listed(&service).await, [""; 0]);
     upstream.on_change([]);
     eventually("the release job cancels", async || {
         (desk.show(&id).await["reservation"]["status"] == "cancelled").then_some(())
@@ -214,5 +226,55 @@ async fn an_unknown_outcome_is_listed_once_only_a_person_can_settle_it(case: &Ca
     let id = &upstream.bookings()[0].reference;
     assert_eq!(dismiss(&service, id, json!({"reason": "r"})).await, 400);
     case.database.execute("UPDATE idempotency_key SET next_look_at_ms = 9000000000000000").await;
+    assert_eq!(listed(&service).await, [""; 0]);
+}
+
+async fn a_cancellation_that_gets_a_stored_500_is_listed_and_has_a_way_out(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("ANSWER_WITHIN", "1s").start().await;
+    let id = book(case, &service, "order-1").await;
+    upstream.on_change([vec![Status(500)]]);
+    service.delete(&id).await.expect_problem(503, "outcome-pending");
+    let unknown = "SELECT reference AS name FROM idempotency_key WHERE state = 'outcome_unknown'";
+    let key = eventually("it is unknown", async || case.database.texts(unknown).await.pop()).await;
+    service.kill_9();
+    let run = async |words: &str| case.jobs(&upstream).arguments(words.split(' ')).run().await;
+    assert_eq!(run("attention list").await.stdout, "nothing needs a person\n");
+    let age = "UPDATE idempotency_key SET created_at_ms = created_at_ms - 600000, \
+         lease_until_ms = NULL WHERE state = 'outcome_unknown'";
+    case.database.execute(age).await;
+    let table = run("attention list").await.stdout;
+    let words = [&key, &format!("cancellation of {id}"), "order-1", "ten minutes"];
+    assert!(words.iter().all(|words| table.contains(words)), "{table}");
+
+    run(&format!("keys resolve {key} --not-booked --force --reason r")).await.expect_success();
+    upstream.on_change([]);
+    service.restart().await;
+    assert_eq!(service.delete(&id).until_final().await.status, 204);
+    let last = upstream.requests("DELETE").pop().unwrap();
+    assert!(!format!("{:?}", last.head).contains(&key), "the next one has a new key");
+}
+
+async fn two_bookings_under_one_reference_are_listed_at_once(case: &Case) {
+    let system = JsonServer::start(case).await;
+    let service = system.program(case, "api", &[]).set("SCHEDULER", "off").start().await;
+    let (key, body) = (case.key(), changed(&case.body(), json!({"item_code": "ROOM-101"})));
+    system.gateway.on("hanako", Call::Create, Fault::LostRequest);
+    let id = service.post(&key, &body).prefer("respond-async").await.id();
+    let ended = "SELECT count(lease_ended_at_ms) AS n FROM idempotency_key";
+    eventually("it ends", async || (case.database.number(ended).await == 1).then_some(())).await;
+    let other = service.post(&case.key(), &body).await.expect_reserved();
+    let row = system.rows().await.remove(0).to_string().replace(&other.id(), &id);
+    let copy = changed(&serde_json::from_str(&row).unwrap(), json!({"id": null}));
+    let second = system.call("POST", "/bookings", &copy).await;
+    system.call("POST", "/bookings", &copy).await;
+    let job = || system.program(case, "jobs", &[]).arguments(["--once", "--job", "release"]);
+    job().run().await;
+    assert_eq!(listed(&service).await, ["outcome_unknown booked_twice"]);
+    system.call("DELETE", &format!("/bookings/{}", second["id"]), &Value::Null).await;
+    case.database
+        .execute("UPDATE idempotency_key SET next_look_at_ms = 1 WHERE obstacle > ''")
+        .await;
+    job().run().await.expect_success();
     assert_eq!(listed(&service).await, [""; 0]);
 }

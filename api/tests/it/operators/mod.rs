@@ -10,3 +10,4 @@ pub(crate) mod operator;
 mod operator_api;
 mod operator_many;
 mod operator_restore;
+mod park;

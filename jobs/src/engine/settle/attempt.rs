@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use entity::extras::Extras;
-use entity::key::{Operation, Record};
+use entity::key::{Marks, Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
 use entity::tables::attempt_journal::Entry;
 use entity::tables::reservation::Reservation;
@@ -13,7 +13,7 @@ use tokio::time::{Instant, timeout};
 
 use super::heartbeat::LiveLease;
 use super::policy::{self, Leave, Situation, Timing, Trigger};
-use super::promise::{Promise, PromiseState};
+use super::promise::{LEAVE_FOR, Promise, PromiseState};
 use super::slots::Item;
 use super::{Outcome, SettleSettings, Settler};
 use crate::booking::adapter::{Fault, FaultClass};
@@ -27,6 +27,7 @@ pub(super) struct Attempt<'a> {
     pub(super) record: Arc<Record>,
     pub(super) origin: Origin,
     pub(super) lease: Lease,
+    /// The release job always has `rebook`, because `wanted.rs` decides that before each send.
     pub(super) trigger: Trigger,
     pub(super) live_lease: &'a LiveLease,
     /// The reservation that this key changes or cancels, once its claim or this attempt has read
@@ -55,6 +56,8 @@ pub(super) struct Attempt<'a> {
     pub(super) has_new_reference: bool,
     /// The booking system answered a repetition of the current reference with 5xx.
     pub(super) is_doubted: bool,
+    /// As the attempt found them, or has written them since.
+    pub(super) marks: Marks,
     /// The least time until the release job tries a change again.
     pub(super) recheck_after_ms: i64,
     /// Why the call had no effect, once the attempt has tried to unclaim the key.
@@ -80,7 +83,10 @@ impl<'a> Attempt<'a> {
             record,
             origin,
             lease,
-            trigger,
+            trigger: match trigger {
+                Trigger::Request => trigger,
+                Trigger::Recovery { .. } => Trigger::Recovery { rebook: true },
+            },
             live_lease,
             before,
             past: None,
@@ -88,13 +94,14 @@ impl<'a> Attempt<'a> {
             started,
             answer_from: started,
             arrived: place.as_ref().map_or_else(Instant::now, Place::since),
-            promise: PromiseState::new(promise, origin),
+            promise: PromiseState::new(promise, origin, trigger),
             place,
             last_sent: None,
             absent: false,
             replacement_reference: None,
             has_new_reference: false,
             is_doubted: false,
+            marks: Marks::default(),
             recheck_after_ms: 0,
             unclaimed_for: None,
             pauses: 0,
@@ -102,8 +109,13 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) async fn run(&mut self) -> Outcome {
-        if self.inherit_promise().await.is_none() {
-            return Outcome::Pending;
+        if self.origin != Origin::First {
+            // A worker that does not know the marks must not send: it could leave one behind.
+            let Some(marks) = self.repeat(|| self.settler.keys().marks(&self.record)).await else {
+                return Outcome::Pending;
+            };
+            self.marks = marks;
+            self.inherit_promise();
         }
         if let Some(before) = &self.before {
             self.replacement_reference.clone_from(&before.booked_as);
@@ -215,7 +227,7 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) fn settings(&self) -> &'a SettleSettings {
-        &self.settler.0.settings
+        self.settler.settings()
     }
 
     pub(super) fn timing(&self) -> &'a Timing {
@@ -242,9 +254,9 @@ impl<'a> Attempt<'a> {
 
     /// Waits for a turn at the gate. Minutes may pass, so everything that depends on the time is
     /// decided afterwards.
-    async fn turn(&mut self, kind: Kind) -> Option<Turn> {
+    pub(super) async fn turn(&mut self, kind: Kind) -> Option<Turn> {
         if let Some(place) = self.place.take() {
-            let turn = self.turn_of(place).await;
+            let turn = self.turn_of(place, kind).await;
             self.answer_from = BootInstant::now();
             return turn;
         }
@@ -254,7 +266,9 @@ impl<'a> Attempt<'a> {
             .filter(|_| kind == Kind::Send)
             .map(|ms| Duration::from_millis(ms.try_into().unwrap_or(0)));
         let place = self.line_up(kind);
-        timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(place)).await.ok()?
+        timeout(left.unwrap_or(self.settings().answer_within), self.turn_of(place, kind))
+            .await
+            .ok()?
     }
 
     pub(super) fn item(&self) -> Item {
@@ -273,18 +287,18 @@ impl<'a> Attempt<'a> {
         Lane::new(&account, &code, kind)
     }
 
-    pub(super) async fn turn_to_look_up(&mut self) -> Option<Turn> {
-        self.turn(Kind::Lookup).await
-    }
-
-    /// Every send is preceded by this.
     pub(super) async fn turn_to_send(&mut self) -> Option<Turn> {
         let turn = self.turn(Kind::Send).await?;
-        if !self.remove_mark().await || !self.has_time_to_send().await {
-            return None;
+        self.begin_send().await.then_some(turn)
+    }
+
+    /// Every send is preceded by this, at its turn. Returns false if nothing may be sent.
+    pub(super) async fn begin_send(&mut self) -> bool {
+        let may_send = self.remove_mark().await && self.has_time_to_send().await;
+        if may_send {
+            self.send_begins();
         }
-        self.send_begins();
-        Some(turn)
+        may_send
     }
 
     /// Checks that the lease lasts longer than it takes to connect, and that a request is still
@@ -328,6 +342,10 @@ impl<'a> Attempt<'a> {
     pub(super) async fn stop(&mut self) -> Outcome {
         if let Some(outcome) = self.stop_unsent().await {
             return outcome;
+        }
+        // An unknown key would wait far longer than this pause, and its caller would get an event.
+        if self.origin == Origin::TakeOver && self.promise.has_left_short_pause {
+            return self.end_lease_in(LEAVE_FOR).await;
         }
         let situation = self.situation();
         let repeatable = self.record.operation != Operation::Create;

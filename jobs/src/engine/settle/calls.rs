@@ -7,10 +7,11 @@ use serde_json::Value;
 
 use super::attempt::Attempt;
 use super::journal::{CallEntry, lookup_entry, send_entry};
+use super::policy::Trigger;
 use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::{Booking, Context, Created, LeaseLasts, NewBooking};
 use crate::engine::representation;
-use crate::gate::Turn;
+use crate::gate::{CallResult as _, Kind, Turn};
 use crate::process::boot_clock::BootInstant;
 
 impl Attempt<'_> {
@@ -130,31 +131,49 @@ impl Attempt<'_> {
         result
     }
 
-    pub(super) async fn look_up(&self, turn: Turn) -> Lookup {
+    /// Lists the key for a person while calls show an obstacle. A call that fails otherwise shows
+    /// nothing.
+    pub(super) async fn note_obstacle(&mut self, fault: Option<&Fault>) {
+        let obstacle = fault.and_then(Fault::obstacle);
+        if obstacle != self.marks.obstacle && (obstacle.is_some() || fault.is_none()) {
+            self.marks.obstacle = obstacle;
+            self.repeat(|| self.settler.keys().note_obstacle(&self.record, obstacle)).await;
+        }
+    }
+
+    pub(super) async fn look_up(&mut self, turn: Turn) -> Lookup {
         let began = BootInstant::now();
         let request = representation::stored_details(&self.record).ok();
         let result = turn
             .call(self.settler.booking().look_up(&self.context(request.as_ref(), &|| true)))
             .await;
         self.call_ended("look up", lookup_entry(&result), began);
+        self.note_obstacle(result.fault()).await;
         result
     }
 
     /// Looks the booking up after a refusal; `None` if the booking system offers no lookup. While
-    /// the caller waits, an inconclusive lookup is repeated.
+    /// the caller waits, an inconclusive lookup is repeated. The release job repeats it after a 429,
+    /// for as long: at a rate limit, the send has just used up the call that the lookup needs.
     pub(super) async fn look_up_after_refusal(&mut self) -> Option<Lookup> {
         if !self.settings().capabilities.lookup {
             return None;
         }
+        self.promise.keeps_slot = true;
+        let began = BootInstant::now();
         loop {
-            let Some(turn) = self.turn_to_look_up().await else {
+            let Some(turn) = self.turn(Kind::Lookup).await else {
                 let retry_after_s = self.settler.gate().retry_after_s();
                 return Some(Lookup::Unknown(Fault::NoTurn { retry_after_s }));
             };
             let result = self.look_up(turn).await;
             let Lookup::Unknown(why) = &result else { return Some(result) };
             self.log_unknown("look up", why);
-            if !self.pause().await {
+            // The gate holds the next lookup back.
+            let job_waits = self.trigger != Trigger::Request
+                && why.is_429()
+                && began.elapsed() < self.settings().answer_within;
+            if !job_waits && !self.pause().await {
                 return Some(result);
             }
         }

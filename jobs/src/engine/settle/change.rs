@@ -17,7 +17,7 @@ use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
 use crate::booking::shown::Change;
 use crate::booking::{Refusal, is_same_id};
 use crate::engine::representation;
-use crate::gate::Turn;
+use crate::gate::{CallResult as _, Turn};
 use crate::process::boot_clock::BootInstant;
 
 /// The values that a `PATCH` changes.
@@ -90,6 +90,9 @@ impl Attempt<'_> {
             Some(change) => self.send_change(turn, &change.details).await,
             None => self.send_cancellation(turn).await,
         };
+        if let Some(fault) = result.fault() {
+            self.note_obstacle(Some(fault)).await;
+        }
         match result {
             Sent::Done { result, .. } => Round::Applied(result),
             Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {

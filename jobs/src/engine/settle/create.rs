@@ -12,9 +12,11 @@ use entity::tables::reservation::{Details, Reservation};
 use super::Outcome;
 use super::attempt::Attempt;
 use super::policy::{Situation, Step};
+use super::promise_policy::Verdict;
 use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::{Booking, Created, Refusal};
 use crate::engine::representation;
+use crate::gate::{Kind, Turn};
 use crate::process::boot_clock::BootInstant;
 
 impl Attempt<'_> {
@@ -25,25 +27,22 @@ impl Attempt<'_> {
             Ok(creation) => creation,
             Err(error) => return self.stop_unreadable(&error).await,
         };
-        if self.origin != Origin::First && self.may_doubt() {
-            let (keys, reference) = (self.settler.keys(), self.booking_reference());
-            match self.repeat(|| keys.is_doubted(&self.lease, reference)).await {
-                Some(is_doubted) => self.is_doubted = is_doubted,
-                None => return self.stop().await,
-            }
-        }
+        self.is_doubted = self.may_doubt()
+            && self.marks.doubted_reference.as_deref() == Some(self.booking_reference());
         let mut step = self.situation().begin(self.origin, self.trigger);
         if self.promise.is_looked_up {
             (step, self.absent) = (Step::Send, true);
         }
         loop {
-            let next = match self.unless_outranked(step).await {
-                Step::LookUp => self.look_up_booking(&details).await,
-                Step::Send => self.book(&details).await,
-                Step::Confirm => self.confirm(&details).await,
-                Step::NewReference => Continue(self.note_new_reference().await),
-                Step::Release => return self.release().await,
-                Step::Stop => return self.stop().await,
+            let next = match (self.verdict(step, &details).await, step) {
+                (Verdict::Go, Step::LookUp) => self.look_up_booking(&details).await,
+                (Verdict::Go, Step::Send) => self.book(&details).await,
+                (Verdict::Go, Step::Confirm) => self.confirm(&details).await,
+                (Verdict::Go, Step::NewReference) => Continue(self.note_new_reference().await),
+                (Verdict::CancelHold, _) => self.cancel_hold(&Refusal::withdrawn()).await,
+                (Verdict::Withdraw, _) => return self.reject(&Refusal::withdrawn()).await,
+                (Verdict::Release, _) | (_, Step::Release) => return self.release().await,
+                (Verdict::Stop, _) | (_, Step::Stop) => return self.stop().await,
             };
             step = match next {
                 Break(outcome) => return outcome,
@@ -55,7 +54,7 @@ impl Attempt<'_> {
     /// Looks up the booking. Each of these calls returns the outcome of the attempt, or its next
     /// step.
     async fn look_up_booking(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        let Some(turn) = self.turn_to_look_up().await else { return Continue(Step::Stop) };
+        let Some(turn) = self.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
         // The result is as old as the beginning of the lookup: a request may have arrived since.
         let began = self.situation();
         match self.look_up(turn).await {
@@ -103,9 +102,24 @@ impl Attempt<'_> {
         }
     }
 
+    /// Waits for the turn of a send or a confirmation, or returns the next step. The order may be
+    /// cancelled during the wait.
+    async fn turn_if_wanted(&mut self, step: Step, details: &Details) -> Result<Turn, Step> {
+        let turn = self.turn(Kind::Send).await.ok_or(Step::Stop)?;
+        match self.verdict(step, details).await {
+            Verdict::Go if self.begin_send().await => Ok(turn),
+            Verdict::Go | Verdict::Stop => Err(Step::Stop),
+            // The loop of `create` carries these out.
+            Verdict::Release | Verdict::Withdraw | Verdict::CancelHold => Err(step),
+        }
+    }
+
     /// Sends the booking once.
     async fn book(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
+        let turn = match self.turn_if_wanted(Step::Send, details).await {
+            Ok(turn) => turn,
+            Err(next) => return Continue(next),
+        };
         let began = BootInstant::now();
         let before = self.situation();
         if !before.may_send(self.absent) {
@@ -135,7 +149,7 @@ impl Attempt<'_> {
             Sent::NoEffect(why) if self.origin == Origin::Recheck => {
                 // This send did nothing, so what the lookup showed still holds.
                 self.absent = was_absent;
-                Continue(if self.sends_again(&why).await { Step::Send } else { Step::Stop })
+                Continue(if self.sends_again(&why) { Step::Send } else { Step::Stop })
             }
             // An earlier request may still arrive there, so this response proves nothing.
             Sent::Refused(_) | Sent::NoEffect(_) => Continue(self.next_step().await),
@@ -191,7 +205,10 @@ impl Attempt<'_> {
 
     /// Confirms the hold. From here on a hold exists, so the key is never unclaimed.
     async fn confirm(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
+        let turn = match self.turn_if_wanted(Step::Confirm, details).await {
+            Ok(turn) => turn,
+            Err(next) => return Continue(next),
+        };
         let (began, before) = (BootInstant::now(), self.situation());
         let result = self.send_confirmation(turn, details).await;
         let began = self.latest_send(began);
@@ -230,8 +247,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Cancels a hold whose confirmation was refused. Otherwise nobody else can book the place
-    /// until the hold expires.
+    /// Cancels a hold that will not be confirmed. Otherwise nobody else can book the place until
+    /// the hold expires.
     async fn cancel_hold(&mut self, refusal: &Refusal) -> ControlFlow<Outcome, Step> {
         let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
         match self.send_cancellation(turn).await {

@@ -18,13 +18,13 @@ mod create;
 mod heartbeat;
 pub mod journal;
 mod looked_up;
-mod outranked;
 pub mod policy;
 mod promise;
 #[doc(hidden)]
 pub mod promise_policy;
 mod slots;
 mod store;
+mod wanted;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -107,14 +107,13 @@ pub struct Ended {
 
 /// Settles keys. Clones share everything.
 #[derive(Debug, Clone)]
-pub struct Settler(Arc<Inner>);
+pub struct Settler(Arc<Inner>, Arc<SettleSettings>);
 
 #[derive(Debug)]
 struct Inner {
     keys: Keys,
     booking: Arc<dyn Adapter>,
     gate: Gate,
-    settings: SettleSettings,
     journal: Journal,
     metrics: Metrics,
     health: Health,
@@ -126,7 +125,9 @@ struct Inner {
 
 impl Settler {
     /// `tasks` counts the attempts, so that a graceful stop can wait for them.
-    pub(crate) fn of_parts(
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_parts(
         keys: Keys,
         booking: Arc<dyn Adapter>,
         gate: Gate,
@@ -135,18 +136,23 @@ impl Settler {
         journal: Journal,
         tasks: TaskTracker,
     ) -> Self {
-        Self(Arc::new(Inner {
+        let inner = Arc::new(Inner {
             health: Health::new(keys.clone()),
             keys,
             booking,
-            settings,
             journal,
             metrics: Metrics::with_gate(gate.clone()),
             gate,
             unclaimed_logs: LogLimiter::default(),
             tasks,
             promises: Promises::new(retry_accepted_for),
-        }))
+        });
+        Self(inner, Arc::new(settings))
+    }
+
+    /// Shares everything but the settings.
+    pub(crate) fn with_settings(&self, settings: SettleSettings) -> Self {
+        Self(Arc::clone(&self.0), Arc::new(settings))
     }
 
     /// Works on the key and returns how the attempt ended. `claim_sent_at` is taken before the
@@ -190,7 +196,7 @@ impl Settler {
         {
             link_trace(&span, first);
         }
-        let lease = LiveLease::new(&leased, claim_sent_at, self.0.settings.lease);
+        let lease = LiveLease::new(&leased, claim_sent_at, self.1.lease);
         let mut attempt = Attempt::new(self, leased, trigger, &lease, place, promise);
         let work = async {
             tokio::select! {
@@ -234,7 +240,7 @@ impl Settler {
 
     #[must_use]
     pub fn settings(&self) -> &SettleSettings {
-        &self.0.settings
+        &self.1
     }
 
     /// What the workers of this process have done.
@@ -275,11 +281,11 @@ impl Settler {
     #[doc(hidden)]
     #[must_use]
     pub fn gated(&self, priority: Priority) -> impl Adapter + use<> {
-        self.0.gate.gated(Arc::clone(&self.0.booking), priority, self.0.settings.answer_within)
+        self.0.gate.gated(Arc::clone(&self.0.booking), priority, self.1.answer_within)
     }
 
-    /// Private, so that only a worker with a turn can call it.
-    fn booking(&self) -> &Arc<dyn Adapter> {
+    /// Only a worker with a turn may call it.
+    pub(super) fn booking(&self) -> &Arc<dyn Adapter> {
         &self.0.booking
     }
 

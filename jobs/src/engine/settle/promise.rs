@@ -14,16 +14,17 @@
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use entity::key::{Operation, State};
-use entity::lifecycle::{Keys, Lease, Mark, OrderId, Origin, Transition};
+use entity::key::Operation;
+use entity::lifecycle::{Keys, Lease, Mark, Origin, Transition};
+use entity::tables::broken_promise;
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use super::attempt::Attempt;
 use super::looked_up::LookedUp;
 use super::policy::{self, Trigger};
-use super::promise_policy::{AfterNoEffect, Effects, Facts, Inherited, Stop};
-use super::slots::Slots;
+use super::promise_policy::{AfterNoEffect, Demand, Effects, Facts, Stop, pause_after};
+use super::slots::{SHORT_PAUSE, Slots};
 use super::{Outcome, counts, store};
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
@@ -31,7 +32,7 @@ use crate::gate::{Kind, Place, Priority, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// The release job takes a key again after this time, so it does not spin on one that cannot go.
-const LEAVE_FOR: Duration = Duration::from_secs(1);
+pub(super) const LEAVE_FOR: Duration = Duration::from_secs(1);
 /// The job passes over the keys of a paused item, so they may be due sooner.
 const LEAVE_PAUSED_FOR: Duration = Duration::from_millis(250);
 /// While a promise runs, the pause between rechecks doubles only this often. A longer one would use
@@ -119,8 +120,13 @@ pub(super) struct PromiseState {
     last_fault: Option<Fault>,
     /// A lookup has found nothing, in this attempt or while the key had its mark.
     pub(super) is_looked_up: bool,
-    /// The order has a reservation, so a release breaks no promise.
-    pub(super) is_waived: bool,
+    /// As in [`Demand`].
+    trigger: Trigger,
+    is_promised: bool,
+    /// The worker checks a refusal. If it left its slot now, the request would be sent again.
+    pub(super) keeps_slot: bool,
+    /// The worker gave up its slot while its item had a short pause.
+    pub(super) has_left_short_pause: bool,
     slots: Option<Arc<Slots>>,
 }
 
@@ -128,6 +134,7 @@ impl PromiseState {
     pub(super) fn new(
         Promise { acceptance, may_be_marked, slots }: Promise,
         origin: Origin,
+        trigger: Trigger,
     ) -> Self {
         Self {
             effects: if origin == Origin::First { Effects::None } else { Effects::Any },
@@ -138,7 +145,10 @@ impl PromiseState {
             given_up_for: None,
             last_fault: None,
             is_looked_up: false,
-            is_waived: false,
+            trigger,
+            is_promised: origin == Origin::First,
+            keeps_slot: false,
+            has_left_short_pause: false,
             slots,
         }
     }
@@ -146,6 +156,21 @@ impl PromiseState {
     /// Returns whether the caller has a 202. If not, it never gets one.
     pub(super) fn decide_202(&self) -> bool {
         self.acceptance.decide()
+    }
+
+    /// The demand for a key whose order is open and has no reservation.
+    pub(super) const fn demand(&self) -> Demand {
+        Demand {
+            trigger: self.trigger,
+            is_marked: self.may_be_marked,
+            is_promised: self.is_promised,
+            is_closed: false,
+            is_outranked: false,
+        }
+    }
+
+    pub(super) const fn has_failed(&self) -> bool {
+        self.give_up_at.is_some()
     }
 
     /// A lookup has shown something under this reference.
@@ -167,78 +192,56 @@ impl PromiseState {
 }
 
 impl Attempt<'_> {
-    /// Takes the promise of an earlier attempt over. `None`: it cannot be read. Then this worker
-    /// must not send, because it could leave a mark behind.
-    pub(super) async fn inherit_promise(&mut self) -> Option<()> {
-        if matches!(self.origin, Origin::First | Origin::AfterRelease) {
-            return Some(());
+    /// Takes the promise of an earlier attempt over.
+    pub(super) fn inherit_promise(&mut self) {
+        if self.origin == Origin::AfterRelease {
+            return;
         }
-        let (keys, promises) = (self.settler.keys(), self.settler.promises());
-        let stored = self.repeat(|| keys.promise(&self.lease)).await?;
-        let is_marked = stored.is_marked && self.record.maybe_sent_until_ms.is_none();
+        let promises = self.settler.promises();
+        let is_marked = self.marks.is_unsent && self.record.maybe_sent_until_ms.is_none();
         self.promise.is_looked_up = promises.looked_up.take(&self.record.reference) && is_marked;
         // An earlier version wrote only the mark.
-        if !stored.is_accepted && !is_marked {
-            return Some(());
+        if !self.marks.is_accepted && !is_marked {
+            return;
         }
         let has_202 = self.promise.acceptance.accept();
-        let left_ms = stored.first_failure_ms_ago.map(|ago| millis(promises.retry_for) - ago);
+        let left_ms = self.marks.first_failure_ms_ago.map(|ago| millis(promises.retry_for) - ago);
         self.promise.give_up_at = left_ms.map(|ms| BootInstant::now().plus_ms(ms));
+        // A marked key gets one try, however late it is.
+        self.promise.is_promised =
+            is_marked || (has_202 && left_ms.unwrap_or(millis(promises.retry_for)) > 0);
         if is_marked {
             (self.promise.effects, self.promise.may_be_marked) = (Effects::None, true);
             let age_ms = (self.record.now_ms - self.record.created_at_ms).unsigned_abs();
             let claimed = self.arrived.checked_sub(Duration::from_millis(age_ms));
             self.arrived = claimed.unwrap_or(self.arrived);
         }
-        if self.trigger != Trigger::Request {
-            let is_closed = !is_marked && self.is_order_closed().await?;
-            let is_overdue = left_ms.unwrap_or(millis(promises.retry_for)) <= 0;
-            if (Inherited { is_marked, has_202, is_overdue, is_closed }).rebooks() {
-                self.trigger = Trigger::Recovery { rebook: true };
-            }
-        }
-        Some(())
-    }
-
-    /// An order that is closed after this read gets its booking cancelled. Closing it stops no
-    /// change.
-    async fn is_order_closed(&self) -> Option<bool> {
-        self.is_order_closed_since(0).await
-    }
-
-    async fn is_order_closed_since(&self, ms: i64) -> Option<bool> {
-        let details = representation::stored_details(&self.record).ok();
-        let details = details.filter(|_| self.record.operation == Operation::Create);
-        let Some(number) = details.and_then(|details| details.client_reference) else {
-            return Some(false);
-        };
-        let order = OrderId { account: self.record.account.clone(), number };
-        Some(self.repeat(|| self.settler.keys().order_closed_at_ms(&order)).await? >= Some(ms))
     }
 
     /// Waits at this place for the turn. `None`: the process stops, the release job needs the
     /// slot, or the promise is given up.
-    pub(super) async fn turn_of(&mut self, place: Place) -> Option<Turn> {
+    pub(super) async fn turn_of(&mut self, place: Place, kind: Kind) -> Option<Turn> {
         let is_marked = self.promise.may_be_marked;
-        // Any other key would become unknown if it left.
-        if !is_marked && self.origin != Origin::Recheck {
-            return place.turn().await;
-        }
         tokio::select! {
             biased;
             () = self.settler.promises().hand_over.cancelled(), if is_marked => None,
             turn = place.turn() => turn,
-            () = self.must_leave_slot() => None,
-            why = self.pause_lasts_too_long(), if self.origin == Origin::First => {
+            held_for = self.must_leave_slot(kind) => {
+                self.promise.has_left_short_pause = held_for <= SHORT_PAUSE;
+                None
+            }
+            why = self.pause_lasts_too_long(), if is_marked && self.origin == Origin::First => {
                 self.promise.given_up_for = Some(why);
                 None
             }
         }
     }
 
-    async fn must_leave_slot(&self) {
-        match &self.promise.slots {
-            Some(slots) => slots.must_leave(&self.item()).await,
+    async fn must_leave_slot(&self, kind: Kind) -> Duration {
+        // A marked key is looked up only for its send.
+        let needs = if self.promise.may_be_marked { Kind::Send } else { kind };
+        match self.promise.slots.as_ref().filter(|_| !self.promise.keeps_slot) {
+            Some(slots) => slots.must_leave(&self.item(), needs).await,
             None => std::future::pending().await,
         }
     }
@@ -274,27 +277,12 @@ impl Attempt<'_> {
     /// lost or cancelled, its order is closed, or the database does not answer.
     pub(super) async fn remove_mark(&mut self) -> bool {
         if self.promise.may_be_marked {
-            if !self.is_still_wanted().await
-                || self.write_mark(Mark::Sending).await != Some(Transition::Applied)
-            {
+            if self.write_mark(Mark::Sending).await != Some(Transition::Applied) {
                 return false;
             }
             self.promise.may_be_marked = false;
         }
         true
-    }
-
-    /// The cancellation of an order withdraws the keys that are marked. It cannot withdraw one whose
-    /// send is under way and then fails, so its worker does that.
-    async fn is_still_wanted(&self) -> bool {
-        if self.promise.give_up_at.is_none() {
-            return true;
-        }
-        let is_closed = self.is_order_closed_since(self.record.created_at_ms).await;
-        if is_closed == Some(true) {
-            self.repeat(|| self.settler.withdraw(&self.record)).await;
-        }
-        is_closed == Some(false)
     }
 
     /// The send follows at once.
@@ -324,9 +312,9 @@ impl Attempt<'_> {
     }
 
     /// After a send of a recheck that had no effect. The gate holds the next one back.
-    pub(super) async fn sends_again(&mut self, why: &Fault) -> bool {
+    pub(super) fn sends_again(&mut self, why: &Fault) -> bool {
         self.call_failed(why);
-        self.decide_facts().sends_again() && self.is_order_closed().await == Some(false)
+        self.decide_facts().sends_again()
     }
 
     /// Acts on a send without an effect, when no earlier one may have had any. Returns the outcome
@@ -334,7 +322,7 @@ impl Attempt<'_> {
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
         self.call_failed(&why);
         self.promise.effects = self.promise.effects.without_last_send();
-        match self.decide_facts().after_no_effect(why.class()) {
+        match self.decide_facts().after_no_effect(&why) {
             AfterNoEffect::Unclaim => return Some(self.unclaim_or_leave_to_job(why).await),
             AfterNoEffect::Stop => return Some(self.stop().await),
             AfterNoEffect::MarkAndLineUp => {
@@ -352,11 +340,19 @@ impl Attempt<'_> {
             return None;
         }
         // The gate does not hold the queue back for every kind of failure.
-        let pause = sleep(Duration::from_millis(policy::pause_ms(1, self.pauses)));
+        let usual = Duration::from_millis(policy::pause_ms(1, self.pauses));
+        let pause = sleep(self.own_pause().unwrap_or(usual));
         self.pauses += 1;
         self.settler.promises().hand_over.run_until_cancelled(pause).await;
         self.place = Some(self.line_up(Kind::Send));
         None
+    }
+
+    /// The pause after the last call, if the gate makes none for its fault.
+    fn own_pause(&self) -> Option<Duration> {
+        let (fault, left) = (self.promise.last_fault.as_ref()?, self.promise.give_up_at?.left());
+        let pause = pause_after(fault, self.settler.promises().retry_for.saturating_sub(left))?;
+        Some(pause.mul_f64(rand::random_range(1.0..1.25)).min(left))
     }
 
     /// If a key whose caller has no 202 cannot be unclaimed, a duplicate has got one, or the lease
@@ -367,7 +363,7 @@ impl Attempt<'_> {
             return outcome;
         }
         self.promise.acceptance = Acceptance(Arc::new(true.into()));
-        match self.decide_facts().after_no_effect(why.class()) {
+        match self.decide_facts().after_no_effect(&why) {
             AfterNoEffect::Unclaim => self.unclaim(why).await,
             // The heartbeat has ended, so this worker cannot wait for another turn.
             AfterNoEffect::Stop | AfterNoEffect::MarkAndLineUp | AfterNoEffect::LineUp => {
@@ -396,10 +392,7 @@ impl Attempt<'_> {
 
     /// As [`PromiseState::decide_202`], with all that the policy needs.
     fn decide_facts(&self) -> Facts {
-        let got_429 = matches!(
-            self.promise.last_fault,
-            Some(Fault::Busy { .. } | Fault::Status { status: 429, .. })
-        );
+        let got_429 = self.promise.last_fault.as_ref().is_some_and(Fault::is_429);
         Facts {
             origin: self.origin,
             trigger: self.trigger,
@@ -421,39 +414,30 @@ impl Attempt<'_> {
         }
         self.live_lease.close();
         let has_failed = self.promise.give_up_at.is_some();
-        let leave_for = if is_paused { LEAVE_PAUSED_FOR } else { LEAVE_FOR };
+        // A process that stops may be replaced by one with a new token.
+        let own_pause = self.own_pause().filter(|_| self.trigger != Trigger::Request);
+        let leave_for = own_pause.unwrap_or(if is_paused { LEAVE_PAUSED_FOR } else { LEAVE_FOR });
         let mark = Mark::NotSent { has_failed, leave_for_ms: Some(millis(leave_for)) };
         store::ended(self.write_mark(mark).await, Outcome::Pending)
     }
 
-    /// Follows the statement that gives a key up. A caller with a 202 may never ask again, so an
-    /// operator has to hear that nothing was done, unless the caller has cancelled the order since.
-    pub(super) async fn tell_if_broken(&self, stored: Option<Transition>, outcome: &Outcome) {
-        if self.promise.decide_202()
-            && !self.promise.is_waived
-            && (stored == Some(Transition::Applied) || self.is_given_up().await)
-            && self.is_order_closed_since(self.record.created_at_ms).await != Some(true)
-        {
+    /// Follows the statement that gives a key up, which also stores a broken promise. Its row
+    /// tells, because a statement whose acknowledgement was lost looks like a lost lease.
+    pub(super) async fn tell_if_broken(&self, outcome: &Outcome) {
+        let is_open = || broken_promise::is_open_for(self.settler.keys().db(), &self.record);
+        if self.promise.decide_202() && self.repeat(is_open).await == Some(true) {
+            let details = representation::stored_details(&self.record).ok();
             self.settler.metrics().promise_broken();
             self.settler.counts().add(counts::BROKEN_PROMISES);
             tracing::warn!(
                 account = %self.record.account,
                 operation = self.record.operation.as_str(),
                 reference = %self.record.reference,
+                client_reference = details.and_then(|details| details.client_reference),
                 outcome = outcome.name(),
                 "gave up a request that got a 202; its caller must send it again"
             );
         }
-    }
-
-    /// If an acknowledgement is lost, the repeated statement changes no row, as after a takeover.
-    async fn is_given_up(&self) -> bool {
-        let read = self.repeat(|| self.settler.keys().find_by_reference(&self.record.reference));
-        read.await.is_some_and(|key| {
-            key.is_none_or(|key| {
-                key.attempt == self.record.attempt && matches!(key.state, State::Released { .. })
-            })
-        })
     }
 
     async fn write_mark(&mut self, mark: Mark) -> Option<Transition> {

@@ -1,10 +1,13 @@
-//! Decides what a worker does for a caller who has a 202 (contract, section 3, "A 202 is a
-//! promise"). As in `policy.rs`, these functions are pure, and the model check calls them.
+//! Decides what a worker does for a caller who is not there: one who has a 202 (contract, section 3,
+//! "A 202 is a promise"), or who has cancelled the order. As in `policy.rs`, these functions are
+//! pure, and the model check calls them.
+
+use std::time::Duration;
 
 use entity::lifecycle::Origin;
 
-use super::policy::Trigger;
-use crate::booking::adapter::FaultClass;
+use super::policy::{Situation, Step, Timing, Trigger};
+use crate::booking::adapter::{Fault, FaultClass};
 
 /// What the calls under a key may have done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -35,25 +38,67 @@ impl Effects {
     }
 }
 
-/// What the release job finds when it takes a key.
+/// Who wants the booking of a creation. Changes and cancellations are always wanted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Inherited {
+pub struct Demand {
+    /// Why the worker has the key, with `ON_ABSENT` as it is set.
+    pub trigger: Trigger,
     /// The key is marked as not sent.
     pub is_marked: bool,
-    pub has_202: bool,
-    /// `RETRY_ACCEPTED_FOR` is over.
-    pub is_overdue: bool,
-    /// The shop has cancelled the order.
+    /// This is the first attempt, or its caller has a 202 and the worker found the key marked, or
+    /// within `RETRY_ACCEPTED_FOR`.
+    pub is_promised: bool,
+    /// The shop has cancelled the order since the claim.
     pub is_closed: bool,
+    /// It is the key of an order that has a reservation.
+    pub is_outranked: bool,
 }
 
-impl Inherited {
-    /// Whether the job acts as with `ON_ABSENT=rebook`. `policy.rs` still decides when a send is
-    /// safe. A marked key gets one try however late it is, and its mark stops a closed order.
+/// What becomes of a send or a confirmation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Verdict {
+    Go,
+    /// There is no booking, and nobody asks for one.
+    Release,
+    /// Store the refusal of a request that was cancelled before it was sent.
+    Withdraw,
+    /// Cancel the hold, and then store that refusal.
+    CancelHold,
+    Stop,
+}
+
+impl Demand {
+    /// `policy.rs` says which step is safe, as if the booking were wanted. This says whether it is.
     #[must_use]
-    pub const fn rebooks(&self) -> bool {
-        self.is_marked || (self.has_202 && !self.is_overdue && !self.is_closed)
+    pub fn verdict(&self, step: Step, situation: &Situation, timing: &Timing) -> Verdict {
+        let is_unwanted = self.is_closed || self.is_outranked;
+        // With lookups, a send follows only an absence that is trusted.
+        let is_absent = situation.capabilities.lookup || situation.may_unclaim();
+        match (step, self.trigger) {
+            (Step::LookUp | Step::Release | Step::Stop, _) => Verdict::Go,
+            (Step::Send, _) if self.is_marked && self.is_closed => Verdict::Withdraw,
+            (_, Trigger::Request) => Verdict::Go,
+            (Step::Confirm, _) if !is_unwanted => Verdict::Go,
+            // A confirmation that arrives after the cancellation could revive the hold.
+            (Step::Confirm, _) if situation.refusal_is_trusted(timing) => Verdict::CancelHold,
+            (Step::Confirm, _) => Verdict::Stop,
+            (_, Trigger::Recovery { rebook }) if !is_unwanted && (rebook || self.is_promised) => {
+                Verdict::Go
+            }
+            _ if is_absent => Verdict::Release,
+            // Only a repetition can settle the unknown send. The booking of a closed order is
+            // cancelled afterwards, but a second booking of an order would stand.
+            _ if self.is_outranked => Verdict::Stop,
+            _ => Verdict::Go,
+        }
     }
+}
+
+/// How long a request with a 202 waits after the booking system has not accepted our call. The
+/// gate does not pause for that, because a request without a 202 should fail at once.
+pub(super) fn pause_after(fault: &Fault, failing_for: Duration) -> Option<Duration> {
+    matches!(fault, Fault::NotAccepted { .. } | Fault::Status { status: 401 | 403..=405 | 407, .. })
+        .then(|| (failing_for / 2).clamp(Duration::from_secs(1), Duration::from_secs(15)))
 }
 
 /// What a worker knows about its promise at one moment.
@@ -94,12 +139,16 @@ pub enum Stop {
 impl Facts {
     /// Call it only if no earlier send has an unknown outcome.
     #[must_use]
-    pub fn after_no_effect(&self, class: FaultClass) -> AfterNoEffect {
+    pub fn after_no_effect(&self, why: &Fault) -> AfterNoEffect {
         // Only a key in progress can be unclaimed.
         if self.origin == Origin::Recheck {
             return AfterNoEffect::Stop;
         }
-        if !self.has_202 || self.is_overdue || class == FaultClass::Misconfigured {
+        // A token is replaced, and a gateway finds its route again. A request that our own files
+        // cannot build stays wrong.
+        let may_pass =
+            why.class() != FaultClass::Misconfigured || matches!(why, Fault::NotAccepted { .. });
+        if !self.has_202 || self.is_overdue || !may_pass {
             return AfterNoEffect::Unclaim;
         }
         match (self.trigger, self.effects == Effects::None) {
@@ -140,6 +189,7 @@ impl Facts {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::engine::settle::policy::Capabilities;
 
     const REQUEST: Facts = Facts {
         origin: Origin::First,
@@ -151,12 +201,11 @@ mod tests {
     };
     const JOB: Facts =
         Facts { origin: Origin::TakeOver, trigger: Trigger::Recovery { rebook: true }, ..REQUEST };
-    const BUSY: FaultClass = FaultClass::Busy { retry_after_s: 1 };
 
     #[test]
     fn a_send_without_an_effect_is_repeated_only_for_a_202_within_its_time() {
         use AfterNoEffect::{LineUp, MarkAndLineUp, Stop, Unclaim};
-        // When the booking system is unavailable, busy, and misconfigured.
+        // When the booking system is busy, does not accept us, and when the mapping is wrong.
         for (facts, expected) in [
             (REQUEST, [MarkAndLineUp, MarkAndLineUp, Unclaim]),
             (Facts { effects: Effects::Any, ..REQUEST }, [LineUp, LineUp, Unclaim]),
@@ -169,8 +218,12 @@ mod tests {
             (Facts { is_overdue: true, ..JOB }, [Unclaim; 3]),
             (Facts { origin: Origin::Recheck, has_202: false, ..JOB }, [Stop; 3]),
         ] {
-            let classes = [FaultClass::Unavailable, BUSY, FaultClass::Misconfigured];
-            assert_eq!(classes.map(|class| facts.after_no_effect(class)), expected, "{facts:?}");
+            let faults = [
+                Fault::Busy { retry_after_s: 1 },
+                Fault::NotAccepted { status: 401 },
+                Fault::Expression,
+            ];
+            assert_eq!(faults.map(|why| facts.after_no_effect(&why)), expected, "{facts:?}");
         }
     }
 
@@ -190,18 +243,55 @@ mod tests {
     }
 
     #[test]
-    fn the_job_sends_again_for_a_202_of_an_open_order_within_its_time() {
-        let sent =
-            Inherited { is_marked: false, has_202: true, is_overdue: false, is_closed: false };
-        for (found, expected) in [
-            (sent, true),
-            (Inherited { has_202: false, ..sent }, false),
-            (Inherited { is_overdue: true, ..sent }, false),
-            (Inherited { is_closed: true, ..sent }, false),
-            (Inherited { is_marked: true, is_overdue: true, ..sent }, true),
+    fn the_job_sends_and_confirms_only_what_is_wanted() {
+        use Verdict::{CancelHold, Go, Release, Stop, Withdraw};
+        let timing =
+            Timing { booking_timeout_ms: 10, absent_after_ms: 60, booking_key_retention_ms: 1000 };
+        let seen = |lookup, age| {
+            Situation::new(Capabilities { idempotent: true, lookup }, &timing, 0, age)
+        };
+        let asked = [
+            (Step::Send, seen(true, Some(0))),
+            (Step::NewReference, seen(true, Some(70))),
+            (Step::Send, seen(false, None)),
+            (Step::Send, seen(false, Some(0))),
+            (Step::Confirm, seen(true, Some(69))),
+            (Step::Confirm, seen(true, Some(70))),
+        ];
+        let nobody = Demand {
+            trigger: Trigger::Recovery { rebook: false },
+            is_marked: false,
+            is_promised: false,
+            is_closed: false,
+            is_outranked: false,
+        };
+        let promised = Demand { is_promised: true, ..nobody };
+        let rebook = Demand { trigger: JOB.trigger, ..nobody };
+        let closed = Demand { is_closed: true, is_promised: true, ..rebook };
+        let request = Demand { trigger: Trigger::Request, ..closed };
+        for (demand, expected) in [
+            (nobody, [Release, Release, Release, Go, Go, Go]),
+            (promised, [Go; 6]),
+            (rebook, [Go; 6]),
+            (closed, [Release, Release, Release, Go, Stop, CancelHold]),
+            (
+                Demand { is_outranked: true, is_promised: true, ..rebook },
+                [Release, Release, Release, Stop, Stop, CancelHold],
+            ),
+            (request, [Go; 6]),
+            (Demand { is_marked: true, ..request }, [Withdraw, Go, Withdraw, Withdraw, Go, Go]),
         ] {
-            assert_eq!(found.rebooks(), expected, "{found:?}");
+            let verdicts = asked.map(|(step, situation)| demand.verdict(step, &situation, &timing));
+            assert_eq!(verdicts, expected, "{demand:?}");
         }
+    }
+
+    #[test]
+    fn the_pauses_after_a_wrong_token_grow() {
+        let after = |fault, s| pause_after(&fault, Duration::from_secs(s)).map(|it| it.as_secs());
+        let pauses = [0, 8, 300].map(|s| after(Fault::NotAccepted { status: 401 }, s));
+        assert_eq!(pauses, [Some(1), Some(4), Some(15)]);
+        assert_eq!(after(Fault::Busy { retry_after_s: 1 }, 8), None);
     }
 
     #[test]

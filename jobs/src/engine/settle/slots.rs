@@ -16,7 +16,7 @@ pub(crate) const SHORT_PAUSE: Duration = Duration::from_secs(2);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
 /// An account and an item code.
-pub(super) type Item = (String, String);
+pub(crate) type Item = (String, String);
 
 #[derive(Debug)]
 pub(crate) struct Slots {
@@ -45,7 +45,9 @@ impl Slots {
             _ => SHORT_PAUSE,
         };
         let paused = self.lock();
-        let held = paused.iter().filter(|(code, account)| self.held_for(account, code) > may_wait);
+        let held = paused
+            .iter()
+            .filter(|(code, account)| self.held_for(account, code, Kind::Send) > may_wait);
         held.map(|(code, _)| code.clone()).collect()
     }
 
@@ -53,17 +55,18 @@ impl Slots {
         !self.until.left().is_zero()
     }
 
-    /// Returns when a key that waits for its turn has to give up its slot.
-    pub(super) async fn must_leave(&self, (account, code): &Item) {
+    /// Returns when a key that waits for its turn has to give up its slot, with the rest of the
+    /// pause. It `needs` only a lookup, or a send too.
+    pub(crate) async fn must_leave(&self, (account, code): &Item, needs: Kind) -> Duration {
         let mut permit = None;
         loop {
-            let held_for = self.held_for(account, code);
+            let held_for = self.held_for(account, code, needs);
             if !held_for.is_zero() {
                 if permit.is_none() && held_for <= SHORT_PAUSE {
                     permit = self.for_paused.try_acquire().ok();
                 }
                 if permit.is_none() || !self.has_time() {
-                    return;
+                    return held_for;
                 }
             }
             sleep(LOOK_EVERY).await;
@@ -72,16 +75,16 @@ impl Slots {
 
     /// A key leaves. Returns whether its item is paused.
     pub(super) fn leaves(&self, (account, code): &Item) -> bool {
-        let is_paused = !self.held_for(account, code).is_zero();
+        let is_paused = !self.held_for(account, code, Kind::Send).is_zero();
         if is_paused {
             self.lock().insert(code.clone(), account.clone());
         }
         is_paused
     }
 
-    fn held_for(&self, account: &str, code: &str) -> Duration {
+    fn held_for(&self, account: &str, code: &str, needs: Kind) -> Duration {
         let held_for = |kind| self.gate.item_held_for(Lane::new(account, code, kind));
-        held_for(Kind::Send).max(held_for(Kind::Lookup))
+        held_for(needs).max(held_for(Kind::Lookup))
     }
 
     fn lock(&self) -> MutexGuard<'_, HashMap<String, String>> {

@@ -55,7 +55,7 @@ impl Attempt<'_> {
         let knows_202 = self.promise.decide_202();
         let stored = self.store(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await;
         let outcome = Outcome::Unclaimed(why.into());
-        self.tell_if_broken(stored, &outcome).await;
+        self.tell_if_broken(&outcome).await;
         ended(stored, outcome)
     }
 
@@ -67,7 +67,7 @@ impl Attempt<'_> {
         let (keys, knows_202) = (self.settler.keys(), self.promise.decide_202());
         let release = || keys.try_release(&self.lease, sent, final_check, retention_ms, knows_202);
         let stored = self.store(release).await;
-        self.tell_if_broken(stored, &Outcome::Released).await;
+        self.tell_if_broken(&Outcome::Released).await;
         match stored {
             // A duplicate may have got a 202 meanwhile. The next worker reads it.
             Some(Transition::NotApplied) if !knows_202 => self.end_lease().await,
@@ -97,11 +97,13 @@ impl Attempt<'_> {
     }
 
     pub(super) async fn end_lease(&mut self) -> Outcome {
-        let sent = self.last_sent_ms_ago();
-        ended(
-            self.store(|| self.settler.keys().end_lease(&self.lease, sent)).await,
-            Outcome::Pending,
-        )
+        self.end_lease_in(Duration::ZERO).await
+    }
+
+    pub(super) async fn end_lease_in(&mut self, leave_for: Duration) -> Outcome {
+        let (keys, sent) = (self.settler.keys(), self.last_sent_ms_ago());
+        let stored = self.store(|| keys.end_lease_in(&self.lease, sent, millis(leave_for))).await;
+        ended(stored, Outcome::Pending)
     }
 
     fn last_sent_ms_ago(&self) -> Option<i64> {

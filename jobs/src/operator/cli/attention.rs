@@ -12,11 +12,12 @@ use crate::operator::attention::{Attention, Entry};
 
 #[derive(Debug, Subcommand)]
 pub enum AttentionCommand {
-    /// List the bookings that closed orders still have, and the keys that only a person can settle
+    /// List the bookings that closed orders still have, the requests with a 202 that were given
+    /// up, and the keys that do not settle
     List,
-    /// Take a refused cancellation off the list; its booking stands
+    /// Take a cancellation or a broken promise off the list
     Dismiss {
-        /// Id of the reservation
+        /// The ID that the list shows
         id: String,
         #[command(flatten)]
         action: Action,
@@ -37,8 +38,9 @@ pub(super) async fn run(
             Ok(if items.is_empty() { "nothing needs a person\n".into() } else { table(items) })
         }
         AttentionCommand::Dismiss { id, action } => {
-            operator.dismiss(id, action.reason.clone(), operator_name(), action.dry_run).await?;
-            Ok(format!("the entry {}; the booking stands\n", action.would("is dismissed")))
+            let reason = action.reason.clone();
+            let remains = operator.dismiss(id, reason, operator_name(), action.dry_run).await?;
+            Ok(format!("the entry {}; {remains}\n", action.would("is dismissed")))
         }
     }
 }

@@ -5,6 +5,7 @@ use std::fmt::Write as _;
 use std::path::PathBuf;
 
 use clap::Subcommand;
+use entity::key::KeyState;
 use program::terminal::printable;
 
 use super::read_list;
@@ -103,7 +104,10 @@ pub async fn run(
         differences += 1;
         match difference {
             Difference::Missing(Listed { reference, booking_id }) => {
-                line("missing", &reference, &booking_id, &status);
+                let key = operator.keys.find_by_reference(&reference).await?;
+                let parked = key.filter(|key| key.key_state() == KeyState::OutcomeUnknown);
+                let advice = parked.map(|key| format!("  parked; adopt it for {}", key.account));
+                line("missing", &reference, &booking_id, &(status + &advice.unwrap_or_default()));
             }
             Difference::NotConfirmed(Listed { reference, booking_id }) => {
                 line(what, &reference, &booking_id, &format!("{status}  here confirmed"));

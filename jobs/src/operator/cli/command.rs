@@ -14,13 +14,14 @@ use super::bookings::{self, BookingsCommand};
 use super::database::{self, DatabaseCommand};
 use super::keys::{self, KeysCommand};
 use super::octo::{self, OctoCommand};
+use super::park::{self, Park};
 use super::person::{self, PersonCommand};
 use super::refresh::{self, Refresh};
 use super::report::{self, Report};
 use super::reservations::{self, ReservationsCommand};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
-use crate::config::{self, BookingArgs, DatabaseArgs, KeyArgs};
+use crate::config::{self, BookingArgs, DatabaseArgs, Follower, KeyArgs};
 use crate::gate::Priority;
 use crate::operator::Operator;
 use crate::wiring;
@@ -60,9 +61,12 @@ pub enum Command {
     /// Find, show and cancel reservations
     #[command(subcommand)]
     Reservations(ReservationsCommand),
-    /// List what needs a person, and dismiss a refused cancellation
+    /// List what needs a person, and dismiss an entry
     #[command(subcommand)]
     Attention(AttentionCommand),
+    /// `keys park`
+    #[command(skip)]
+    Park(Park),
 }
 
 #[derive(Debug, Subcommand)]
@@ -91,7 +95,7 @@ pub fn uses_setting(command: &[&str], setting: &str) -> bool {
         ["octo", ..] => &[CALLS],
         ["webhook", "test"] => &[DATABASE, &["WEBHOOK_"]],
         ["person", ..] => &[DATABASE, &["PUBLIC_URL"]],
-        ["keys" | "reservations", "list" | "show"] => &[DATABASE],
+        ["keys" | "reservations", "list" | "show" | "park"] => &[DATABASE],
         ["keys", "lookup" | "look-again" | "adopt"] | ["bookings", ..] => &[DATABASE, CALLS],
         ["keys" | "reservations", ..] => &[DATABASE, CALLS, WAITS, RESPONSES],
         _ => &[DATABASE],
@@ -118,39 +122,50 @@ impl Command {
         let database = settings.database;
         let (text, note) = match self {
             Self::Keys(command) => {
-                settings
-                    .as_operator(stop, async |operator| keys::run(operator, command).await)
-                    .await?
+                self.as_operator(settings, stop, async |operator, _| {
+                    keys::run(operator, command).await
+                })
+                .await?
+            }
+            Self::Park(command) => {
+                let keys = Keys::new(config::open_existing(database, stop).await?);
+                (stop.unless("the database", park::run(&keys, command)).await?, None)
             }
             Self::Bookings(Bookings::Compare(command)) => {
-                settings
-                    .as_operator(stop, async |operator| bookings::run(operator, command).await)
-                    .await?
+                self.as_operator(settings, stop, async |operator, _| {
+                    bookings::run(operator, command).await
+                })
+                .await?
             }
             Self::Bookings(Bookings::Refresh(command)) => {
-                settings
-                    .as_operator(stop, async |operator| refresh::run(operator, command).await)
-                    .await?
+                self.as_operator(settings, stop, async |operator, _| {
+                    refresh::run(operator, command).await
+                })
+                .await?
             }
             Self::Reservations(command) => {
-                let run = async |operator: &Operator| {
+                self.as_operator(settings, stop, async |operator, settings| {
                     reservations::run(operator, command, settings).await
-                };
-                settings.as_operator(stop, run).await?
+                })
+                .await?
             }
             Self::Attention(command) => {
-                let run = async |operator: &Operator| attention::run(operator, command).await;
-                settings.as_operator(stop, run).await?
+                self.as_operator(settings, stop, async |operator, _| {
+                    attention::run(operator, command).await
+                })
+                .await?
             }
             Self::Person(command) => {
-                settings
-                    .as_operator(stop, async |operator| person::run_any(operator, command).await)
-                    .await?
+                self.as_operator(settings, stop, async |operator, _| {
+                    person::run_any(operator, command).await
+                })
+                .await?
             }
             Self::Report(command) => {
-                settings
-                    .as_operator(stop, async |operator| Ok(report::run(operator, command).await?))
-                    .await?
+                self.as_operator(settings, stop, async |operator, _| {
+                    Ok(report::run(operator, command).await?)
+                })
+                .await?
             }
             Self::Token(command) => {
                 let db = match command {
@@ -196,27 +211,41 @@ impl Command {
         }
         Ok(())
     }
-}
 
-impl Settings<'_> {
-    /// Runs a command that works on keys or reservations. It has no note for standard error.
+    /// The others work with any `BOOKING_PROTOCOL`.
+    const fn may_ask_booking_system(&self) -> bool {
+        match self {
+            Self::Keys(KeysCommand::List { .. } | KeysCommand::Show(_)) => false,
+            Self::Keys(_) | Self::Bookings(_) => true,
+            Self::Reservations(command) => matches!(command, ReservationsCommand::Cancel { .. }),
+            _ => false,
+        }
+    }
+
+    /// Runs a command that works on keys or reservations, with the settings that follow the
+    /// server's. It has no note for standard error.
     async fn as_operator(
-        self,
+        &self,
+        own: Settings<'_>,
         stop: &mut StopSignal,
-        command: impl AsyncFnOnce(&Operator) -> Result<String, Box<dyn Error>>,
+        command: impl AsyncFnOnce(&Operator, Settings<'_>) -> Result<String, Box<dyn Error>>,
     ) -> Result<(String, Option<String>), Box<dyn Error>> {
-        config::check(self.booking, self.keys)?;
-        let keys = Keys::new(config::open_existing(self.database, stop).await?);
-        let booking = match self.booking.booking_url.clone() {
-            Some(url) => Some(wiring::connect(&keys, self.booking, url, stop).await?),
-            None => None,
+        config::check(own.booking, own.keys)?;
+        let keys = Keys::new(config::open_existing(own.database, stop).await?);
+        let follower = Follower::new(own.booking, own.keys);
+        let followed = stop.unless("the database", follower.read(keys.db())).await?;
+        let used = Settings { booking: &followed.booking, keys: &followed.keys, ..own };
+        let booking = match (used.booking.booking_url.clone(), followed.check_protocol()) {
+            (Some(url), Ok(())) => Some(wiring::connect(&keys, used.booking, url, stop).await?),
+            (Some(_), Err(why)) if self.may_ask_booking_system() => return Err(why.into()),
+            _ => None,
         };
-        let settings = config::settle_settings(self.booking, self.keys);
+        let settings = config::settle_settings(used.booking, used.keys);
         let booking = booking.map(|booking| {
-            config::gate(self.booking).before(booking, Priority::Settling, settings.answer_within)
+            config::gate(used.booking).before(booking, Priority::Settling, settings.answer_within)
         });
         let operator = Operator { keys, booking, settings };
-        Ok((stop.unless("the database", command(&operator)).await?, None))
+        Ok((stop.unless("the database", command(&operator, used)).await?, None))
     }
 }
 

@@ -30,7 +30,8 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
             Ok(format!(
                 "the database is restored from {}\n{kept}\
                  it knows nothing newer than the backup, and erased names and deleted webhooks \
-                 are back: read \"After a restore\" in docs/backups.md before callers return",
+                 are back: before you start any process, run `reservation-ctl keys park`, and go on \
+                 with \"After a restore\" in docs/backups.md",
                 file.display()
             ))
         }

@@ -270,6 +270,11 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                     )
                 }
             };
+            if let KeyTrace::Key(key) = &found
+                && operator.keys.marks(key).await?.is_parked
+            {
+                text += "parked            after a restore\n";
+            }
             let id = if let KeyTrace::Key(key) = &found {
                 &key.reservation_id
             } else {
@@ -316,7 +321,7 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
             };
             let key = operator.find_key(&name).await?;
             let said = (!action.dry_run).then(|| action.said("look again"));
-            operator.look_again(&key, said.as_ref()).await?;
+            operator.recheck_soon(&key, said.as_ref()).await?;
             Ok(format!(
                 "{} {} with the next run of the release job\n",
                 key.reference,
@@ -388,21 +393,19 @@ async fn resolve(
     force: bool,
 ) -> Result<String, OperatorError> {
     let key = operator.find_key(&name.into()).await?;
-    if action.dry_run {
-        return Ok(format!(
-            "{} would become {}\n",
-            key.reference,
-            operator.settle(&key, finding, None, force).await.map_err(|why| why.error)?
-        ));
+    let has_202 = operator.keys.marks(&key).await?.is_accepted;
+    let said = (!action.dry_run).then(|| action.said(&finding.said(key.operation)));
+    let state =
+        operator.settle(&key, finding, said.as_ref(), force).await.map_err(|why| why.error)?;
+    let is = if action.dry_run { "would become" } else { "is" };
+    let mut text = format!("{} {is} {state}\n", key.reference);
+    if has_202 && state == KeyState::Released {
+        text += "its caller had a 202 and may never ask again; see `attention list`\n";
     }
-    let state = operator
-        .settle(&key, finding, Some(&action.said(&finding.said(key.operation))), force)
-        .await
-        .map_err(|why| why.error)?;
-    Ok(format!("{} is {state}\n", key.reference))
+    Ok(text)
 }
 
-fn list(keys: &[Record]) -> String {
+pub(super) fn list(keys: &[Record]) -> String {
     let mut text = String::from(
         "REFERENCE                             STATE            ATTEMPT  AGE_S  OPERATION          ACCOUNT\n",
     );

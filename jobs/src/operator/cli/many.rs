@@ -16,7 +16,7 @@ use super::{Action, operator_name, read_list};
 use crate::config::duration;
 use crate::operator::booking_list::{Export, ExportFormat};
 use crate::operator::many::Decision;
-use crate::operator::{KeyName, Operator, OperatorError};
+use crate::operator::{Cause, KeyName, Operator};
 use crate::process::boot_clock::millis;
 
 #[derive(Debug, Clone, clap::Args)]
@@ -103,13 +103,16 @@ pub(super) async fn look_again(
         }
         let decisions = page.into_iter().map(|key| (key, Decision::LookAgain)).collect();
         for (key, done) in operator.follow_all(decisions, by).await {
-            match done.map_err(|declined| declined.error) {
-                Ok(_) => count += 1,
-                // It is the same for every key.
-                Err(error @ (OperatorError::NothingToAsk | OperatorError::Store(_))) => {
-                    return Err(error.into());
+            let Err(declined) = done else {
+                count += 1;
+                continue;
+            };
+            // These are the same for every key.
+            match declined.cause() {
+                Cause { code: "nothing_to_ask" | "database_failed", .. } => {
+                    return Err(declined.into());
                 }
-                Err(error) => _ = writeln!(text, "{}  left: {}", key.reference, error.cause()),
+                cause => _ = writeln!(text, "{}  left: {cause}", key.reference),
             }
         }
     }

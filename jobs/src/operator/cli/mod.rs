@@ -9,6 +9,7 @@ pub mod database;
 pub mod keys;
 mod many;
 pub mod octo;
+mod park;
 pub mod person;
 mod refresh;
 pub mod report;
@@ -24,6 +25,7 @@ use entity::tables::operator_action::OperatorAction;
 use entity::timestamp::Timestamp;
 
 pub use command::{Command, Settings, uses_setting};
+pub(crate) use park::AnyCommand;
 
 use super::Operator;
 use super::booking_list::{self, Export, ExportFormat};

@@ -21,6 +21,7 @@ use tokio::sync::Mutex;
 use tokio_cron_scheduler::{Job, JobScheduler, JobSchedulerError};
 use tokio_util::sync::CancellationToken;
 
+use crate::config::Follower;
 use crate::process::boot_clock::BootInstant;
 pub use crate::process::schedule::check_schedule;
 use crate::process::schedule::{parse, until_next};
@@ -81,10 +82,24 @@ impl ScheduledJob {
         worker: String,
         stop: CancellationToken,
     ) -> Self {
+        Self::release_following(job, None, db, worker, stop)
+    }
+
+    /// With a `follower`, each run first reads the settings of the server.
+    pub(crate) fn release_following(
+        job: ReleaseStaleLeases,
+        follower: Option<Arc<Follower>>,
+        db: Database,
+        worker: String,
+        stop: CancellationToken,
+    ) -> Self {
         let (time_limit, hangs_after) = (job.time_limit, job.takes_at_most() + DATABASE_MAY_TAKE);
         let run: Run = Arc::new(move |stop| {
-            let job = job.clone();
+            let (mut job, follower) = (job.clone(), follower.clone());
             Box::pin(async move {
+                if let Some(follower) = follower {
+                    job.follow(&follower).await?;
+                }
                 let report = job.run_once(&stop).await?;
                 // If only a person can decide, the booking system is not to blame.
                 let settled_nothing = report.settled_nothing()

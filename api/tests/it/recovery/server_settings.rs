@@ -1,0 +1,140 @@
+//! `jobs` and `reservation-ctl` follow the settings that the server has noted.
+
+use crate::support::prelude::*;
+use crate::support::service::Setup;
+
+tests!(both [
+    cron_without_the_settings_of_the_server_books_nothing_twice,
+] sqlite [
+    cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values,
+    cron_forgets_a_key_as_early_as_the_server,
+    a_scheduler_reads_the_note_before_each_run,
+    another_protocol_calls_no_booking_system_and_stops_no_other_job,
+    without_a_note_the_release_job_warns_and_goes_on,
+]);
+
+/// A program with nothing but the two addresses.
+fn bare(case: &Case, upstream: &Upstream, program: &'static str) -> Setup {
+    let unset = ["BOOKING_TIMEOUT", "ABSENT_AFTER", "KEY_RETENTION"];
+    unset.into_iter().fold(case.program(program), Setup::unset).set("BOOKING_URL", upstream.url())
+}
+
+fn cron(case: &Case, upstream: &Upstream) -> Setup {
+    bare(case, upstream, "jobs").arguments(["--once"])
+}
+
+/// Leaves a key with a 202 whose send has reached the booking system.
+async fn crash_during_a_send(case: &Case, upstream: &Upstream, server: Setup, first: Step) {
+    let body = case.body();
+    let service = server.set("SCHEDULER", "off").set("BOOKING_TIMEOUT", "20s").start().await;
+    upstream.on_post(&body, [vec![first, Silence], vec![Answer]]);
+    assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
+    upstream.wait_for_post(&body).await;
+    service.kill_9();
+    case.lapse_leases().await;
+}
+
+async fn state(case: &Case) -> String {
+    case.database.texts("SELECT state AS name FROM idempotency_key").await.remove(0)
+}
+
+async fn cron_without_the_settings_of_the_server_books_nothing_twice(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    crash_during_a_send(case, &upstream, case.api(&upstream), Book).await;
+    let run = cron(case, &upstream).run().await;
+    assert_eq!((upstream.request_count(), &*state(case).await), (1, "outcome_unknown"));
+    assert!(!run.expect_success().stderr.contains("WARN"), "{run:?}");
+    let lookups = "SELECT booking_lookup AS n FROM server_settings";
+    assert_eq!(case.database.number(lookups).await, 0, "only a server writes the note");
+    // With its defaults, it would let the job ask a system that denies every booking.
+    let command = ["keys", "look-again", "--all", "--reason", "r"];
+    let refused = bare(case, &upstream, "reservation-ctl").arguments(command).run().await;
+    assert!(refused.expect_refusal().stderr.contains("neither lookups nor"), "{refused:?}");
+}
+
+async fn cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values(case: &Case) {
+    let upstream = case.upstream_with(false, true).await;
+    let server = case.api(&upstream).set("ABSENT_AFTER", "10m").set("KEY_RETENTION", "30d");
+    crash_during_a_send(case, &upstream, server, Delay(0)).await;
+    // Longer ago than cron's own times allow for, with either of the server's.
+    let age = "UPDATE idempotency_key SET lease_until_ms = lease_until_ms - 700000";
+    case.database.execute(age).await;
+    case.database.execute("UPDATE server_settings SET booking_timeout_ms = 600000").await;
+    let own = ["--once", "--job", "release", "--absent-after=1s"];
+    let run = bare(case, &upstream, "jobs").arguments(own).run().await;
+    assert_eq!((upstream.requests("POST").len(), &*state(case).await), (1, "outcome_unknown"));
+    let warnings = Vec::from_iter(run.stderr.lines().filter(|line| line.contains("the safer")));
+    assert!(
+        matches!(&warnings[..], [one] if ["ABSENT_AFTER", "1s", "10m"].iter().all(|it| one.contains(it))),
+        "{run:?}"
+    );
+    let is_due = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, next_look_at_ms = 1 \
+         WHERE state = 'outcome_unknown'";
+    case.database.execute(is_due).await;
+    cron(case, &upstream).run().await.expect_success();
+    let kept_days = "SELECT (expires_at_ms - completed_at_ms) / 86400000 AS n FROM idempotency_key";
+    assert_eq!(case.database.number(kept_days).await, 30);
+
+    let other = case.api(&upstream).set("ABSENT_AFTER", "11m").start().await;
+    let warns =
+        |line: &str| ["WARN", "ABSENT_AFTER", "10m", "11m"].iter().all(|it| line.contains(it));
+    eventually("the server warns", async || other.log().lines().any(warns).then_some(())).await;
+}
+
+async fn cron_forgets_a_key_as_early_as_the_server(case: &Case) {
+    let upstream = case.upstream_with(true, false).await;
+    let server = case.api(&upstream).set("BOOKING_KEY_RETENTION", "1h");
+    crash_during_a_send(case, &upstream, server, Book).await;
+    case.database
+        .execute("UPDATE idempotency_key SET created_at_ms = created_at_ms - 3600000")
+        .await;
+    cron(case, &upstream).run().await;
+    assert_eq!((upstream.request_count(), &*state(case).await), (1, "outcome_unknown"));
+}
+
+async fn a_scheduler_reads_the_note_before_each_run(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let scheduler = bare(case, &upstream, "jobs").spawn();
+    eventually("it runs", async || scheduler.output().contains("scheduler runs").then_some(()))
+        .await;
+    // The run that may be under way has found no key.
+    crash_during_a_send(case, &upstream, case.api(&upstream), Book).await;
+    eventually("the job takes the key", async || {
+        (state(case).await != "in_progress").then_some(())
+    })
+    .await;
+    assert_eq!((upstream.request_count(), &*state(case).await), (1, "outcome_unknown"));
+
+    case.database.execute("UPDATE server_settings SET booking_protocol = 'octo'").await;
+    eventually("its runs fail", async || {
+        scheduler.log().contains("BOOKING_PROTOCOL=octo").then_some(())
+    })
+    .await;
+}
+
+async fn another_protocol_calls_no_booking_system_and_stops_no_other_job(case: &Case) {
+    let upstream = case.upstream().await;
+    crash_during_a_send(case, &upstream, case.api(&upstream), Book).await;
+    case.database.execute("UPDATE server_settings SET booking_protocol = 'octo'").await;
+    let id = upstream.requests("POST")[0].body["reference"].as_str().unwrap().to_owned();
+    for words in ["--once", "--once --job release", "", &format!("keys lookup {id}")] {
+        let run = bare(case, &upstream, "jobs").arguments(words.split_whitespace()).run().await;
+        let lines =
+            Vec::from_iter(run.expect_refusal().stderr.lines().filter(|it| !it.contains("INFO")));
+        assert!(matches!(lines[..], [one] if one.contains("BOOKING_PROTOCOL=octo")), "{run:?}");
+        assert_eq!(run.stdout.contains("delete-expired-keys"), words == "--once", "{run:?}");
+    }
+    for words in ["--once --job cleanup", "--once --job webhooks", "keys list", "attention list"] {
+        bare(case, &upstream, "jobs").arguments(words.split(' ')).run().await.expect_success();
+    }
+    assert_eq!(upstream.request_count(), 1);
+}
+
+async fn without_a_note_the_release_job_warns_and_goes_on(case: &Case) {
+    let upstream = case.upstream().await;
+    crash_during_a_send(case, &upstream, case.api(&upstream), Book).await;
+    case.database.execute("DELETE FROM server_settings").await;
+    let run = cron(case, &upstream).run().await;
+    assert!(run.expect_success().stderr.contains("no server has noted its settings"), "{run:?}");
+    assert_eq!(state(case).await, "completed");
+}

@@ -1,0 +1,167 @@
+//! `api` notes the settings on which the safety of a send depends, and the other programs follow
+//! that note. Cron and terminals start them without the server's environment, and a default such
+//! as `BOOKING_IDEMPOTENT=true` would then book twice.
+
+use std::sync::{Mutex, PoisonError};
+use std::time::Duration;
+
+use entity::database::{Database, StoreError};
+use entity::tables::server_settings::{self, Model};
+
+use super::booking::AdapterKind;
+use super::{BookingArgs, KeyArgs};
+use crate::process::boot_clock::millis;
+
+fn note_of(booking: &BookingArgs, keys: &KeyArgs) -> Model {
+    let protocol = match booking.adapter_kind() {
+        AdapterKind::Http => "http",
+        AdapterKind::Octo => "octo",
+        AdapterKind::Rest(_) => "rest",
+    };
+    Model {
+        id: 1,
+        booking_protocol: protocol.into(),
+        booking_idempotent: booking.booking_idempotent.into(),
+        booking_lookup: booking.booking_lookup.into(),
+        booking_timeout_ms: millis(booking.booking_timeout),
+        absent_after_ms: millis(booking.absent_after),
+        key_retention_ms: millis(keys.key_retention),
+        booking_key_retention_ms: millis(booking.booking_key_retention),
+    }
+}
+
+fn duration(ms: i64) -> Duration {
+    Duration::from_millis(ms.unsigned_abs())
+}
+
+/// The name of each setting that differs, and its two values.
+fn differences(one: &Model, other: &Model) -> Vec<(&'static str, String, String)> {
+    let settings = |note: &Model| {
+        let time = |ms| humantime::format_duration(duration(ms)).to_string();
+        [
+            ("BOOKING_PROTOCOL", note.booking_protocol.clone()),
+            ("BOOKING_IDEMPOTENT", (note.booking_idempotent == 1).to_string()),
+            ("BOOKING_LOOKUP", (note.booking_lookup == 1).to_string()),
+            ("BOOKING_TIMEOUT", time(note.booking_timeout_ms)),
+            ("ABSENT_AFTER", time(note.absent_after_ms)),
+            ("KEY_RETENTION", time(note.key_retention_ms)),
+            ("BOOKING_KEY_RETENTION", time(note.booking_key_retention_ms)),
+        ]
+    };
+    let pairs = settings(one).into_iter().zip(settings(other));
+    pairs.filter(|(one, other)| one != other).map(|(one, other)| (one.0, one.1, other.1)).collect()
+}
+
+/// Whether the user gave this setting, as a variable or as a flag.
+fn is_given(setting: &str) -> bool {
+    let flag = format!("--{}", setting.to_lowercase().replace('_', "-"));
+    std::env::var_os(setting).is_some()
+        || std::env::args_os().any(|word| word.to_string_lossy().split('=').next() == Some(&flag))
+}
+
+/// Notes the settings of a server. A usual restart writes nothing.
+///
+/// # Errors
+/// [`StoreError`]: they may or may not be noted.
+pub async fn note_settings(
+    db: &Database,
+    booking: &BookingArgs,
+    keys: &KeyArgs,
+) -> Result<(), StoreError> {
+    let (before, ours) = (server_settings::noted(db).await?, note_of(booking, keys));
+    if before.as_ref() == Some(&ours) {
+        return Ok(());
+    }
+    for (setting, before, now) in before.iter().flat_map(|before| differences(before, &ours)) {
+        tracing::warn!(
+            setting,
+            before,
+            now,
+            "this server has another setting than the last one; give all servers the same"
+        );
+    }
+    server_settings::note(db, ours).await
+}
+
+/// Reads the note for a program other than `api`, as often as it asks.
+#[derive(Debug)]
+pub(crate) struct Follower {
+    booking: BookingArgs,
+    keys: KeyArgs,
+    /// The note of which it has warned.
+    warned_of: Mutex<Option<Model>>,
+}
+
+/// The settings that such a program uses.
+#[derive(Debug, Clone)]
+pub(crate) struct Followed {
+    pub(crate) booking: BookingArgs,
+    pub(crate) keys: KeyArgs,
+    /// `None`: no server of this version has started yet.
+    pub(crate) protocol_of_server: Option<String>,
+}
+
+impl Follower {
+    pub(crate) fn new(booking: &BookingArgs, keys: &KeyArgs) -> Self {
+        Self { booking: booking.clone(), keys: keys.clone(), warned_of: Mutex::default() }
+    }
+
+    /// Takes the safer of each of its own values and the noted one. A mapping has values of its
+    /// own, which replace some of these later.
+    pub(crate) async fn read(&self, db: &Database) -> Result<Followed, StoreError> {
+        let (mut booking, mut keys) = (self.booking.clone(), self.keys.clone());
+        let Some(noted) = server_settings::noted(db).await? else {
+            return Ok(Followed { booking, keys, protocol_of_server: None });
+        };
+        self.warn_once(&noted);
+        booking.booking_idempotent &= noted.booking_idempotent == 1;
+        booking.booking_lookup &= noted.booking_lookup == 1;
+        booking.booking_timeout = booking.booking_timeout.max(duration(noted.booking_timeout_ms));
+        booking.absent_after = booking.absent_after.max(duration(noted.absent_after_ms));
+        booking.booking_key_retention =
+            booking.booking_key_retention.min(duration(noted.booking_key_retention_ms));
+        keys.key_retention = keys.key_retention.max(duration(noted.key_retention_ms));
+        // A call must fit into the time of its attempt.
+        booking.answer_within = booking.answer_within.max(booking.booking_timeout);
+        Ok(Followed { booking, keys, protocol_of_server: Some(noted.booking_protocol) })
+    }
+
+    /// A default that gives way is no news, and cron mails every line. Another protocol is an error.
+    fn warn_once(&self, noted: &Model) {
+        let mut warned_of = self.warned_of.lock().unwrap_or_else(PoisonError::into_inner);
+        let own = note_of(&self.booking, &self.keys);
+        if warned_of.replace(noted.clone()).as_ref() == Some(noted)
+            || own.booking_protocol != noted.booking_protocol
+        {
+            return;
+        }
+        for (setting, own, server) in differences(&own, noted) {
+            if is_given(setting) {
+                tracing::warn!(
+                    setting,
+                    own,
+                    server,
+                    "the server has another value; the safer counts"
+                );
+            }
+        }
+    }
+}
+
+impl Followed {
+    /// Call it before anything asks the booking system. Another protocol would find none of the
+    /// bookings.
+    ///
+    /// # Errors
+    /// One line for the user.
+    pub(crate) fn check_protocol(&self) -> Result<(), String> {
+        let ours = note_of(&self.booking, &self.keys).booking_protocol;
+        match &self.protocol_of_server {
+            Some(noted) if *noted != ours => Err(format!(
+                "the server uses this database with BOOKING_PROTOCOL={noted}, and this program has \
+                 {ours}. Give it the server's settings; to change the protocol, start `api` first"
+            )),
+            Some(_) | None => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,45 @@
+//! Reads whether the booking of a creation is still wanted. The release job sends for callers who
+//! have left, and may meet a key whose order was cancelled since, or adopted after a restore.
+
+use entity::lifecycle::OrderId;
+use entity::tables::reservation::{self, Details};
+
+use super::attempt::Attempt;
+use super::policy::{Step, Trigger};
+use super::promise_policy::{Demand, Verdict};
+
+impl Attempt<'_> {
+    /// An order that is closed after this read gets its booking cancelled.
+    pub(super) async fn verdict(&self, step: Step, details: &Details) -> Verdict {
+        if !matches!(step, Step::Send | Step::NewReference | Step::Confirm) {
+            return Verdict::Go;
+        }
+        match self.demand(details).await {
+            Some(demand) => demand.verdict(step, &self.situation(), self.timing()),
+            None => Verdict::Stop,
+        }
+    }
+
+    /// `None`: the database does not answer.
+    async fn demand(&self, details: &Details) -> Option<Demand> {
+        let mut demand = self.promise.demand();
+        // The claim of a request has checked its order, and a cancellation withdraws a marked key.
+        // It cannot withdraw one whose send is under way and then fails.
+        let is_current = self.trigger == Trigger::Request && !self.promise.has_failed();
+        let Some(number) = details.client_reference.clone().filter(|_| !is_current) else {
+            return Some(demand);
+        };
+        let (keys, order) =
+            (self.settler.keys(), OrderId { account: self.record.account.clone(), number });
+        let is_key_of_order = order.digest() == self.record.digest;
+        demand.is_closed = self.repeat(|| keys.closed_order(&order)).await?.is_some_and(|closed| {
+            let last_closed_at_ms = closed.last_closed_at_ms.unwrap_or(closed.closed_at_ms);
+            is_key_of_order || last_closed_at_ms >= self.record.created_at_ms
+        });
+        if is_key_of_order {
+            let find = || reservation::of_order(keys.db(), &order.account, &order.number);
+            demand.is_outranked = self.repeat(find).await?.is_some();
+        }
+        Some(demand)
+    }
+}

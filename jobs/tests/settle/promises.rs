@@ -1,0 +1,294 @@
+//! What a worker and the release job do for a caller who has a 202, and for one who has cancelled.
+
+use std::time::Duration;
+
+use entity::key::State;
+use entity::lifecycle::{LeasedKey, Mark, NewKey};
+use entity::tables::broken_promise;
+use entity::tables::reservation::Details;
+use jobs::engine::settle::policy::Trigger;
+use jobs::engine::settle::{Outcome, Promise, Settler};
+use jobs::gate::{Gate, GateSettings, Kind, Lane, Priority};
+use jobs::process::boot_clock::{BootInstant, skip_for_test};
+use jobs::process::metrics::Exposition;
+use jobs::scheduled::release_stale_leases::{ReleaseReport, ReleaseStaleLeases};
+use tokio::task::JoinHandle;
+use tokio_util::sync::CancellationToken;
+
+use super::booking::respond;
+use super::world::{
+    BOTH, DEDUPLICATION, JOB, LOOKUP, NEITHER, SETTLES_AFTER_MS, World, booking_json, details,
+    is_completed, new_key, start_worker,
+};
+
+const REBOOK: Trigger = Trigger::Recovery { rebook: true };
+const ABSENT: (u16, &str) = (404, "{}");
+const BUSY: (u16, &str) = (429, "{}");
+
+fn start_job(settler: &Settler, calls: usize) -> JoinHandle<ReleaseReport> {
+    let time_limit = Duration::from_secs(600);
+    let job = ReleaseStaleLeases { settler: settler.clone(), calls, time_limit };
+    tokio::spawn(async move { job.run_once(&CancellationToken::new()).await.unwrap() })
+}
+
+/// A key with a 202, as a process leaves it that has not sent it.
+async fn handed_over(world: &World) -> LeasedKey {
+    let leased = world.claim().await;
+    let mark = Mark::NotSent { has_failed: false, leave_for_ms: Some(0) };
+    world.keys.mark(&leased.lease, 1, mark).await.unwrap();
+    leased
+}
+
+/// Starts the worker of a request that got its 202 with a free turn.
+async fn start_accepted(world: &World, settler: Settler, leased: LeasedKey) -> JoinHandle<Outcome> {
+    let promise = Promise::default();
+    assert!(promise.acceptance.accept());
+    world.keys.accept(&leased.lease).await.unwrap();
+    let now = BootInstant::now();
+    tokio::spawn(async move {
+        settler.run_claim(leased, now, Trigger::Request, None, promise).await.outcome
+    })
+}
+
+fn booked(leased: &LeasedKey) -> String {
+    booking_json(&leased.record.reference, 1)
+}
+
+async fn broken(world: &World) -> i64 {
+    broken_promise::count(world.keys.db()).await.unwrap()
+}
+
+fn gate(world: &mut World, concurrency: &str) -> Gate {
+    let (concurrency, timeout) = (concurrency.parse().unwrap(), Duration::from_secs(10));
+    world.gate.insert(Gate::new(&GateSettings { concurrency, rate: None, timeout })).clone()
+}
+
+#[tokio::test]
+async fn a_promise_ends_after_its_time() {
+    let mut world = World::new().await;
+    world.retry_accepted_for = Duration::from_secs(15);
+    let worker = start_accepted(&world, world.settler(NEITHER), world.claim().await).await;
+    world.booking.respond(&[BUSY]).await;
+    let second = world.booking.next_request().await;
+    skip_for_test(world.retry_accepted_for);
+    respond(second, 429, "{}").await;
+    assert!(matches!(worker.await.unwrap(), Outcome::Unclaimed(_)));
+    assert_eq!(broken(&world).await, 1);
+}
+
+/// It never gets a turn, so it never fails by itself.
+#[tokio::test]
+async fn a_promise_ends_in_a_pause_that_lasts_too_long() {
+    let mut world = World::new().await;
+    world.retry_accepted_for = Duration::from_secs(1);
+    let rate = Some("1/h".parse::<jobs::gate::RateOrOff>().unwrap().0.unwrap());
+    let (concurrency, timeout) = ("1".parse().unwrap(), Duration::from_secs(10));
+    world.gate = Some(Gate::new(&GateSettings { concurrency, rate, timeout }));
+    let worker = start_accepted(&world, world.settler(NEITHER), world.claim().await).await;
+    world.booking.respond(&[BUSY]).await;
+    assert!(matches!(worker.await.unwrap(), Outcome::Unclaimed(_)));
+    assert_eq!((broken(&world).await, world.booking.methods().len()), (1, 1));
+}
+
+#[tokio::test]
+async fn a_202_outlives_a_wrong_token_and_a_wrong_address() {
+    let each = [401, 403, 404, 405, 407].map(async |status| {
+        let mut world = World::new().await;
+        let leased = world.claim().await;
+        let worker = start_accepted(&world, world.settler(NEITHER), leased.clone()).await;
+        world.booking.respond(&[(status, "{}"), (201, &booked(&leased))]).await;
+        assert!(is_completed(&worker.await.unwrap(), 201), "{status}");
+    });
+    futures_util::future::join_all(each).await;
+}
+
+#[tokio::test]
+async fn the_job_leaves_a_202_with_a_wrong_token_for_a_growing_pause() {
+    let mut world = World::new().await;
+    let leased = handed_over(&world).await;
+    world.execute("UPDATE idempotency_key SET unsent_failed_at_ms = created_at_ms - 60000").await;
+    let job = start_job(&world.settler(NEITHER), 8);
+    world.booking.respond(&[(401, "{}")]).await;
+    job.await.unwrap();
+    let record = world.record(&leased).await.unwrap();
+    let State::InProgress { lease_until_ms, .. } = record.state else { panic!("{record:?}") };
+    assert!(lease_until_ms >= record.created_at_ms + 15_000, "{record:?}");
+    assert!(world.keys.marks(&record).await.unwrap().is_unsent);
+}
+
+#[tokio::test]
+async fn the_job_waits_for_a_rate_limit() {
+    let mut world = World::new().await;
+    let leased = handed_over(&world).await;
+    let job = start_job(&world.settler(BOTH), 8);
+    world.booking.respond(&[BUSY, ABSENT, BUSY, (201, &booked(&leased))]).await;
+    assert_eq!(job.await.unwrap().completed, 1);
+    assert_eq!(world.record(&leased).await.unwrap().attempt, 2);
+}
+
+#[tokio::test]
+async fn the_job_waits_for_the_lookup_that_checks_a_refusal() {
+    let mut world = World::new().await;
+    let leased = handed_over(&world).await;
+    // With one slot, a key that waits in a pause would leave it.
+    let job = start_job(&world.settler(LOOKUP), 1);
+    world.booking.respond(&[ABSENT, (409, r#"{"code":"sold_out"}"#), BUSY, ABSENT]).await;
+    assert_eq!(job.await.unwrap().completed, 1);
+    let state = world.state(&leased).await;
+    assert!(matches!(state, State::Completed { response, .. } if response.status == 422));
+}
+
+#[tokio::test]
+async fn a_recheck_waits_for_a_rate_limit_without_another_lookup() {
+    let mut world = World::new().await;
+    let leased = world.claim_order(false).await;
+    world.keys.mark_unknown(&leased.lease, Some(SETTLES_AFTER_MS), Some(0)).await.unwrap();
+    let job = start_job(&world.settler(LOOKUP), 8);
+    world.booking.respond(&[ABSENT, BUSY, BUSY, (201, &booked(&leased))]).await;
+    assert_eq!(job.await.unwrap().completed, 1);
+    assert_eq!(world.booking.methods(), ["GET", "POST", "POST", "POST"]);
+}
+
+#[tokio::test]
+async fn a_marked_key_is_looked_up_once() {
+    let mut world = World::new().await;
+    let (leased, settler) = (handed_over(&world).await, world.settler(BOTH));
+    let keys = world.keys.clone();
+    // With one slot, the job leaves the key after each 429.
+    let runs = async {
+        while start_job(&settler, 1).await.unwrap().completed == 0 {
+            assert!(keys.find(&leased.lease.digest).await.unwrap().is_some());
+            tokio::time::sleep(Duration::from_millis(100)).await;
+        }
+    };
+    let made = booked(&leased);
+    let responses = [ABSENT, BUSY, BUSY, (201, &made)];
+    tokio::join!(runs, world.booking.respond(&responses));
+    assert_eq!(world.booking.methods(), ["GET", "POST", "POST", "POST"]);
+}
+
+#[tokio::test]
+async fn the_job_books_no_order_that_was_closed_after_the_claim() {
+    for (is_ensure, trigger) in [(true, JOB), (true, REBOOK), (false, REBOOK)] {
+        let mut world = World::new().await;
+        let leased = world.claim_order(is_ensure).await;
+        let leased = world.take_over(&leased, Some(SETTLES_AFTER_MS)).await;
+        world.close_order().await;
+        let worker = start_worker(world.settler(LOOKUP), leased, trigger);
+        world.booking.respond(&[ABSENT]).await;
+        assert_eq!((worker.await.unwrap(), broken(&world).await), (Outcome::Released, 0));
+    }
+}
+
+#[tokio::test]
+async fn only_the_latest_closing_of_an_order_counts() {
+    for is_closed_again in [false, true] {
+        let mut world = World::new().await;
+        world.close_order().await;
+        world.execute("UPDATE closed_order SET closed_at_ms = 1").await;
+        let leased = world.take_over(&world.claim_order(false).await, None).await;
+        if is_closed_again {
+            world.close_order().await;
+        }
+        let worker = start_worker(world.settler(NEITHER), leased.clone(), JOB);
+        if is_closed_again {
+            assert_eq!((worker.await.unwrap(), broken(&world).await), (Outcome::Released, 0));
+        } else {
+            world.booking.respond(&[(201, &booked(&leased))]).await;
+            assert!(is_completed(&worker.await.unwrap(), 201));
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_order_that_is_closed_during_the_wait_for_a_turn_is_not_sent() {
+    let mut world = World::new().await;
+    let other = gate(&mut world, "1").line_up(Lane::new("a", "b", Kind::Send), Priority::New);
+    let leased = world.take_over(&world.claim_order(false).await, None).await;
+    let settler = world.settler(NEITHER);
+    let metrics = Exposition::new(settler.keys().clone(), settler.metrics().clone());
+    let worker = start_worker(settler, leased, JOB);
+    while !metrics.text(|_| ()).await.contains("booking_gate_waiting 1\n") {
+        assert!(!worker.is_finished(), "it did not line up");
+    }
+    world.close_order().await;
+    drop(other);
+    assert_eq!(worker.await.unwrap(), Outcome::Released);
+}
+
+#[tokio::test]
+async fn a_repetition_settles_a_closed_order_but_never_one_with_a_reservation() {
+    for has_reservation in [false, true] {
+        let mut world = World::new().await;
+        let leased = world.take_over(&world.claim_order(true).await, Some(0)).await;
+        world.close_order().await;
+        if has_reservation {
+            world.confirmed_reservation().await;
+            world.execute("UPDATE reservation SET client_reference = '17'").await;
+        }
+        let worker = start_worker(world.settler(DEDUPLICATION), leased.clone(), JOB);
+        if !has_reservation {
+            world.booking.respond(&[(201, &booked(&leased))]).await;
+        }
+        assert_eq!(is_completed(&worker.await.unwrap(), 201), !has_reservation);
+        assert_eq!(world.booking.methods().len(), usize::from(!has_reservation));
+    }
+}
+
+/// The pauses of the broken item last for minutes, and a key may wait as long for its turn.
+#[tokio::test]
+async fn a_broken_item_leaves_slots_to_others() {
+    for kind in ["takeover", "recheck", "final check"] {
+        let mut world = World::new().await;
+        let settings = GateSettings {
+            concurrency: "8".parse().unwrap(),
+            rate: None,
+            timeout: Duration::from_secs(6000),
+        };
+        world.gate = Some(Gate::new(&settings));
+        let mut last = None;
+        for number in 0..=20 {
+            let item_code = if number < 20 { "BROKEN" } else { "GOOD" }.into();
+            let request = serde_json::to_vec(&Details { item_code, ..details(1) }).unwrap();
+            let leased = world.claim_key(NewKey { request, ..new_key(&number.to_string()) }).await;
+            let (keys, lease) = (&world.keys, &leased.lease);
+            tokio::time::sleep(Duration::from_millis(2)).await;
+            match kind {
+                "takeover" => keys.end_lease(lease, Some(0)).await,
+                "recheck" => keys.mark_unknown(lease, Some(0), Some(0)).await,
+                _ => keys.release(lease, Some(0), Some(0), 60_000).await,
+            }
+            .unwrap();
+            last = Some(leased);
+        }
+        let good = last.unwrap();
+        let settler = world.settler_with(LOOKUP, |it| it.answer_within = Duration::from_secs(600));
+        let job = start_job(&settler, 1);
+        world.booking.respond(&[(500, "{}"); 5]).await;
+        world.booking.respond(&[(200, &booked(&good))]).await;
+        assert_eq!(job.await.unwrap().completed, 1, "{kind}");
+    }
+}
+
+/// As an unknown key it would wait far longer, and its caller would get an event.
+#[tokio::test]
+async fn a_takeover_that_leaves_a_short_pause_stays_in_progress() {
+    let mut world = World::new().await;
+    let mut keys = Vec::new();
+    for name in ["first", "second"] {
+        let leased = world.claim_key(new_key(name)).await;
+        world.keys.end_lease(&leased.lease, Some(0)).await.unwrap();
+        tokio::time::sleep(Duration::from_millis(2)).await;
+        keys.push(leased);
+    }
+    let job = start_job(&world.settler(LOOKUP), 1);
+    let made = booked(&keys[1]);
+    world.booking.respond(&[BUSY]).await;
+    // On a slow machine, the pause is over before the job comes to the second key.
+    let late = [(200, &*made)];
+    tokio::select! {
+        _ = job => {}
+        () = world.booking.respond(&late) => {}
+    }
+    assert!(!matches!(world.state(&keys[1]).await, State::OutcomeUnknown { .. }));
+}
