@@ -92,6 +92,10 @@ struct Mapped {
 
 impl Mapped {
     async fn with(edits: &[(&str, &str)]) -> Self {
+        Self::of(&edited(edits)).await
+    }
+
+    async fn of(file: &str) -> Self {
         let server = BookingSystem::listen().await;
         let (url, timeout) =
             (format!("{}/v1", server.url).parse().unwrap(), Duration::from_secs(10));
@@ -102,7 +106,7 @@ impl Mapped {
             connect_timeout: timeout,
             keep_connections: false,
         };
-        let mapping = Arc::new(Mapping::parse(&edited(edits)).unwrap());
+        let mapping = Arc::new(Mapping::parse(file).unwrap());
         Self {
             system: RestBookingSystem::new(&settings, mapping, |_| Some("k3y".into())).unwrap(),
             server,

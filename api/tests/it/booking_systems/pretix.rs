@@ -514,3 +514,116 @@ fn a_split_or_reactivated_order_outlives_the_cancellation() {
         assert_eq!(booking.json()["status"], "confirmed");
     });
 }
+
+/// `docs/guarantees.md` names this limit.
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn an_expired_order_can_be_paid_after_the_cancellation() {
+    run(Engine::Sqlite, "expired", async |case| {
+        let pretix = Pretix::with_product("23.00", 3).await;
+        let service = pretix.service(case).start().await;
+        let (id, order) = book(case, &service, 1).await;
+        let staff =
+            async |action| pretix.call("POST", &format!("{order}{action}/"), &json!({})).await;
+        staff("mark_pending").await;
+        staff("mark_expired").await;
+        service.delete(&id).await.expect_no_content();
+        assert!(is_let_in(&pretix, &staff("mark_paid").await["positions"][0]).await);
+        let booking = service.get(&format!("/reservations/{id}/booking")).await;
+        assert_eq!(booking.json()["status"], "confirmed");
+    });
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn the_code_of_a_blocked_ticket_is_not_handed_out() {
+    run(Engine::Sqlite, "blocked", async |case| {
+        let pretix = Pretix::with_product("0.00", 3).await;
+        let service = pretix.service(case).start().await;
+        let (id, order) = book(case, &service, 2).await;
+        let shown = pretix.call("GET", &order, &Value::Null).await;
+        let [first, second] = [0, 1].map(|index| &shown["positions"][index]);
+        for (action, valid) in [("add_block", &[second][..]), ("remove_block", &[first, second])] {
+            let target = format!("orderpositions/{}/{action}/", first["id"]);
+            pretix.call("POST", &target, &json!({"name": "admin"})).await;
+            assert_eq!(is_let_in(&pretix, first).await, valid.contains(&first));
+            let booking = service.get(&format!("/reservations/{id}/booking")).await.json();
+            let codes = Value::from_iter(valid.iter().map(|ticket| ticket["secret"].clone()));
+            assert_eq!((&booking["details"]["tickets"], &booking["quantity"]), (&codes, &json!(2)));
+        }
+    });
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn an_add_on_is_no_ticket() {
+    run(Engine::Sqlite, "add-on", async |case| {
+        let (pretix, parking) =
+            (Pretix::with_product("0.00", 3).await, Pretix::with_product("0.00", 3).await.product);
+        let extras = json!({"name": {"en": "Extras"}, "is_addon": true});
+        let extras = pretix.call("POST", "categories/", &extras).await["id"].clone();
+        pretix.call("PATCH", &format!("items/{parking}/"), &json!({"category": extras})).await;
+        let offer = json!({"addon_category": extras, "min_count": 0, "max_count": 1});
+        pretix.call("POST", &format!("items/{}/addons/", pretix.product), &offer).await;
+        let service = pretix.service(case).start().await;
+        let (id, order) = book(case, &service, 1).await;
+        let add_on = json!({"create_positions": [{"item": parking, "addon_to": 1}]});
+        let shown = pretix.call("POST", &format!("{order}change/"), &add_on).await;
+        let [ticket, add_on] = &shown["positions"].as_array().unwrap()[..] else {
+            panic!("{shown}")
+        };
+        assert_eq!(add_on["addon_to"], ticket["id"]);
+
+        let follow = format!("/reservations/{id}/refresh?follow=changes");
+        assert_eq!(service.request("POST", &follow).await.json()["result"], "same");
+        let booking = service.get(&format!("/reservations/{id}/booking")).await.json();
+        assert_eq!(booking["details"]["tickets"], json!([ticket["secret"]]));
+    });
+}
+
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn an_event_that_cannot_take_money_is_no_unknown_outcome_and_no_refusal() {
+    run(Engine::Sqlite, "money", async |case| {
+        let mut pretix = Pretix::with_product("0.00", 3).await;
+        for (slug, currency, provider) in
+            [("no-currency", "XXX", "\"manual\""), ("no-provider", "EUR", "\"banktransfer\"")]
+        {
+            let event = json!({"name": {"en": slug}, "slug": slug, "currency": currency,
+                "date_from": "2031-07-01T10:00:00Z", "plugins": []});
+            pretix.call_organizer("POST", "events/", &event).await;
+            let call = async |target: &str, body: Value| {
+                pretix.call_organizer("POST", &format!("events/{slug}/{target}"), &body).await
+            };
+            let product = json!({"name": {"en": "Ticket"}, "default_price": "23.00"});
+            let product = call("items/", product).await["id"].as_u64().unwrap();
+            call("quotas/", json!({"name": "All", "items": [product]})).await;
+            pretix.product = product;
+            let edits = [("\"conf\"", &*format!("\"{slug}\"")), ("\"manual\"", provider)];
+            let service = pretix.program(case, "api", &edits).start().await;
+            let reply = service.post(&case.key(), &request(1)).await;
+            reply.expect_problem(502, "booking-system-misconfigured");
+            service.kill_9();
+        }
+    });
+}
+
+/// A copy gets the array only if it arrives before the other has committed.
+#[test]
+#[ignore = "needs pretix: run `make test-pretix`"]
+fn a_duplicate_submission_has_the_words_that_the_file_expects() {
+    run(Engine::Sqlite, "duplicate", async |_| {
+        let pretix = Pretix::with_product("0.00", 100).await;
+        for number in 0..100 {
+            let order =
+                json!({"code": format!("SAME{number}"), "positions": [{"item": pretix.product}]});
+            let copy = |_| pretix.try_call_organizer("POST", "events/conf/orders/", &order);
+            let replies = together((0..4).map(copy)).await;
+            if let Some(array) = replies.iter().find(|reply| reply.json().is_array()) {
+                assert!(array.status == 400 && array.text().contains("duplicate submission"));
+                return;
+            }
+        }
+        panic!("no copies met");
+    });
+}

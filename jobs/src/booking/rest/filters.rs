@@ -19,7 +19,7 @@ const LAST_MINUTE: DateTime<Utc> = match DateTime::from_timestamp(253_402_300_74
     None => DateTime::<Utc>::MAX_UTC,
 };
 
-pub(super) const FILTERS: [&str; 17] = [
+pub(super) const FILTERS: [&str; 18] = [
     "base64",
     "default",
     "first",
@@ -37,6 +37,7 @@ pub(super) const FILTERS: [&str; 17] = [
     "time",
     "trim",
     "upper",
+    "without",
 ];
 
 pub(super) fn add_to(language: &mut Environment<'static>) {
@@ -60,6 +61,7 @@ pub(super) fn add_to(language: &mut Environment<'static>) {
     language.add_filter("time", time);
     language.add_filter("trim", |value: &Value| on_text(value, |text| text.trim().to_owned()));
     language.add_filter("upper", |value: &Value| on_text(value, str::to_uppercase));
+    language.add_filter("without", without);
 }
 
 /// The filters of the library let a misspelt member pass: its `length` would be 0.
@@ -81,6 +83,16 @@ fn pluck(list: &Value, name: &str) -> Result<Vec<Value>, Error> {
         return Err(failure("`pluck` got no list"));
     }
     list.try_iter()?.map(|one| defined(&one.get_attr(name)?).cloned()).collect()
+}
+
+/// The elements whose member is none, false, 0 or empty. Unlike the library's `rejectattr`, it fails
+/// if an element lacks it.
+fn without(list: &Value, name: &str) -> Result<Vec<Value>, Error> {
+    if defined(list)?.kind() != ValueKind::Seq {
+        return Err(failure("`without` got no list"));
+    }
+    let elements = list.try_iter()?.zip(pluck(list, name)?);
+    Ok(elements.filter(|(_, member)| !member.is_true()).map(|(one, _)| one).collect())
 }
 
 fn number(value: &Value) -> Result<f64, Error> {

@@ -162,7 +162,7 @@ mod language_tests {
             let arguments = match *filter {
                 "time" | "read_time" => "('%F', 'UTC')",
                 "replace" => "('a', 'b')",
-                "pluck" => "('a')",
+                "pluck" | "without" => "('a')",
                 _ => "",
             };
             let cause = value_of(&format!("body.typo | {filter}{arguments}")).expect_err(filter);
@@ -189,6 +189,15 @@ mod language_tests {
                 .unwrap(),
             "7"
         );
+    }
+
+    #[test]
+    fn elements_are_left_out_only_by_a_member_that_all_have() {
+        let list =
+            "[{'a': none, 'n': 1}, {'a': ['x'], 'n': 2}, {'a': [], 'n': 3}, {'a': 7, 'n': 4}]";
+        assert_eq!(value_of(&format!("{list} | without('a') | pluck('n') | join")).unwrap(), "13");
+        assert_eq!(value_of(&format!("{list} | without('typo')")).unwrap_err(), "undefined value");
+        assert_eq!(value_of("none | without('a')").unwrap_err(), "`without` got no list");
     }
 
     #[test]

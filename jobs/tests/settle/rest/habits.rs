@@ -363,6 +363,22 @@ async fn a_repeated_change_waits_unless_the_search_shows_it_or_the_last_one() {
     }
 }
 
+/// The other copy has made the order. `make test-pretix` checks that pretix still uses these words.
+#[tokio::test]
+async fn no_array_of_pretix_is_a_refusal() {
+    let mut mapped = Mapped::of(include_str!("../../../../mappings/pretix.toml")).await;
+    let ticket = json!({"item_code": "TICKET"});
+    for text in ["Integrity error, possibly duplicate submission of same order.", "Other words."] {
+        let sent = mapped.create(&ticket, &[(400, &json!([text]).to_string())]).await;
+        assert!(matches!(sent, SendResult::Unknown(_)), "{text}: {sent:?}");
+    }
+    let no_currency = r#"["Paid products not supported without a valid currency."]"#;
+    assert_eq!(
+        mapped.create(&ticket, &[(400, no_currency)]).await,
+        SendResult::NoEffect(NoEffect::Misconfigured { status: 400 })
+    );
+}
+
 #[tokio::test]
 async fn a_change_of_nothing_is_not_sent() {
     let (mut mapped, same) = (Mapped::with(&[]).await, json!({"note": "hi"}));
