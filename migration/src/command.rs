@@ -1,14 +1,16 @@
 //! The commands of `migration`, which `reservation-ctl` has as well.
 
+use std::convert::Infallible;
 use std::error::Error;
 use std::time::Duration;
 
 use clap::Subcommand;
 use program::StopSignal;
 
-use crate::connect;
+use crate::locks::LockWait;
 use crate::session::Sessions;
 use crate::start::Start;
+use crate::{Due, connect};
 
 #[derive(Debug, Subcommand)]
 pub enum MigrationCommand {
@@ -33,12 +35,16 @@ impl MigrationCommand {
         let sessions = Sessions::of(database_url);
         let mut options = connect::options(database_url)?;
         options.max_connections(1);
-        let db = start.step("the database", connect::open(options, timeout)).await?;
+        let wait = if matches!(self, Self::Up) { LockWait::Unlimited } else { LockWait::Limited };
+        let connect = wait.to_connect(database_url).apply(connect::open(options, timeout));
+        let db = start.step("the database", connect).await?;
         if matches!(self, Self::Up) {
-            start.step("the migration of its schema", crate::up(&db, sessions)).await?;
+            let due = async { Ok::<_, Infallible>(Due::of(&db, sessions).await) };
+            let due = start.step("the database", due).await?;
+            start.step(due.awaited(), crate::up(&db, sessions)).await?;
             start.step("the build of an index", crate::late_indexes::build(&db, sessions)).await?;
         }
-        let migrations = start.step("its schema", crate::status(&db, sessions)).await?;
+        let migrations = start.step("its schema", wait.apply(crate::status(&db, sessions))).await?;
         let mut text: String = migrations
             .iter()
             .map(|(name, applied)| {

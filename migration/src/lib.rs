@@ -8,12 +8,16 @@
 
 use backon::{ConstantBuilder, Retryable as _};
 use sea_orm_migration::prelude::*;
-use sea_orm_migration::sea_orm::{DatabaseBackend, DatabaseConnection, RuntimeErr, Statement};
+use sea_orm_migration::sea_orm::{
+    DatabaseBackend, DatabaseConnection, DatabaseTransaction, RuntimeErr, Statement,
+};
 use std::collections::BTreeSet;
+use std::error::Error;
 use std::time::Duration;
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use crate::connect::CHECK_WITHIN;
+use crate::locks::{GaveUp, LockWait};
 use crate::session::Sessions;
 
 pub mod backup;
@@ -22,6 +26,8 @@ pub mod connect;
 mod event_trigger;
 #[doc(hidden)]
 pub mod late_indexes;
+#[doc(hidden)]
+pub mod locks;
 mod migrations;
 mod postgres_url;
 mod server;
@@ -87,41 +93,84 @@ pub enum MigrateError {
 /// # Errors
 /// [`MigrateError`]; the schema is unchanged.
 pub async fn up(db: &DatabaseConnection, sessions: Sessions) -> Result<(), MigrateError> {
-    let meets_a_lock =
-        |error: &MigrateError| matches!(error, MigrateError::Database(error) if is_locked(error));
-    (|| try_up(db, sessions)).retry(UNTIL_FREE).when(meets_a_lock).await
+    retry_up(db, sessions, LockWait::Unlimited).await
+}
+
+/// As [`up`], but it begins no further try once `wait` is over. A migration that has got its locks
+/// takes as long as it needs.
+///
+/// # Errors
+/// One line for the user; the schema is unchanged.
+#[doc(hidden)]
+pub async fn up_within(
+    db: &DatabaseConnection,
+    sessions: Sessions,
+    wait: LockWait,
+) -> Result<(), Box<dyn Error>> {
+    retry_up(db, sessions, wait).await.map_err(|error| match meets_a_lock(&error) {
+        true => GaveUp { holder: None }.into(),
+        false => error.into(),
+    })
+}
+
+async fn retry_up(
+    db: &DatabaseConnection,
+    sessions: Sessions,
+    wait: LockWait,
+) -> Result<(), MigrateError> {
+    let began = Instant::now();
+    let goes_on = |error: &MigrateError| meets_a_lock(error) && !wait.is_over(began);
+    (|| try_up(db, sessions, wait)).retry(UNTIL_FREE).when(goes_on).await
+}
+
+fn meets_a_lock(error: &MigrateError) -> bool {
+    matches!(error, MigrateError::Database(error) if is_locked(error))
 }
 
 const UNTIL_FREE: ConstantBuilder =
     ConstantBuilder::new().with_delay(Duration::from_millis(250)).without_max_times();
 
-async fn try_up(db: &DatabaseConnection, sessions: Sessions) -> Result<(), MigrateError> {
-    let ready = match db.get_database_backend() {
-        // The network may forget this connection, and the start would wait forever.
-        DatabaseBackend::Postgres => timeout(CHECK_WITHIN, is_ready(db, sessions))
-            .await
-            .unwrap_or_else(|_elapsed| Err(silent()))?,
-        _ => is_ready(db, sessions).await?,
-    };
-    if ready {
+async fn try_up(
+    db: &DatabaseConnection,
+    sessions: Sessions,
+    wait: LockWait,
+) -> Result<(), MigrateError> {
+    if unless_silent(db, is_ready(db, sessions)).await? {
         Ok(())
     } else {
-        apply(db, sessions, None).await.map_err(|error| may_not_change(db, error))
+        apply(db, sessions, None, wait).await.map_err(|error| may_not_change(db, error))
     }
 }
 
-fn silent() -> MigrateError {
-    DbErr::Conn(RuntimeErr::Internal("the server does not respond".into())).into()
+/// The network may forget a connection to PostgreSQL, and the start would wait forever.
+async fn unless_silent<T, E: From<DbErr>>(
+    db: &DatabaseConnection,
+    check: impl Future<Output = Result<T, E>>,
+) -> Result<T, E> {
+    if db.get_database_backend() != DatabaseBackend::Postgres {
+        return check.await;
+    }
+    let silent = || DbErr::Conn(RuntimeErr::Internal("the server does not respond".into()));
+    timeout(CHECK_WITHIN, check).await.map_err(|_elapsed| silent())?
+}
+
+/// Somebody may hold a lock for longer than `CHECK_WITHIN`. Then the check fails earlier, and its
+/// caller tries again.
+async fn begin_check(
+    db: &DatabaseConnection,
+    sessions: Sessions,
+) -> Result<DatabaseTransaction, DbErr> {
+    let tx = sessions.begin(db).await?;
+    if db.get_database_backend() == DatabaseBackend::Postgres {
+        tx.execute_unprepared("SET LOCAL lock_timeout = '2s'").await?;
+    }
+    Ok(tx)
 }
 
 /// Whether the schema is complete and this role may use it. A complete schema is repaired if a
 /// restore has left out a trigger.
 async fn is_ready(db: &DatabaseConnection, sessions: Sessions) -> Result<bool, MigrateError> {
-    let tx = sessions.begin(db).await?;
-    if db.get_database_backend() == DatabaseBackend::Postgres {
-        // Somebody may hold a lock for longer than `CHECK_WITHIN`. Then `up` tries again.
-        tx.execute_unprepared("SET LOCAL lock_timeout = '2s'").await?;
-    }
+    let tx = begin_check(db, sessions).await?;
     let complete = is_complete(&tx).await.map_err(|error| may_not_use(db, error))?;
     if complete {
         can_write(&tx, "UPDATE idempotency_key SET attempt = attempt WHERE false")
@@ -139,7 +188,7 @@ async fn is_ready(db: &DatabaseConnection, sessions: Sessions) -> Result<bool, M
 /// # Errors
 /// The error of the database; the schema is unchanged.
 pub async fn up_to(db: &DatabaseConnection, steps: u32) -> Result<(), DbErr> {
-    apply(db, Sessions::Own, Some(steps)).await
+    apply(db, Sessions::Own, Some(steps), LockWait::Unlimited).await
 }
 
 /// Whether a statement waited for a lock longer than `lock_timeout` or `busy_timeout` allows, or
@@ -153,11 +202,16 @@ async fn apply(
     db: &DatabaseConnection,
     sessions: Sessions,
     steps: Option<u32>,
+    wait: LockWait,
 ) -> Result<(), DbErr> {
     let tx = sessions.begin(db).await?;
     if db.get_database_backend() == DatabaseBackend::Postgres {
         // A machine may vanish in the middle of this. Then the locks are free again after a minute.
         tx.execute_unprepared("SET LOCAL idle_in_transaction_session_timeout = '60s'").await?;
+        if wait == LockWait::Limited {
+            // Behind a pooler, the session has no limit of its own.
+            tx.execute_unprepared("SET LOCAL lock_timeout = '5s'").await?;
+        }
         let lock = "SELECT pg_advisory_xact_lock($1)";
         tx.execute_raw(Statement::from_sql_and_values(
             DatabaseBackend::Postgres,
@@ -247,9 +301,12 @@ pub async fn status(
     db: &DatabaseConnection,
     sessions: Sessions,
 ) -> Result<Vec<(String, bool)>, DbErr> {
-    let tx = (|| sessions.begin(db)).retry(UNTIL_FREE).when(is_locked).await?;
-    let applied = applied(&tx).await?;
-    tx.rollback().await?;
+    let read = async || {
+        let tx = begin_check(db, sessions).await?;
+        let applied = applied(&tx).await?;
+        tx.rollback().await.map(|()| applied)
+    };
+    let applied = (|| unless_silent(db, read())).retry(UNTIL_FREE).when(is_locked).await?;
     let own = Migrator::migrations().iter().map(|migration| migration.name().to_owned()).collect();
     Ok(applied.union(&own).map(|name| (name.clone(), applied.contains(name))).collect())
 }
@@ -257,11 +314,35 @@ pub async fn status(
 /// Whether no release has ever used this database. It is false if the database cannot be asked:
 /// [`up`] says why.
 pub async fn is_empty(db: &DatabaseConnection, sessions: Sessions) -> bool {
-    let status = match db.get_database_backend() {
-        DatabaseBackend::Postgres => timeout(CHECK_WITHIN, status(db, sessions)).await.ok(),
-        _ => Some(status(db, sessions).await),
-    };
-    matches!(status, Some(Ok(migrations)) if migrations.iter().all(|(_, applied)| !applied))
+    Due::of(db, sessions).await == Due::All
+}
+
+/// The migrations that [`up`] would apply.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Due {
+    /// Also if the database cannot be asked: [`up`] says why.
+    Nothing,
+    Part,
+    All,
+}
+
+impl Due {
+    /// Waits as long as somebody else has locked the database.
+    pub async fn of(db: &DatabaseConnection, sessions: Sessions) -> Self {
+        let migrations = status(db, sessions).await.unwrap_or_default();
+        match migrations.iter().filter(|(_, applied)| !applied).count() {
+            0 => Self::Nothing,
+            pending if pending < migrations.len() => Self::Part,
+            _ => Self::All,
+        }
+    }
+
+    /// What a program waits for during [`up`].
+    #[must_use]
+    pub fn awaited(self) -> &'static str {
+        if self == Self::Nothing { "the database" } else { "the migration of its schema" }
+    }
 }
 
 /// Runs the same DDL on both databases. `{bytes}`, `{int}` and `{serial}` stand for types that have

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use migration::locks::LockWait;
 use migration::session::Sessions;
 use sea_orm::sea_query::{Expr, ExprTrait as _, IntoColumnRef, SelectStatement};
 use sea_orm::{
@@ -125,6 +126,23 @@ impl Database {
     /// [`MigrateError`]; the schema is as it was before.
     pub async fn migrate(&self) -> Result<(), MigrateError> {
         migration::up(&self.0.pool, self.0.sessions).await
+    }
+
+    /// As [`Database::migrate`], with a limit for the wait behind locks.
+    #[doc(hidden)]
+    pub async fn migrate_within(&self, wait: LockWait) -> Result<(), Box<dyn std::error::Error>> {
+        migration::up_within(&self.0.pool, self.0.sessions, wait).await
+    }
+
+    #[doc(hidden)]
+    pub async fn due_migrations(&self) -> migration::Due {
+        migration::Due::of(&self.0.pool, self.0.sessions).await
+    }
+
+    /// Says who keeps a lock that stops writers, if somebody does.
+    #[doc(hidden)]
+    pub async fn find_lock_holder(&self) -> Option<String> {
+        migration::locks::find_holder(&self.0.url).await
     }
 
     /// Builds what [`Database::migrate`] leaves out because it would stop bookings. This may take

@@ -36,7 +36,11 @@ pub(super) async fn run(jobs: &[ScheduledJob], db: &Database) -> bool {
         match told {
             Ok(sentence) => say(format_args!("{}: {sentence}", job.name())),
             // A crontab line drops the standard output.
-            Err(sentence) => print_error(format_args!("{}: {sentence}", job.name())),
+            Err(sentence) => {
+                let holder = db.find_lock_holder().await.map(|holder| format!("; {holder}"));
+                let holder = holder.unwrap_or_default();
+                print_error(format_args!("{}: {sentence}{holder}", job.name()));
+            }
         }
     }
     succeeded

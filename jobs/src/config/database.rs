@@ -1,10 +1,14 @@
 //! The settings of the database, and how a program opens it.
 
+use std::convert::Infallible;
 use std::error::Error;
 use std::time::Duration;
 
 use clap::Args;
 use entity::database::{Database, DatabaseSettings};
+use futures_util::FutureExt as _;
+use migration::Due;
+use migration::locks::LockWait;
 use migration::start::Start;
 use program::StopSignal;
 
@@ -48,10 +52,15 @@ pub async fn open(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
-    let mut start = Start { database_url: &database.database_url, stop };
-    let db = start.step("the database", Database::connect(&database.settings())).await?;
-    start.step("the migration of its schema", db.migrate()).await?;
-    Ok(db)
+    open_for(Purpose::Server, database, stop).await
+}
+
+/// As [`open`], for a command: it gives up behind a lock.
+pub(crate) async fn open_or_create(
+    database: &DatabaseArgs,
+    stop: &mut StopSignal,
+) -> Result<Database, Box<dyn Error>> {
+    open_for(Purpose::CreatingCommand, database, stop).await
 }
 
 /// Opens the database for a command that reports or changes what is in it. It creates neither a
@@ -59,24 +68,44 @@ pub async fn open(
 /// notice that `DATABASE_URL` is wrong.
 ///
 /// # Errors
-/// As [`open`], and if the database does not exist or is empty.
+/// As [`open`], and if the database does not exist, is empty, or stays locked for a minute.
 pub async fn open_existing(
     database: &DatabaseArgs,
     stop: &mut StopSignal,
 ) -> Result<Database, Box<dyn Error>> {
     migration::connect::require_file(&database.database_url)?;
+    open_for(Purpose::Command, database, stop).await
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Purpose {
+    Server,
+    CreatingCommand,
+    Command,
+}
+
+async fn open_for(
+    purpose: Purpose,
+    database: &DatabaseArgs,
+    stop: &mut StopSignal,
+) -> Result<Database, Box<dyn Error>> {
+    let wait = if purpose == Purpose::Server { LockWait::Unlimited } else { LockWait::Limited };
     let mut start = Start { database_url: &database.database_url, stop };
-    let db = start.step("the database", Database::connect(&database.settings())).await?;
-    let migrate = async {
-        if db.is_empty().await {
-            return Err(
-                "the database has no tables of this service; set DATABASE_URL as for the server, \
-                 or run `reservation-ctl migration up`"
-                    .into(),
-            );
-        }
-        db.migrate().await.map_err(Box::<dyn Error>::from)
+    let connect = async {
+        let (url, settings) = (&database.database_url, database.settings());
+        let db = wait.to_connect(url).apply(Database::connect(&settings)).await?;
+        let due = wait.apply(db.due_migrations().map(Ok::<_, Infallible>)).await?;
+        Ok::<_, Box<dyn Error>>((db, due))
     };
-    start.step("the migration of its schema", migrate).await?;
+    // On the heap, because these futures nest deeper than the compiler allows by default.
+    let (db, due) = start.step("the database", Box::pin(connect)).await?;
+    if purpose == Purpose::Command && due == Due::All {
+        return Err(
+            "the database has no tables of this service; set DATABASE_URL as for the server, or \
+             run `reservation-ctl migration up`"
+                .into(),
+        );
+    }
+    start.step(due.awaited(), Box::pin(db.migrate_within(wait))).await?;
     Ok(db)
 }

@@ -11,6 +11,7 @@ mod parts;
 pub use booking::AcceptedArgs;
 pub(crate) use booking::RETRY_ACCEPTED_FOR;
 pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
+pub(crate) use database::open_or_create;
 pub use database::{DatabaseArgs, open, open_existing};
 pub use keys::{KeyArgs, ScheduleArgs};
 #[doc(hidden)]

@@ -1,11 +1,16 @@
 //! A start that has to wait for the database says why, and can be stopped.
 
+use crate::common::backlog;
+use crate::support::Engine;
+use crate::support::database::HeldLock;
 use crate::support::prelude::*;
 use crate::support::service::Setup;
 
 tests!(both [
     output_contains_no_terminal_control_characters,
     every_program_starts_on_the_schema_of_the_next_release,
+    a_command_gives_up_behind_a_lock_and_a_server_waits,
+    a_command_that_meets_a_lock_later_names_its_holder,
 ] sqlite [
     a_sqlite_file_is_created_only_with_its_mode,
     an_unusable_sqlite_side_file_is_named,
@@ -14,6 +19,7 @@ tests!(both [
 ] postgres [
     a_start_that_waits_for_a_lock_names_its_holder_and_continues,
     a_waiting_start_can_be_stopped,
+    a_command_gives_up_on_a_migration_that_a_reader_blocks,
     an_index_that_was_not_built_is_shown_and_tried_again,
 ]);
 
@@ -89,6 +95,109 @@ async fn a_start_that_waits_for_a_lock_names_its_holder_and_continues(case: &Cas
     }
 }
 
+/// The minute is over at once, and no single try takes long.
+fn impatient(setup: Setup) -> Setup {
+    setup.set("GIVE_UP_AFTER_MS", 1000).set("DATABASE_ACQUIRE_TIMEOUT", "2s")
+}
+
+/// Leaves a transaction open. Returns it with the words that name it.
+async fn forgotten_transaction(case: &Case, on_postgres: &str) -> (HeldLock, String) {
+    match case.engine {
+        Engine::Sqlite => {
+            (case.database.block_writes().await, format!("by process {}", std::process::id()))
+        }
+        Engine::Postgres => {
+            let lock = format!("SET application_name = 'forgotten'; {on_postgres}");
+            (case.database.hold_lock(&lock).await, "(forgotten, role ".into())
+        }
+    }
+}
+
+/// A busy machine may not find the holder in time, so this repeats the command.
+async fn failure_that_names(holder: &str, command: impl Fn() -> Setup) -> String {
+    eventually(&format!("a command fails and says {holder}"), async || {
+        let process = command().spawn();
+        assert_eq!(process.wait_for_exit().await, Some(1), "{}", process.log());
+        let log = process.log();
+        let is_result = |line: &str| !line.contains("still waiting") && line.contains(holder);
+        log.lines().any(is_result).then_some(log)
+    })
+    .await
+}
+
+async fn a_command_gives_up_behind_a_lock_and_a_server_waits(case: &Case) {
+    let upstream = case.upstream().await;
+    let up = ("migration", &["up"][..]);
+    program(case, &upstream, up).run().await.expect_success();
+    let (lock, holder) =
+        forgotten_transaction(case, "CREATE INDEX ON idempotency_key (reference)").await;
+    let patient = [("api", &[][..]), up]
+        .map(|command| program(case, &upstream, command).set("GIVE_UP_AFTER_MS", 0).spawn());
+    let commands: [(_, &[_]); 3] = [
+        ("jobs", &["--once", "--job", "cleanup"]),
+        ("jobs", &["keys", "list"]),
+        ("api", &["token", "create", "--account", "acme"]),
+    ];
+    let gives_up = async |command| {
+        let log =
+            failure_that_names(&holder, || impatient(program(case, &upstream, command))).await;
+        assert!(log.contains("gave up after") && !log.contains("migration of"), "{log}");
+    };
+    together(commands.map(gives_up)).await;
+    for process in &patient {
+        wait_for_log_line(process, "still waiting for the database").await;
+        assert!(!process.has_exited(), "{}", process.log());
+    }
+    lock.release().await;
+    patient[0].wait_until_ready().await;
+    assert_eq!(patient[1].wait_for_exit().await, Some(0), "{}", patient[1].log());
+
+    drop(patient);
+    let (lock, _) = forgotten_transaction(case, LOCK).await;
+    gives_up(("migration", &["status"])).await;
+    lock.release().await;
+}
+
+/// The start does not need what is locked on PostgreSQL. On SQLite, the lock comes after the start.
+async fn a_command_that_meets_a_lock_later_names_its_holder(case: &Case) {
+    let ctl = |arguments: &str| case.program("reservation-ctl").arguments(arguments.split(' '));
+    ctl("token create --account acme").run().await.expect_success();
+    if case.engine == Engine::Postgres {
+        ctl("--once --job cleanup").run().await.expect_success();
+        let rows = "UPDATE api_token SET role = role; UPDATE job_run SET job = job";
+        let (lock, holder) = forgotten_transaction(case, rows).await;
+        let fails = async |command| failure_that_names(&holder, || ctl(command)).await;
+        together(["token revoke --all", "--once --job cleanup"].map(fails)).await;
+        return lock.release().await;
+    }
+    const KEYS: usize = 30_000;
+    case.database.execute(&backlog::expired_keys(false, KEYS)).await;
+    let cleanup = ctl("--once --job cleanup").set("DATABASE_ACQUIRE_TIMEOUT", "2s").spawn();
+    eventually("the cleanup has begun", async || {
+        let left = case.database.number("SELECT count(*) AS n FROM idempotency_key").await;
+        (left < KEYS as i64).then_some(())
+    })
+    .await;
+    let (lock, holder) = forgotten_transaction(case, "").await;
+    assert_eq!(cleanup.wait_for_exit().await, Some(1), "{}", cleanup.log());
+    let result = wait_for_log_line(&cleanup, "delete-expired-keys: failed").await;
+    assert!(result.contains(&holder), "{result}");
+    lock.release().await;
+}
+
+async fn a_command_gives_up_on_a_migration_that_a_reader_blocks(case: &Case) {
+    let ctl = |arguments: &str| case.program("reservation-ctl").arguments(arguments.split(' '));
+    ctl("migration up").run().await.expect_success();
+    let undo = "ALTER TABLE reservation DROP COLUMN earlier_versions; \
+         DELETE FROM seaql_migrations WHERE version LIKE '%add_earlier_versions'";
+    case.database.execute(undo).await;
+    let (lock, holder) = forgotten_transaction(case, "TABLE reservation").await;
+    let log = failure_that_names(&holder, || ctl("keys list").set("GIVE_UP_AFTER_MS", 4000)).await;
+    assert!(log.contains("still waiting for the migration of its schema"), "{log}");
+    lock.release().await;
+    ctl("keys list").run().await.expect_success();
+}
+
 async fn a_waiting_start_can_be_stopped(case: &Case) {
     let (upstream, service) = case.start_service().await;
     drop(service);
@@ -96,10 +205,10 @@ async fn a_waiting_start_can_be_stopped(case: &Case) {
     let behind_a_lock = PROGRAMS.map(|command| program(case, &upstream, command).spawn());
     let link = case.database.link().await;
     for process in &behind_a_lock {
-        wait_for_log_line(process, "still waiting for the migration").await;
+        wait_for_log_line(process, "still waiting for the database").await;
         process.terminate();
         assert_eq!(process.wait_for_exit().await, Some(1), "{}", process.log());
-        wait_for_log_line(process, "stopped while waiting for the migration").await;
+        wait_for_log_line(process, "stopped while waiting for the database").await;
     }
     lock.release().await;
     link.hold();

@@ -118,6 +118,14 @@ impl Command {
     /// # Errors
     /// One line for the user.
     pub async fn run(&self, settings: Settings<'_>) -> Result<(), Box<dyn Error>> {
+        let run = Box::pin(self.run_and_show(settings));
+        match self {
+            Self::Booking(_) | Self::Octo(_) => run.await,
+            _ => migration::locks::naming_holder(&settings.database.database_url, run).await,
+        }
+    }
+
+    async fn run_and_show(&self, settings: Settings<'_>) -> Result<(), Box<dyn Error>> {
         let stop = &mut StopSignal::receive()?;
         let database = settings.database;
         let (text, note) = match self {
@@ -256,7 +264,7 @@ async fn open_or_create(
     stop: &mut StopSignal,
 ) -> Result<entity::database::Database, Box<dyn Error>> {
     let missing = migration::connect::missing_file(&database.database_url);
-    let db = config::open(database, stop).await?;
+    let db = config::open_or_create(database, stop).await?;
     if let Some(file) = missing {
         print_error(format_args!(
             "created the database {}; this counts only for a server that uses this file",
