@@ -18,6 +18,7 @@ tests!(both [
     the_first_token_may_create_the_database,
     a_single_run_that_runs_out_of_time_fails,
     a_single_run_shows_its_progress_on_a_terminal,
+    an_empty_list_says_so_only_on_a_terminal,
 ]);
 
 /// These need what a server has stored.
@@ -213,6 +214,15 @@ async fn a_single_run_shows_its_progress_on_a_terminal(case: &Case) {
             && ended.stdout.contains("4000 deleted\r\n"),
         "{ended:?}"
     );
+}
+
+async fn an_empty_list_says_so_only_on_a_terminal(case: &Case) {
+    ctl(case, "migration up").run().await.expect_success();
+    for command in ["reservations list", "reservations list --search nobody"] {
+        assert_eq!(ctl(case, command).run().await.expect_success().stderr, "", "{command}");
+        let ended = ctl(case, command).wrapped_by(r#"exec script -qec "$*" /dev/null"#).run().await;
+        assert!(ended.expect_success().stdout.contains("no reservation matches"), "{ended:?}");
+    }
 }
 
 async fn the_manual_has_an_example_of_every_command(case: &Case) {

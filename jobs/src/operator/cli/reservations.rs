@@ -2,6 +2,7 @@
 
 use std::error::Error;
 use std::fmt::Write as _;
+use std::io::IsTerminal as _;
 use std::time::Duration;
 
 use chrono::{DateTime, SecondsFormat, Utc};
@@ -224,7 +225,8 @@ async fn list(
 }
 
 fn table(items: &[Listed]) -> String {
-    if items.is_empty() {
+    // Cron would mail it.
+    if items.is_empty() && std::io::stderr().is_terminal() {
         print_error("no reservation matches");
     }
     let head = ["ID", "STATUS", "START", "QUANTITY", "ITEM", "ACCOUNT", "ORDER", "GUEST"];
