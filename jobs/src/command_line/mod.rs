@@ -67,7 +67,10 @@ pub fn reservation_ctl() -> ExitCode {
         .name("reservation-ctl")
         .about("The tool for operators of the Reservation API")
         .after_help(
-            "`reservation-ctl COMMAND --help` explains a command and the settings that it uses.\n\
+            "Programs, as the first argument:\n  \
+             api   Serve the API, the console and Swagger UI\n  \
+             jobs  Run the scheduled jobs without the API\n\n\
+             `reservation-ctl COMMAND --help` explains a command and the settings that it uses.\n\
              `reservation-ctl jobs --help` lists the settings of --once.",
         )
         .subcommand_required(lists_commands)

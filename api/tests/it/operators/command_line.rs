@@ -80,9 +80,14 @@ async fn one_tool_has_every_command_and_the_earlier_spellings_work(case: &Case) 
 }
 
 async fn a_group_without_a_command_lists_its_commands(case: &Case) {
-    for (group, command) in
-        [("", "webhook"), ("keys", "resolve"), ("token", "revoke"), ("migration", "status")]
-    {
+    for (group, command) in [
+        ("", "webhook"),
+        ("", "api"),
+        ("", "jobs"),
+        ("keys", "resolve"),
+        ("token", "revoke"),
+        ("migration", "status"),
+    ] {
         // A setting in the environment counts as an argument.
         for setup in [ctl(case, group), ctl(case, group).unset("DATABASE_URL")] {
             let ended = setup.run().await;
