@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use backon::{ExponentialBuilder, Retryable};
-use sea_orm_migration::sea_orm::sqlx::postgres::PgConnectOptions;
+use sea_orm_migration::sea_orm::sqlx::postgres::{PgConnectOptions, PgSslMode};
 use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteConnectOptions;
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _};
 use sea_orm_migration::sea_orm::{ConnectOptions, Database, DatabaseConnection, DbErr, RuntimeErr};
@@ -271,7 +271,14 @@ impl Place {
 }
 
 /// By default sqlx sets `extra_float_digits`, which PgBouncer refuses. We store no floats.
-fn plain(options: PgConnectOptions) -> PgConnectOptions {
+fn plain(mut options: PgConnectOptions) -> PgConnectOptions {
+    // In libpq, `@` begins a socket in the abstract namespace, and no socket uses TLS.
+    if let Some(name) = options.get_host().strip_prefix('@').map(|name| format!("\0{name}")) {
+        options = options.socket(name);
+    }
+    if options.get_socket().is_some() || options.get_host().starts_with('/') {
+        options = options.ssl_mode(PgSslMode::Disable);
+    }
     options.extra_float_digits(None).disable_statement_logging()
 }
 
@@ -283,9 +290,12 @@ fn is_postgres(url: &str) -> bool {
 /// password.
 fn unreadable(url: &str, error: &sqlx::Error) -> ConnectError {
     let message = message(error);
-    let repeats = url
-        .split([':', '/', '@', '?', '&', '='])
-        .any(|part| part.len() > 2 && message.contains(part));
+    let is_fixed_text =
+        matches!(error, sqlx::Error::Configuration(cause) if cause.is::<url::ParseError>());
+    let repeats = !is_fixed_text
+        && url
+            .split([':', '/', '@', '?', '&', '='])
+            .any(|part| part.len() > 2 && message.contains(part));
     ConnectError::Url(if repeats { "a part of it is unknown".into() } else { message })
 }
 
@@ -401,11 +411,19 @@ mod tests {
     }
 
     #[test]
+    fn a_login_without_a_host_keeps_its_characters() {
+        let options = postgres_options("postgresql://a+b&c:d@:6432/x?host=/p:r+1").unwrap();
+        assert_eq!((options.get_username(), options.get_database()), ("a+b&c", Some("x")));
+        assert_eq!(server::address(&options), "/p:r+1/.s.PGSQL.6432");
+    }
+
+    #[test]
     fn an_error_names_the_reason_and_never_the_password() {
         for (url, reason) in [
             ("", "must begin with"),
             ("mysql://root:s3cret@localhost/x", "must begin with"),
-            ("postgres://user:s3cret@localhost:port/x", "cannot be read"),
+            ("postgres://user:s3cret@localhost:port/x", "invalid port number"),
+            ("postgres://user:a@/s3cret@localhost", "/ as %2F"),
             ("postgres://user:s3cret@localhost/x?sslmode=s3cret", "cannot be read"),
             ("postgres://user@localhost/x?sslmode=require&pasword=s3cret", "pasword is unknown"),
             ("postgres://user:a?s3cret@localhost/x", "? as %3F"),

@@ -37,10 +37,10 @@ const ESCAPE: &str =
 /// Returns the URL for sqlx, or what is wrong with it.
 pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     let (base, query) = url.split_once('?').unwrap_or((url, ""));
-    let (authority, path) = base
-        .split_once("://")
-        .map(|(_, rest)| rest.split_once('/').unwrap_or((rest, "")))
-        .unwrap_or_default();
+    let (scheme, rest) = base.split_once("://").unwrap_or_default();
+    let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
+    let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
+    let has_host = !server.is_empty() && !server.starts_with(':');
     let mut parameters: Vec<(&str, &str)> = query
         .split('&')
         .filter(|pair| !pair.is_empty())
@@ -48,7 +48,8 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         .collect();
     // An unescaped character in a password ends the authority early, so the `@` before the host
     // comes later.
-    if url.contains('#') || (path.contains('@') && (path.contains('/') || !authority.contains('@')))
+    if url.contains('#')
+        || (path.contains('@') && (path.contains('/') || !authority.contains('@') || !has_host))
     {
         return Err(ESCAPE.into());
     }
@@ -71,10 +72,16 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     parameters.retain(|(name, _)| !ONLY_OF_LIBPQ.contains(name));
 
     // sqlx would look up an IPv6 address with its brackets, as a name.
-    let host = authority.rsplit('@').next().unwrap_or_default();
-    if let Some((address, _port)) = host.strip_prefix('[').and_then(|host| host.split_once(']')) {
+    if let Some((address, _port)) = server.strip_prefix('[').and_then(|host| host.split_once(']')) {
         parameters.insert(0, ("host", address));
     }
+
+    // sqlx does not decode the name of a socket in the abstract namespace.
+    if server.starts_with("%40") {
+        parameters.insert(0, ("host", server.split(':').next().unwrap_or_default()));
+    }
+    // As in libpq, an empty host is the default socket.
+    parameters.retain(|parameter| *parameter != ("host", ""));
 
     let setting = |names: &[&str], variable| {
         value(&parameters, names).map(str::to_owned).or_else(|| environment(variable))
@@ -104,8 +111,23 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         parameters.retain(|(name, _)| !ROOT_CERTIFICATE.contains(name));
         parameters.push(("sslrootcert", file));
     }
-    let query: Vec<_> = parameters.iter().map(|(name, value)| format!("{name}={value}")).collect();
-    Ok(format!("{base}?{}", query.join("&")))
+    // The parser of sqlx takes no user and no port without a host, so they become parameters.
+    let (user, password) = login.split_once(':').unwrap_or((login, ""));
+    let moved = [("user", user), ("password", password), ("port", server.trim_start_matches(':'))]
+        .into_iter()
+        .filter(|(_, value)| !has_host && !value.is_empty())
+        .map(|(name, value)| format!("{name}={}", as_parameter(value)));
+    let kept = parameters.iter().map(|(name, value)| match *name {
+        "host" => format!("host={}", as_parameter(value)),
+        _ => format!("{name}={value}"),
+    });
+    let query = Vec::from_iter(moved.chain(kept)).join("&");
+    Ok(if has_host { format!("{base}?{query}") } else { format!("{scheme}:///{path}?{query}") })
+}
+
+/// sqlx reads a `+` in a parameter as a space.
+fn as_parameter(value: &str) -> String {
+    value.replace('&', "%26").replace('+', "%2B")
 }
 
 fn is_known(name: &str) -> bool {

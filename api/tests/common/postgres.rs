@@ -76,6 +76,8 @@ pub struct Server {
     connections: u16,
     /// A program to run instead of `postgres`, which then replaces itself with `postgres`.
     pub wrapper: Option<PathBuf>,
+    /// `unix_socket_directories`.
+    pub sockets: String,
 }
 
 impl Server {
@@ -93,6 +95,7 @@ impl Server {
             port,
             connections,
             wrapper: None,
+            sockets: String::new(),
         }
     }
 
@@ -127,9 +130,9 @@ impl Server {
     /// Starts the server and waits until it accepts connections.
     pub async fn start(&self) {
         let options = format!(
-            "-p {} -c listen_addresses=127.0.0.1 -c unix_socket_directories='' -c \
+            "-p {} -c listen_addresses=127.0.0.1 -c unix_socket_directories='{}' -c \
              max_connections={} -c fsync=off -c full_page_writes=off",
-            self.port, self.connections
+            self.port, self.sockets, self.connections
         );
         let (data, log) = (self.data(), self.log());
         let mut arguments = vec!["-D", &data, "-l", &log, "-o", &options, "-w", "-t", "60"];

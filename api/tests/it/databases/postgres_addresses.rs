@@ -10,6 +10,7 @@ use crate::support::service::Exit;
 use tempfile::TempDir;
 
 tests!(postgres [
+    every_form_of_a_socket_is_taken,
     a_password_that_is_rotated_in_its_file_needs_no_restart,
     the_certificate_is_checked_against_those_of_the_system,
     without_tls_no_certificates_are_needed,
@@ -33,6 +34,40 @@ async fn migration(case: &Case, command: &str, parameters: &str) -> Exit {
         .arguments([command])
         .run()
         .await
+}
+
+async fn every_form_of_a_socket_is_taken(case: &Case) {
+    let (mut server, _, folder) = private_server().await;
+    let (folder, name) = (folder.path().display().to_string(), case.database.name());
+    let rules = "host all postgres 127.0.0.1/32 trust\nlocal all app scram-sha-256\n";
+    std::fs::write(format!("{}/pg_hba.conf", server.data()), rules).unwrap();
+    server.sockets = format!("{folder},@{name}");
+    server.start().await;
+    let database = Database::create_on(format!("postgres://postgres@{}", server.address())).await;
+    database.execute("CREATE ROLE app LOGIN PASSWORD 'a+b&c=@'").await;
+    let (db, login, address) = (database.name(), "app:a+b&c=%40", server.address());
+    let (port, encoded) = (address.split(':').nth(1).unwrap(), folder.replace('/', "%2F"));
+    let status = |url: &str| {
+        let setup = case.program("migration").set("DATABASE_URL", format!("postgresql://{url}"));
+        setup.arguments(["status"])
+    };
+    for url in [
+        format!("{login}@/{db}?host={folder}&port={port}"),
+        format!("{login}@:{port}/{db}?host={encoded}&sslmode=require"),
+        format!("{login}@{encoded}:{port}/{db}"),
+        format!("{login}@?dbname={db}&host={folder}&port={port}"),
+        format!("/{db}?host={folder}&port={port}&user=app&password=a%2Bb%26c%3D%40"),
+        format!("{login}@:{port}/{db}?host=@{name}"),
+        format!("{login}@%40{name}:{port}/{db}"),
+    ] {
+        let ended = status(&url).run().await;
+        assert!(ended.stdout.starts_with("pending "), "{url}: {ended:?}");
+    }
+    let by_default = status(&format!("{login}@:{port}/{db}?host=")).set("PGHOST", &folder);
+    by_default.run().await.expect_success();
+    let ended = status(&format!("{login}@/{db}?host={folder}/none")).run().await;
+    let socket = format!("{folder}/none/.s.PGSQL.5432");
+    assert!(ended.expect_refusal().stderr.contains(&socket), "{ended:?}");
 }
 
 async fn a_password_that_is_rotated_in_its_file_needs_no_restart(case: &Case) {
