@@ -29,6 +29,8 @@ pub mod late_indexes;
 #[doc(hidden)]
 pub mod locks;
 mod migrations;
+#[doc(hidden)]
+pub mod other_writers;
 mod postgres_url;
 mod server;
 pub mod session;

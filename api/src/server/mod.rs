@@ -7,3 +7,4 @@ pub mod memory;
 pub mod middleware;
 pub mod root;
 mod security_scheme;
+pub(crate) mod warnings;

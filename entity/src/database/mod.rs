@@ -139,6 +139,12 @@ impl Database {
         migration::Due::of(&self.0.pool, self.0.sessions).await
     }
 
+    /// The roles of others that could make themselves a token.
+    #[doc(hidden)]
+    pub async fn other_token_writers(&self) -> Result<Vec<String>, StoreError> {
+        Ok(migration::other_writers::find(&self.0.pool, self.0.sessions).await?)
+    }
+
     /// Says who keeps a lock that stops writers, if somebody does.
     #[doc(hidden)]
     pub async fn find_lock_holder(&self) -> Option<String> {

@@ -13,6 +13,7 @@ use crate::booking::proxy;
 use crate::booking::rest::RestArgs;
 use crate::gate::{Concurrency, RateOrOff};
 use crate::process::values::{base_address, duration, duration_or_zero};
+use crate::webhooks::address::is_loopback;
 
 pub(crate) const RETRY_ACCEPTED_FOR: Duration = Duration::from_secs(300);
 
@@ -130,6 +131,17 @@ impl BookingArgs {
     #[must_use]
     pub fn protocol(&self) -> Protocol {
         self.booking_protocol.unwrap_or(Protocol::Http)
+    }
+
+    /// It is no reason to refuse the start: the network may be private, or encrypted by a mesh.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn clear_text_warning(&self) -> Option<&'static str> {
+        let is_clear = |url: &Url| url.scheme() == "http" && !is_loopback(url);
+        self.booking_url.as_ref().is_some_and(is_clear).then_some(
+            "BOOKING_URL leads to another machine with http://, so the credentials and the data of \
+             guests travel in clear; use https:// unless you trust that network",
+        )
     }
 
     pub(super) fn adapter_kind(&self) -> AdapterKind<'_> {

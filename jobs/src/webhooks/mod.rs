@@ -1,7 +1,7 @@
 //! Sends events to webhooks, as the Standard Webhooks specification 1.0 says.
 //! `scheduled/deliver_webhooks.rs` decides when.
 
-mod address;
+pub(crate) mod address;
 mod signature;
 
 use std::time::Duration;

@@ -9,3 +9,4 @@ mod shutdown;
 mod starts;
 mod systemd;
 mod telemetry;
+mod warnings;

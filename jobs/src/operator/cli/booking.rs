@@ -48,6 +48,9 @@ pub async fn run(
         .booking_url
         .clone()
         .ok_or("BOOKING_URL is not set: name the address of your booking system")?;
+    if let Some(warning) = booking.clear_text_warning() {
+        print_error(format_args!("warning: {warning}"));
+    }
     let address = url.as_str().trim_end_matches('/').to_owned();
     let (system, settings) =
         (config::booking_system(booking, url, None)?, config::settle_settings(booking, keys));
