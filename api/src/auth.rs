@@ -135,7 +135,8 @@ impl Authenticator {
             principal: Principal { account: LOCAL_ACCOUNT.into(), role: Role::Operator },
             token: None,
         };
-        let caller = known.or_else(|| self.open.then(anyone)).ok_or_else(unauthenticated)?;
+        let caller =
+            known.or_else(|| self.open.then(anyone)).ok_or_else(|| unauthenticated(request))?;
         // Every log line about the request then names its caller.
         let span = Span::current();
         span.record("account", caller.account());
@@ -187,11 +188,28 @@ fn bearer_token(request: &Request) -> Option<String> {
         .then(|| token.to_owned())
 }
 
-fn unauthenticated() -> Problem {
-    Problem::new(
-        Code::Unauthenticated,
-        "This request needs a valid token in the header Authorization.",
-    )
+/// The detail depends on the form of the header alone, so it says nothing about a token.
+fn unauthenticated(request: &Request) -> Problem {
+    let lines: Vec<_> = request.headers().get_all(header::AUTHORIZATION).iter().collect();
+    let is_bearer = |word: usize| {
+        let words = lines.iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b' '));
+        let mut words = words.filter(|word| !word.is_empty());
+        words.nth(word).is_some_and(|word| word.eq_ignore_ascii_case(b"bearer"))
+    };
+    let detail = match lines.len() {
+        0 => "This request has no header Authorization. Send `Authorization: Bearer TOKEN`.",
+        2.. => "This request has several headers Authorization. Send only one.",
+        _ if !is_bearer(0) => {
+            "The header Authorization does not begin with `Bearer`. Send `Authorization: Bearer \
+             TOKEN`."
+        }
+        _ if is_bearer(1) => {
+            "The header Authorization has `Bearer` twice. Your tool adds that word, so give it the \
+             token alone."
+        }
+        _ => "This request needs a valid token in the header Authorization.",
+    };
+    Problem::new(Code::Unauthenticated, detail)
 }
 
 #[cfg(test)]

@@ -15,6 +15,7 @@ tests!(both [
     a_token_rotation_under_load_refuses_no_request,
     the_operator_role_adds_no_rights_over_http,
 ] sqlite [
+    a_refusal_names_a_mistake_in_the_header_and_nothing_about_the_token,
     an_open_server_accepts_only_loopback_host_names,
     an_open_server_refuses_requests_from_a_proxy,
     an_open_server_does_nothing_for_a_page_of_another_origin,
@@ -84,6 +85,30 @@ async fn without_a_valid_token_nothing_else_is_checked(case: &Case) {
     // Public information needs no token.
     for target in ["/health/live", "/health/ready", "/openapi.json"] {
         assert_eq!(service.get(target).no_token().await.status, 200, "{target}");
+    }
+}
+
+async fn a_refusal_names_a_mistake_in_the_header_and_nothing_about_the_token(case: &Case) {
+    let upstream = case.upstream().await;
+    let service = case.api(&upstream).set("API_TOKENS", "acme:acme-token-1").start().await;
+    let detail = async |lines: &[&str]| {
+        let request = service.get("/reservations").no_token();
+        let reply = lines.iter().fold(request, |it, line| it.header("Authorization", line)).await;
+        reply.expect_problem(401, "unauthenticated");
+        reply.json()["detail"].as_str().unwrap().to_owned()
+    };
+    assert!(detail(&[]).await.contains("has no header"));
+    assert!(detail(&["Bearer a", "Bearer b"]).await.contains("several headers"));
+    assert!(detail(&["Bearer wrong"]).await.contains("needs a valid token"));
+    for (before, words) in [
+        ("Bearer Bearer ", "`Bearer` twice"),
+        ("bearer  BEARER ", "`Bearer` twice"),
+        ("Basic ", "does not begin with `Bearer`"),
+        ("", "does not begin with `Bearer`"),
+    ] {
+        let right = detail(&[&format!("{before}acme-token-1")]).await;
+        assert!(right.contains(words), "{before}: {right}");
+        assert_eq!(detail(&[&format!("{before}wrong")]).await, right);
     }
 }
 
