@@ -321,10 +321,10 @@ test("without a token the page shows why", async () => {
 });
 
 for (const strips of [true, false]) {
-  test(`under a sub-path, behind a proxy that ${strips ? "strips it" : "passes it on"}`, async (t) => {
+  test(`under a sub-path, behind a proxy that forbids inline code and ${strips ? "strips it" : "passes it on"}`, async (t) => {
     const port = await freePort();
     const service = await startService({ PUBLIC_URL: `http://127.0.0.1:${port}/booking` });
-    const proxy = await startProxy(port, service.port, "/booking", strips);
+    const proxy = await startProxy(port, service.port, "/booking", strips, "script-src 'self'; style-src 'self'");
     try {
       for (const path of ["/", ""]) {
         const response = await fetch(proxy.url + path);
@@ -334,6 +334,7 @@ for (const strips of [true, false]) {
       for (const path of ["/docs", "/docs/"]) {
         await t.test(`opened as /booking${path}`, async () => {
           const { page, faults } = await open(proxy.url + path);
+          assert.equal(await page.isVisible(".try .real"), false, "the page has its styles");
           await authorize(page);
           await tryItOut(page);
           const made = await execute(page);

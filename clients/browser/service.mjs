@@ -52,8 +52,8 @@ export async function startService(settings = {}) {
   return { url, port, bookingUrl: `http://127.0.0.1:${sandboxPort}`, stop, run, operatorToken };
 }
 
-/** Starts a reverse proxy that mounts `upstream` under `prefix`. `strips`: it removes the prefix before forwarding. */
-export async function startProxy(port, upstream, prefix, strips) {
+/** Starts a reverse proxy that mounts `upstream` under `prefix`. `strips`: it removes the prefix before forwarding. `policy`: it adds this Content-Security-Policy. */
+export async function startProxy(port, upstream, prefix, strips, policy) {
   const server = createServer((incoming, outgoing) => {
     if (incoming.url !== prefix && !incoming.url.startsWith(`${prefix}/`)) {
       outgoing.writeHead(404, { "Content-Type": "text/plain" }).end("not under the prefix\n");
@@ -62,7 +62,8 @@ export async function startProxy(port, upstream, prefix, strips) {
     const path = strips ? incoming.url.slice(prefix.length) || "/" : incoming.url;
     const { method, headers } = incoming;
     const passed = request({ host: "127.0.0.1", port: upstream, method, path, headers }, (response) => {
-      outgoing.writeHead(response.statusCode, response.headers);
+      const added = policy ? ["Content-Security-Policy", policy] : [];
+      outgoing.writeHead(response.statusCode, [...response.rawHeaders, ...added]);
       response.pipe(outgoing);
     });
     passed.on("error", () => outgoing.destroy());

@@ -10,9 +10,11 @@ use crate::openapi::document;
 
 const STYLE: (&str, &str) = ("<style charset=\"UTF-8\">", "</style>");
 const SCRIPT: (&str, &str) = ("<script charset=\"UTF-8\">", "</script>");
+const CSS: &str = "text/css; charset=utf-8";
+const JAVASCRIPT: &str = "text/javascript; charset=utf-8";
 const ONE_DAY: &str = "public, max-age=86400";
 /// The bundled script needs inline styles.
-const CONTENT_SECURITY_POLICY: &str = "default-src 'self'; script-src 'self' 'unsafe-inline'; \
+const CONTENT_SECURITY_POLICY: &str = "default-src 'self'; script-src 'self'; \
      style-src 'self' 'unsafe-inline'; img-src 'self' data:; frame-ancestors 'none'";
 
 /// poem-openapi has the assets only inside its own page, and that page embeds the document without
@@ -27,25 +29,30 @@ pub(crate) struct UsesSandbox(pub bool);
 pub fn endpoint() -> impl IntoEndpoint<Endpoint = impl Endpoint + 'static> {
     Route::new()
         .at("/", get(make_sync(|request| page(&request))))
-        .at("/swagger-ui.css", asset("text/css; charset=utf-8", STYLE))
-        .at("/swagger-ui-bundle.js", asset("text/javascript; charset=utf-8", SCRIPT))
+        .at("/page.css", file(CSS, "no-cache", || include_str!("swagger_ui.css")))
+        .at("/page.js", file(JAVASCRIPT, "no-cache", || include_str!("swagger_ui.js")))
+        .at("/swagger-ui.css", file(CSS, ONE_DAY, || bundled(STYLE)))
+        .at("/swagger-ui-bundle.js", file(JAVASCRIPT, ONE_DAY, || bundled(SCRIPT)))
+}
+
+/// The page has nothing inline, because a proxy may add a policy that forbids it.
+fn file(
+    content_type: &'static str,
+    caching: &'static str,
+    text: fn() -> &'static str,
+) -> impl Endpoint<Output = Response> {
+    get(make_sync(move |_| {
+        Response::builder()
+            .content_type(content_type)
+            .header(header::CACHE_CONTROL, caching)
+            .body(text())
+    }))
 }
 
 /// The part of the bundled page between two tags.
-fn asset(
-    content_type: &'static str,
-    (begin, end): (&'static str, &'static str),
-) -> impl Endpoint<Output = Response> {
-    get(make_sync(move |_| {
-        let text = BUNDLED
-            .split_once(begin)
-            .and_then(|(_, rest)| rest.split_once(end))
-            .map_or("", |(inner, _)| inner);
-        Response::builder()
-            .content_type(content_type)
-            .header(header::CACHE_CONTROL, ONE_DAY)
-            .body(text)
-    }))
+fn bundled((begin, end): (&str, &str)) -> &'static str {
+    let inner = BUNDLED.split_once(begin).and_then(|(_, rest)| rest.split_once(end));
+    inner.map_or("", |(inner, _)| inner)
 }
 
 fn page(request: &Request) -> Response {

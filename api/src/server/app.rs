@@ -46,11 +46,13 @@ pub struct AppSettings {
 const OPERATOR_MEMORY: usize = 64 * 1024 * 1024;
 
 /// Paths that are not in the OpenAPI document.
-const PAGES: [&str; 13] = [
+const PAGES: [&str; 15] = [
     "/",
     "/favicon.ico",
     "/docs",
     "/docs/",
+    "/docs/page.css",
+    "/docs/page.js",
     "/docs/swagger-ui.css",
     "/docs/swagger-ui-bundle.js",
     "/openapi.yaml",

@@ -1,0 +1,116 @@
+// Starts Swagger UI, and adds what the steps of the page need.
+/* global SwaggerUIBundle */
+const newKey = () => '"' + (crypto.randomUUID ? crypto.randomUUID() : Date.now() + '-' + Math.random().toString(36).slice(2)) + '"';
+const ui = document.getElementById('ui');
+document.querySelector('.try details').open = matchMedia('(min-width: 1100px)').matches;
+
+// Execute appears below a long form, often outside the window.
+ui.addEventListener('click', ({ target }) => {
+  const operation = target.closest('.try-out__btn')?.closest('.opblock');
+  setTimeout(() => operation?.querySelector('.execute')?.scrollIntoView({ block: 'nearest' }));
+}, true);
+
+// The last reservation that a response showed, by the names of the fields that it fills in.
+let last = {};
+let lastOrder;
+const filledIn = new Set();
+function remember(response) {
+  if (response.ok && response.body?.id && response.headers.etag) {
+    last = { id: response.body.id, 'If-Match': response.headers.etag };
+    lastOrder = response.body.client_reference ?? lastOrder;
+    [...Object.values(last), lastOrder].forEach((value) => value && filledIn.add(value));
+    ui.dispatchEvent(new Event('reservation'));
+  }
+  return response;
+}
+
+// Wraps the input of each parameter. Its description is the name of the parameter.
+const fields = () => ({
+  wrapComponents: {
+    JsonSchemaForm: (Input, { React }) => (props) => {
+      const { description: name, value, disabled, onChange } = props;
+      const fillIn = () => {
+        if (last[name] && (!value || filledIn.has(value))) onChange(last[name]); // what the user typed stays
+      };
+      React.useEffect(fillIn, []);
+      React.useEffect(() => {
+        ui.addEventListener('reservation', fillIn);
+        return () => ui.removeEventListener('reservation', fillIn);
+      });
+      const button = name === 'Idempotency-Key' && !disabled
+        && React.createElement('button', { type: 'button', className: 'btn new-key', onClick: () => onChange(newKey()) }, 'New key');
+      return React.createElement(React.Fragment, null, React.createElement(Input, props), button);
+    },
+    // Only the body of a cancellation has nothing but an order number.
+    RequestBodyEditor: (Editor, { React }) => (props) => {
+      const fillIn = () => {
+        const [, number] = /^\{\s*"client_reference":\s*("(?:[^"\\]|\\["\\])*")\s*\}$/.exec(props.value) ?? [];
+        const body = JSON.stringify({ client_reference: lastOrder }, null, 2);
+        const isOurs = [...filledIn].some((value) => JSON.stringify(value) === number);
+        if (lastOrder && isOurs && body !== props.value) props.onChange(body);
+      };
+      React.useEffect(fillIn, [Boolean(props.value)]);
+      React.useEffect(() => {
+        ui.addEventListener('reservation', fillIn);
+        return () => ui.removeEventListener('reservation', fillIn);
+      });
+      return React.createElement(Editor, props);
+    },
+  },
+});
+
+// Folds the documented errors, and after Execute all documented responses.
+const folds = () => ({
+  wrapComponents: {
+    responses: (Responses, { React }) => (props) => {
+      const [isOpen, setOpen] = React.useState(false);
+      const executed = props.tryItOutResponse?.get('status') !== undefined;
+      const className = `${isOpen ? '' : 'folded'} ${executed ? 'executed' : ''}`;
+      const label = `${isOpen ? 'Hide' : 'Show'} ${executed ? 'all responses' : 'the errors'}`;
+      const onClick = () => setOpen(!isOpen);
+      const button = { type: 'button', className: 'btn fold', 'aria-expanded': isOpen, onClick };
+      return React.createElement('div', { className },
+        React.createElement(Responses, props), React.createElement('button', button, label));
+    },
+  },
+});
+
+// The order of the steps. The other operations follow.
+const FIRST = ['ensureReservation', 'getBooking', 'changeReservation', 'cancelOrder',
+  'createReservation'];
+const place = (entry) => FIRST.indexOf(entry.getIn(['operation', 'operationId'])) + 1 || 99;
+
+// An order number is used up for good, so each visit gets its own.
+function renumberOrders(spec) {
+  const { CreateReservation, EnsureReservation, CancelOrder } = spec.components.schemas;
+  const order = `order-${Math.random().toString(36).slice(2, 10)}`;
+  delete CreateReservation.example.client_reference;
+  EnsureReservation.example.client_reference = order;
+  CancelOrder.example = { client_reference: order };
+  filledIn.add(order);
+}
+
+const root = new URL('..', import.meta.url).href;
+fetch(`${root}openapi.json`).then((response) => response.json()).then((spec) => {
+  spec.servers = [{ url: root.replace(/\/$/, '') }];
+  const [summary, ...more] = spec.info.description.split(/(?<=\.) /);
+  spec.info.description =
+    `<details><summary>${summary} Read how.</summary>\n\n${more.join(' ')}\n\n</details>`;
+  renumberOrders(spec);
+  for (const path of Object.values(spec.paths)) {
+    for (const operation of Object.values(path)) {
+      for (const parameter of operation.parameters || []) {
+        if (parameter.name === 'Idempotency-Key') parameter.schema.example = newKey();
+        if (['id', 'If-Match'].includes(parameter.name)) {
+          delete parameter.example;
+          delete parameter.schema.example;
+        }
+      }
+    }
+  }
+  SwaggerUIBundle({
+    domNode: ui, spec, plugins: [fields, folds], responseInterceptor: remember,
+    operationsSorter: (one, other) => place(one) - place(other),
+    deepLinking: true, persistAuthorization: true, displayRequestDuration: true,
+  });
+}).catch(() => { ui.textContent = 'The API description could not be loaded.'; });
