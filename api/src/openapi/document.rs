@@ -29,7 +29,9 @@ pub fn service() -> OpenApiService<Operations, ()> {
              same request again.\n- `corrected`: correct the request. Its key is not used up.\n\
              - `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n\
              - `ask`: the outcome is unknown. Ask again with this key, and do not create a new \
-             one.\n\nEvery response has a `Request-Id`. Name it when you report a problem.",
+             one.\n\nTimes in responses are RFC 3339 in UTC. They have a fraction of a second \
+             only if it is not zero, so one response may have both `15:00:00Z` and \
+             `20:02:13.667Z`.\n\nEvery response has a `Request-Id`. Name it when you report a problem.",
         )
         .contact(ContactObject::new().name("The maintainers of the Reservation API"))
         .license(LicenseObject::new("MIT").url("https://opensource.org/license/mit"))

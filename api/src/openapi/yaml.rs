@@ -3,6 +3,11 @@
 
 use serde_json::Value;
 
+/// The order in which a reader needs the parts of a document. All other members stay sorted by
+/// name, because generators take the positions of arguments from their order.
+const PARTS: [&str; 7] =
+    ["openapi", "info", "servers", "tags", "paths", "x-webhooks", "components"];
+
 #[must_use]
 pub fn from_json(document: &Value) -> String {
     let mut text = String::new();
@@ -14,6 +19,11 @@ fn write(value: &Value, depth: usize, text: &mut String) {
     let line = format!("\n{}", "  ".repeat(depth));
     match value {
         Value::Object(members) if !members.is_empty() => {
+            let mut members = Vec::from_iter(members);
+            if depth == 0 {
+                members
+                    .sort_by_key(|(name, _)| PARTS.iter().take_while(|part| part != name).count());
+            }
             for (name, member) in members {
                 *text += &format!("{line}{}:", member_name(name));
                 write(member, depth + 1, text);

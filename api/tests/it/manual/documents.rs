@@ -38,6 +38,11 @@ async fn the_served_and_the_committed_document_are_the_same(case: &Case) {
         committed.trim() == served.text().trim(),
         "openapi.yaml is out of date: run 'make openapi' and commit it"
     );
+    let parts = committed.lines().filter(|line| !line.starts_with([' ', '#']));
+    assert_eq!(
+        Vec::from_iter(parts.filter_map(|line| line.split(':').next())),
+        ["openapi", "info", "servers", "tags", "paths", "x-webhooks", "components"]
+    );
 }
 
 async fn the_document_has_everything_that_generators_need(case: &Case) {
