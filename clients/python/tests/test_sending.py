@@ -7,6 +7,7 @@ import ssl
 import subprocess
 import threading
 from contextlib import suppress
+from contextvars import ContextVar
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from pathlib import Path
 
@@ -154,5 +155,29 @@ def test_a_transport_that_reports_no_steps_is_cancelled_too() -> None:
             with pytest.raises(Inconclusive):
                 await AsyncIo(http).send(Request("GET", "http://127.0.0.1", {}), 0.01)
             assert has_ended.is_set()
+
+    asyncio.run(main())
+
+
+@pytest.mark.parametrize("hangs", [False, True], ids=["a response", "a timeout"])
+def test_a_context_variable_that_a_hook_sets_reaches_its_caller_alone(hangs: bool) -> None:
+    trail: ContextVar[str] = ContextVar("trail")
+
+    async def hook(request: httpx.Request) -> None:
+        trail.set(trail.get() + request.url.path)
+
+    async def respond(_: httpx.Request) -> httpx.Response:
+        return await asyncio.Future[httpx.Response]() if hangs else httpx.Response(204)
+
+    async def call(io: AsyncIo, name: str) -> str:
+        trail.set(name)
+        with suppress(Inconclusive):
+            await io.send(Request("GET", f"http://127.0.0.1/{name}", {}), 0.5 if hangs else 60)
+        return trail.get()
+
+    async def main() -> None:
+        async with httpx.AsyncClient(transport=httpx.MockTransport(respond), event_hooks={"request": [hook]}) as http:
+            io = AsyncIo(http)
+            assert list(await asyncio.gather(call(io, "a"), call(io, "b"))) == ["a/a", "b/b"]
 
     asyncio.run(main())

@@ -1,6 +1,7 @@
 """What the client waits for: responses, the store and pauses. One class for blocking callers, one for asynchronous ones."""
 
 import asyncio
+import contextvars
 import threading
 from collections.abc import Callable, Coroutine
 from concurrent.futures import CancelledError
@@ -156,7 +157,8 @@ class _Exchange:
         self._request = request
         self._is_fragile = False
         self._is_abandoned = False
-        self._task = asyncio.create_task(self._run(client))
+        self._context = contextvars.copy_context()
+        self._task = asyncio.create_task(self._run(client), context=self._context)
 
     async def response(self) -> Response:
         try:
@@ -168,6 +170,10 @@ class _Exchange:
             self._cancel()
             await asyncio.wait([self._task])
             raise
+        finally:
+            # The task has only a copy of the caller's context, and hooks of httpx may have set variables in it.
+            for variable, value in self._context.items():
+                variable.set(value)
         return self._task.result()
 
     def _cancel(self) -> None:
