@@ -44,12 +44,13 @@ tools:
 test-pretix: build ## install pretix (600 MB), start it on loopback, and test mappings/pretix.toml against it
 	.ci/with-postgres .ci/with-pretix cargo test --workspace --test it pretix:: -- --ignored --nocapture --test-threads=1
 
-test-docs: build tools ## run the commands in the pages, and test the alert rules
+test-docs: build tools ## run the commands, cron lines and nginx.conf of the pages, and test the alert rules
 	.ci/links
 	.ci/readme README.md
 	.ci/readme README.ja.md
 	BOOKING_PROTOCOL=octo .ci/readme docs/octo.md
-	.ci/needs 'command -v sqlite3' sqlite3
+	.ci/needs 'command -v sqlite3' sqlite3 -- 'ls /usr/sbin/nginx || command -v nginx' nginx-light -- 'openssl version' openssl
+	.ci/nginx
 	.ci/with-postgres bash -c '.ci/readme docs/idempotency.md && .ci/readme docs/idempotency.ja.md'
 	promtool check rules docs/monitoring/alerts.yaml
 	promtool test rules docs/monitoring/alerts.test.yaml
