@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use rustix::fs::{Access, access};
+use rustix::fs::{Access, Dev, access, major, minor};
 use rustix::io::Errno;
 
 /// Device and inode of the file that has this name now.
@@ -108,14 +108,25 @@ fn holders(database: &Path, locks: &[&str]) -> Vec<u32> {
         .filter_map(|file| identity(file))
         .collect();
     let lines = std::fs::read_to_string("/proc/locks").unwrap_or_default();
-    let mut holders: Vec<_> = lines
-        .lines()
+    let mut holders: Vec<_> = on_our_device(&lines, &files)
+        .into_iter()
         .filter_map(|line| holder(line, &files, locks))
         .filter(|id| *id != std::process::id())
         .collect();
     holders.sort_unstable();
     holders.dedup();
     holders
+}
+
+/// A file of another device may have the same inode. But some file systems, such as Btrfs, show
+/// another device here than `stat` does, and then the inode has to do.
+fn on_our_device<'a>(lines: &'a str, files: &[Identity]) -> Vec<&'a str> {
+    let name = |(device, inode): &Identity| {
+        format!(" {:02x}:{:02x}:{inode} ", major(*device as Dev), minor(*device as Dev))
+    };
+    let names: Vec<_> = files.iter().map(name).collect();
+    let ours = Vec::from_iter(lines.lines().filter(|line| names.iter().any(|n| line.contains(n))));
+    if ours.is_empty() { lines.lines().collect() } else { ours }
 }
 
 /// Reads a line such as `1: POSIX  ADVISORY  WRITE 1234 fd:01:131090 120 120`, and returns the
@@ -163,6 +174,14 @@ mod tests {
             }
             assert_eq!(checks.join().unwrap(), None);
         });
+    }
+
+    #[test]
+    fn the_same_inode_on_another_device_is_another_file() {
+        let ours = "1: POSIX  ADVISORY  WRITE 1234 fd:01:7 120 120";
+        let other = "2: FLOCK  ADVISORY  WRITE 99 00:2a:7 0 EOF";
+        assert_eq!(on_our_device(&format!("{ours}\n{other}"), &[(0xfd01, 7)]), [ours]);
+        assert_eq!(on_our_device(ours, &[(0x2b, 7)]), [ours]);
     }
 
     #[test]
