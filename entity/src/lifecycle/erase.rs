@@ -1,10 +1,15 @@
 //! Erase: removes a person's data from reservations, stored requests and stored responses.
+//!
+//! No index leads from a name to its rows, so an erasure reads both tables. PostgreSQL locks only
+//! the rows that match. SQLite has one lock for all bookings, so an erasure scans without it, and
+//! then locks and reads only the matches and the keys that were claimed meanwhile.
 
 use std::collections::BTreeSet;
 
-use sea_orm::{DbErr, QueryResult};
+use sea_orm::{DbErr, QueryResult, Value};
 
 use super::Keys;
+use crate::database::scan::Scan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::{KeyDigest, StoredResponse};
@@ -35,24 +40,51 @@ pub struct Erased {
 /// Stands in the place of a name.
 pub const ERASED_NAME: &str = "(erased)";
 
-statement!(
-    RESERVATIONS = "find person",
-    "SELECT id, account FROM reservation WHERE id = $1 OR reserved_by = $2 {{for_update}}"
-);
-// The request is canonical JSON, so a name has exactly one spelling in it.
-statement!(KEYS as Sql, {
-    let select = "SELECT digest, state, request, change_to, reservation_id, account, \
-         next_look_at_ms FROM idempotency_key WHERE ";
+/// A claim notes its time before it commits. The commit follows within this time.
+const COMMITS_WITHIN_MS: i64 = 30_000;
+
+/// In all four statements, `$3` is the id of a reservation, and `$4` a name. One of them is null.
+fn reservations(among: &str) -> String {
+    format!("SELECT id, account FROM reservation WHERE {among} AND (id = $3 OR reserved_by = $4)")
+}
+
+/// A request is canonical JSON, so a name has exactly one spelling in it.
+fn keys(name: &'static str, [postgres, sqlite]: [&str; 2], lock: &str) -> Sql {
+    let select = "SELECT reference, digest, state, request, change_to, reservation_id, account, \
+         next_look_at_ms FROM idempotency_key WHERE";
     Sql::for_each(
-        "find keys of person",
+        name,
         &format!(
-            "{select} reservation_id = $1 OR position($2::bytea in request) > 0 \
-             OR position($2::bytea in change_to) > 0 FOR UPDATE"
+            "{select} {postgres} AND (reservation_id = $3 OR position($4::bytea in request) > 0 \
+             OR position($4::bytea in change_to) > 0) {lock}"
         ),
         &format!(
-            "{select} reservation_id = $1 OR instr(request, $2) > 0 OR instr(change_to, $2) > 0"
+            "{select} {sqlite} AND (reservation_id = $3 OR instr(request, $4) > 0 \
+             OR instr(change_to, $4) > 0)"
         ),
     )
+}
+
+statement!(
+    SCAN_RESERVATIONS = "find person",
+    "{}",
+    reservations("id{by_bytes} >= $1 AND id{by_bytes} < $2")
+);
+statement!(SCAN_KEYS as Sql, {
+    keys("find keys of person", ["reference{by_bytes} >= $1 AND reference{by_bytes} < $2"; 2], "")
+});
+statement!(LOCK_RESERVATIONS as Sql, {
+    let seen = reservations("id IN (SELECT value FROM json_each($1))");
+    Sql::for_each("lock person", &format!("{} FOR UPDATE", reservations("true")), &seen)
+});
+// SQLite gives a new row a higher `rowid` than all that exist. So the keys that were claimed since
+// `$2` follow the last one that is older.
+statement!(LOCK_KEYS as Sql, {
+    let seen_or_new = "rowid IN (SELECT rowid FROM idempotency_key \
+         WHERE reference IN (SELECT value FROM json_each($1)) UNION ALL SELECT rowid \
+         FROM idempotency_key WHERE rowid > coalesce((SELECT rowid FROM idempotency_key \
+         WHERE created_at_ms < $2 ORDER BY rowid DESC LIMIT 1), 0))";
+    keys("lock keys of person", ["true", seen_or_new], "FOR UPDATE")
 });
 // The new version makes a change fail that was claimed with the old name. A repeated erasure makes
 // none: `ensure` would take it for a change.
@@ -76,6 +108,7 @@ statement!(
 
 pub(super) struct Found {
     digest: KeyDigest,
+    reference: String,
     pub(super) reservation_id: String,
     account: String,
     is_completed: bool,
@@ -94,6 +127,7 @@ impl Found {
                 .ok_or_else(|| DbErr::Type("a digest has 32 bytes".into()))?,
             is_completed: state == "completed",
             is_settled: state == "completed" || (state == "released" && next_look.is_none()),
+            reference: row.try_get("", "reference")?,
             reservation_id: row.try_get("", "reservation_id")?,
             account: row.try_get("", "account")?,
             request: row.try_get("", "request")?,
@@ -168,9 +202,104 @@ pub(super) async fn erase_reservation(
     tx.execute(&ERASE_RESERVATION, vec![id.into(), ERASED_NAME.into()]).await.map(drop)
 }
 
+impl Person {
+    fn name(&self) -> Option<&str> {
+        if let Self::Name(name) = self { Some(name) } else { None }
+    }
+
+    fn id(&self) -> Value {
+        if let Self::OfReservation(id) = self { Some(id.clone()) } else { None }.into()
+    }
+
+    fn in_reservations(&self) -> Vec<Value> {
+        vec![self.id(), self.name().map(str::to_owned).into()]
+    }
+
+    fn in_keys(&self) -> Vec<Value> {
+        let member = |name| format!("\"reserved_by\":{}", serde_json::Value::from(name));
+        vec![self.id(), self.name().map(|name| member(name).into_bytes()).into()]
+    }
+}
+
+/// The rows of one person.
+#[derive(Default)]
+struct Rows {
+    /// The id and the account of each.
+    reservations: Vec<(String, String)>,
+    keys: Vec<Found>,
+}
+
+impl Rows {
+    fn add_keys(&mut self, person: &Person, rows: &[QueryResult]) -> Result<(), DbErr> {
+        for row in rows {
+            let key = Found::read(row)?;
+            if person.name().is_none_or(|name| key.is_for(name)) {
+                self.keys.push(key);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_reservations(&mut self, rows: &[QueryResult]) -> Result<(), DbErr> {
+        for row in rows {
+            self.reservations.push(row.try_get_many_by_index()?);
+        }
+        Ok(())
+    }
+
+    fn count(&self) -> Erased {
+        Erased {
+            reservations: self.reservations.len() as u64,
+            keys: self.keys.len() as u64,
+            unsettled: self.keys.iter().filter(|key| !key.is_settled).count() as u64,
+        }
+    }
+
+    /// Locks the rows of the person. On SQLite, `self` has those that a scan has seen, which began
+    /// at `began_ms`.
+    async fn lock(
+        &self,
+        tx: &Transaction<'_>,
+        person: &Person,
+        began_ms: i64,
+    ) -> Result<Self, StoreError> {
+        let values = |among: Vec<&String>, own: Vec<Value>| {
+            let since = began_ms - COMMITS_WITHIN_MS;
+            [vec![serde_json::json!(among).to_string().into(), since.into()], own].concat()
+        };
+        let mut locked = Self::default();
+        // Lock the reservations before the keys, as a worker does that stores a change. Otherwise
+        // the two could wait for each other.
+        tx.query(&LOCK_RESERVATIONS, values(Vec::new(), person.in_reservations())).await?;
+        let seen = self.keys.iter().map(|key| &key.reference).collect();
+        locked.add_keys(person, &tx.query(&LOCK_KEYS, values(seen, person.in_keys())).await?)?;
+        // Read them again: a worker may have stored a new one since the scan, or while we waited
+        // for its key.
+        let of_keys = locked.keys.iter().map(|key| &key.reservation_id);
+        let ids = self.reservations.iter().map(|(id, _)| id).chain(of_keys).collect();
+        let rows = tx.query(&LOCK_RESERVATIONS, values(ids, person.in_reservations())).await?;
+        locked.add_reservations(&rows)?;
+        Ok(locked)
+    }
+}
+
 impl Keys {
+    async fn scan_for(&self, person: &Person) -> Result<Rows, StoreError> {
+        let mut seen = Rows::default();
+        // The keys first: one that is finalized meanwhile then has its reservation.
+        let mut scan = Scan::keys(&self.db, &SCAN_KEYS, person.in_keys());
+        while let Some(rows) = scan.next().await? {
+            seen.add_keys(person, &rows)?;
+        }
+        let mut scan = Scan::reservations(&self.db, &SCAN_RESERVATIONS, person.in_reservations());
+        while let Some(rows) = scan.next().await? {
+            seen.add_reservations(&rows)?;
+        }
+        Ok(seen)
+    }
+
     /// Erases the person from all reservations and keys in one transaction. Replays then get
-    /// `response`. Without an `action` it only counts.
+    /// `response`. Without an `action` it only counts, and locks nothing.
     /// It reads every stored request, which takes a while in a large database.
     ///
     /// # Errors
@@ -182,39 +311,18 @@ impl Keys {
         response: &StoredResponse,
         action: Option<&OperatorAction>,
     ) -> Result<Erased, StoreError> {
-        // An absent value matches nothing.
-        let (id, name) = match person {
-            Person::Name(name) => (None, Some(name.clone())),
-            Person::OfReservation(id) => (Some(id.clone()), None),
-        };
-        let in_request = name.as_ref().map(|name| {
-            format!("\"reserved_by\":{}", serde_json::Value::from(name.as_str())).into_bytes()
-        });
-
+        let Some(action) = action else { return Ok(self.scan_for(person).await?.count()) };
+        let began_ms = self.backlog().await?.now_ms;
+        let seen =
+            if self.db.is_postgres() { Rows::default() } else { self.scan_for(person).await? };
         let tx = self.db.begin().await?;
-        // Lock the reservations before the keys, as a worker does that stores a change. Otherwise
-        // the two could wait for each other.
-        tx.query(&RESERVATIONS, vec![id.clone().into(), name.clone().into()]).await?;
-        let mut keys = Vec::new();
-        for row in tx.query(&KEYS, vec![id.clone().into(), in_request.into()]).await? {
-            keys.push(Found::read(&row)?);
-        }
-        keys.retain(|key| name.as_ref().is_none_or(|name| key.is_for(name)));
-        // Read them again: a worker may have stored a new one while we waited for its key.
-        let rows = tx.query(&RESERVATIONS, vec![id.into(), name.into()]).await?;
-        let reservations: Vec<(String, String)> = rows
-            .iter()
-            .map(|row| Ok::<_, DbErr>((row.try_get("", "id")?, row.try_get("", "account")?)))
-            .collect::<Result<_, _>>()?;
-        let erased = Erased {
-            reservations: reservations.len() as u64,
-            keys: keys.len() as u64,
-            unsettled: keys.iter().filter(|key| !key.is_settled).count() as u64,
-        };
-        let Some(action) = action.filter(|_| erased.unsettled == 0) else {
+        let locked = seen.lock(&tx, person, began_ms).await?;
+        let erased = locked.count();
+        if erased.unsettled > 0 {
             tx.rollback().await?;
             return Ok(erased);
-        };
+        }
+        let Rows { reservations, keys } = locked;
         for (id, account) in &reservations {
             erase_reservation(&tx, account, id).await?;
         }

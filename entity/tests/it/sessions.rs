@@ -1,5 +1,5 @@
-//! Two sessions of PostgreSQL at once: one holds a lock that the other one needs. SQLite has one
-//! writer at a time.
+//! Two sessions at once: one holds a lock that the other one needs. Most tests need PostgreSQL,
+//! because SQLite has one writer at a time.
 
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use entity::lifecycle::{
     ClaimMode, ClaimResult, Effect, Erased, NewKey, Person, Precondition, Transition,
 };
 use entity::tables::booking_reference;
+use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Reservation;
 use migration::session::Sessions;
 use sea_orm::{ConnectionTrait, DatabaseBackend, Statement, TransactionTrait};
@@ -331,13 +332,44 @@ async fn an_erasure_sees_a_reservation_that_was_stored_while_it_waited() {
 /// A reservation for taro, and its key with the request.
 async fn reserved(fresh: &Fresh) {
     let request = serde_json::to_vec(&details()).unwrap();
-    let leased = lease(&fresh.keys, &NewKey { request, ..new_key("k") }).await;
+    let leased =
+        lease(&fresh.keys, &NewKey { request, ..new_key(&uuid::Uuid::new_v4().to_string()) }).await;
     fresh.keys.finalize(&leased.lease, &response("x"), &booked(&leased), LONG_MS).await.unwrap();
 }
 
 fn erase(fresh: &Fresh) -> tokio::task::JoinHandle<Result<Erased, StoreError>> {
     let keys = fresh.keys.clone();
-    tokio::spawn(
-        async move { keys.erase(&Person::Name("taro".into()), &response("gone"), None).await },
-    )
+    let action = OperatorAction { said: "erased".into(), reason: "r".into(), operator: "o".into() };
+    tokio::spawn(async move {
+        keys.erase(&Person::Name("taro".into()), &response("gone"), Some(&action)).await
+    })
+}
+
+/// The other transaction stands for bookings that commit after the scan has passed their rows.
+#[tokio::test]
+async fn an_erasure_scans_sqlite_without_its_lock_and_sees_what_was_stored_meanwhile() {
+    let fresh = Fresh::sqlite().await;
+    for _ in 0..3 {
+        reserved(&fresh).await;
+    }
+    // The first key is old, the second gets its reservation late, and the third is claimed late.
+    let hide = "UPDATE idempotency_key SET created_at_ms = 1 WHERE rowid < 3; \
+         CREATE TABLE late_key AS SELECT * FROM idempotency_key WHERE rowid = 3; \
+         CREATE TABLE late AS SELECT * FROM reservation WHERE rowid > 1; \
+         DELETE FROM idempotency_key WHERE rowid = 3; DELETE FROM reservation WHERE rowid > 1";
+    fresh.raw.execute_unprepared(hide).await.unwrap();
+    let other = fresh.raw.begin().await.unwrap();
+    let store = "INSERT INTO idempotency_key SELECT * FROM late_key; \
+         INSERT INTO reservation SELECT * FROM late";
+    other.execute_unprepared(store).await.unwrap();
+
+    let before = fresh.db.statements();
+    let counted = fresh.keys.erase(&Person::Name("taro".into()), &response("gone"), None).await;
+    assert_eq!(counted.unwrap(), Erased { reservations: 1, keys: 2, unsettled: 0 });
+    let (began, erasing) = (fresh.db.statements(), erase(&fresh));
+    while fresh.db.statements() - began < began - before && !erasing.is_finished() {
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    other.commit().await.unwrap();
+    assert_eq!(erasing.await.unwrap().unwrap(), Erased { reservations: 3, keys: 3, unsettled: 0 });
 }

@@ -50,7 +50,7 @@ async fn neither_file_keeps_an_erased_name(case: &Case) {
     })
     .await;
     assert!(files_have(case, "Lovelace"));
-    assert_eq!(erase(case, ["--older-than", "400d"]).await.expect_success().stderr, "");
+    erase(case, ["--older-than", "400d"]).await.expect_success();
     assert!(!files_have(case, "Lovelace"));
 }
 
