@@ -221,6 +221,41 @@ test("an order that was cancelled before it was booked is shown as closed", asyn
     await page.getByText("The shop (acme) has closed this order").waitFor();
 });
 
+test("an order number is shown while the search goes on, and stays if the search fails", async () => {
+    await book("Team 3042");
+    await book("Emi Hamasaki", { client_reference: "#3042" });
+    const { page, problems } = await open(DESK);
+    const held = [];
+    const isExact = (route) => route.request().postDataJSON().exact_only;
+    await page.route(/search$/, (route) => (isExact(route) ? route.continue() : held.push(route)));
+    const names = () => page.locator("#found button").allTextContents();
+    const begin = async (text) => {
+        await search(page, text);
+        await page.getByText("Still searching").waitFor();
+        assert.deepEqual(await names(), ["Emi Hamasaki"]);
+        while (held.length === 0) await page.waitForTimeout(10);
+        return held.pop();
+    };
+    await (await begin("#3042")).abort();
+    await page.getByText("The search did not finish").waitFor();
+    assert.deepEqual(await names(), ["Emi Hamasaki"]);
+
+    const whole = await begin("3042");
+    await page.locator("#found button").focus();
+    await whole.continue();
+    await page.getByText("2 matches").waitFor();
+    assert.deepEqual(await names(), ["Emi Hamasaki", "Team 3042"]);
+    assert.equal(await page.locator(":focus").textContent(), "Emi Hamasaki");
+
+    // A process of 0.6.0 refuses the new member.
+    await page.route(/search$/, (route) =>
+        isExact(route) ? route.fulfill({ status: 400, json: { detail: "no" } }) : route.continue(),
+    );
+    await search(page, "Hamasaki");
+    await page.locator("#facts", { hasText: "#3042" }).waitFor();
+    assert.deepEqual([await page.locator("#message").textContent(), ...problems], [""]);
+});
+
 test("a list that cannot be read is not shown as empty", async () => {
     const { page } = await open(DESK);
     await page.route(/operator/, (route) => route.abort());

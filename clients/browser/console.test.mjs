@@ -309,6 +309,15 @@ test("on a phone, nothing covers the heading of a key", async () => {
   assert.equal(onTop, "name");
 });
 
+test("on a phone, what needs a person is on the first screen, and each reason has its warning", async () => {
+  await lose();
+  const { page } = await signedIn({ locale: "en-GB", viewport: { width: 390, height: 600 } });
+  const { y, height } = await page.locator("#attention a").first().boundingBox();
+  assert.ok(y + height < 600, `${y}`);
+  const unwarned = page.locator("form:has([name=reason]):not(:has([data-text=noNames]))");
+  assert.deepEqual(await unwarned.evaluateAll((forms) => forms.map(({ id }) => id)), []);
+});
+
 test("a caller's token opens nothing", async () => {
   const { page } = await open({ locale: "en-GB" });
   await page.getByLabel("Operator token").fill(TOKEN);

@@ -10,6 +10,8 @@ import { CLOCK, counted, DAY, keptFor, when, word } from "./reservation-texts.js
  * @property {Listed[]} items
  * @property {boolean} more
  * @property {Date} [day] Absent for a search.
+ * @property {string} [text] What was searched for.
+ * @property {"stillSearching" | "searchFailed"} [rest] Why only the exact matches are listed.
  * @property {string[]} [filters] The item and the account that were asked for.
  * @property {Listed[]} [latest] Shown in the place of an empty day.
  * @property {number} [open] The requests of any day whose outcome is open.
@@ -110,7 +112,8 @@ function aboutTheOrder({ closed_in = [], unsent }) {
 }
 
 /** @param {List} list */
-function note({ items, more, day, filters = [] }) {
+function note({ items, more, day, filters = [], rest }) {
+    if (rest) return word(rest);
     if (more) return word(day ? "moreArrivals" : "moreMatches", { n: items.length });
     if (items.length) return day ? total(items) : "";
     if (!day) return $("closed").textContent ? "" : word("nobody", { time: keptFor() });
@@ -122,7 +125,7 @@ export function drawList(list) {
     const { items = [], more = false, day, filters = [], latest = [], open = 0 } = list ?? {};
     const title = day
         ? word("arrivals", { day: when(day, DAY) })
-        : counted("matches", items.length);
+        : counted(list?.rest ? "exactMatches" : "matches", items.length);
     $("list-title").textContent = list ? title : word("listNotRead");
     $("closed").replaceChildren(...(list ? aboutTheOrder(list) : []));
     $("list-note").textContent = list ? note(list) : "";
@@ -142,7 +145,9 @@ export function drawList(list) {
     head.appendChild(element("tr")).append(...(isOfDay ? ARRIVALS : MATCHES).map(heading));
     $("found").hidden = items.length + latest.length === 0;
     const parts = isOfDay ? byItem(items, !more) : [rows([...items, ...latest], MATCHES)];
+    const focused = document.activeElement?.closest("tr")?.dataset.id;
     $("found").replaceChildren(head, ...parts);
+    if (focused) rowOf(focused)?.querySelector("button")?.focus({ preventScroll: true });
     markOpenRow();
 }
 

@@ -9,6 +9,16 @@ export const WORDS = {
     searching: ["Searching…", "検索しています…"],
     matches: ["{n} matches", "検索結果: {n} 件"],
     matches_one: ["1 match", "検索結果: 1 件"],
+    exactMatches: ["{n} exact matches so far", "現時点の完全一致: {n} 件"],
+    exactMatches_one: ["1 exact match so far", "現時点の完全一致: 1 件"],
+    stillSearching: [
+        "Still searching for other matches, and whether the order is closed…",
+        "ほかの該当予約と、注文の取り下げの有無を検索しています…",
+    ],
+    searchFailed: [
+        "The search did not finish. There may be other matches, and the order may be closed.",
+        "検索が完了しませんでした。ほかに該当する予約があるか、注文が取り下げられている可能性があります。",
+    ],
     moreMatches: [
         "There are more. Add a first name, or search for the order number.",
         "ほかにもあります。名前を追加するか、注文番号で検索してください。",

@@ -103,6 +103,47 @@ function offer(id, values) {
     $(id).replaceChildren(...all.map((value) => element("option", undefined, { value })));
 }
 
+/** @param {List | undefined} found */
+function showList(found) {
+    if ($("login").hidden) showSignedIn(true);
+    $("list").ariaBusy = "false";
+    $("day").hidden = view.text !== "";
+    $("to-arrivals").hidden = view.text === "";
+    list = found;
+    drawList(list);
+    const seen = [...(list?.items ?? []), ...(list?.latest ?? [])];
+    offer("items", seen.map(({ reservation }) => reservation.item_code));
+    offer("accounts", seen.map(({ account }) => account));
+}
+
+/**
+ * A search takes seconds in a large database, so the matches of an id or an order number are shown
+ * first. If they cannot be read, as from a process of 0.6.0, the whole search has them too.
+ * @type {(text: string, signal: AbortSignal) => Promise<List>}
+ */
+async function readMatches(text, signal) {
+    let isOver = false;
+    /** @type {List | undefined} */
+    let exact;
+    const showExact = (/** @type {List} */ { items }) => {
+        if (isOver || signal.aborted || items.length === 0) return;
+        showList((exact = { items, more: false, text, rest: "stillSearching" }));
+    };
+    // A list that is only read again keeps its other rows meanwhile.
+    if (list?.text !== text || list.rest) {
+        ask("search", { text, exact_only: true }, signal).then(showExact, () => {});
+    }
+    try {
+        return { ...(await ask("search", { text }, signal)), text };
+    } catch (error) {
+        if (!exact || signal.aborted) throw error;
+        say(/** @type {Error} */ (error).message);
+        return { ...exact, rest: "searchFailed" };
+    } finally {
+        isOver = true;
+    }
+}
+
 /** Returns false if a later reading has begun. */
 async function readList() {
     reading.abort();
@@ -110,22 +151,13 @@ async function readList() {
     const { text } = view;
     $("list").ariaBusy = "true";
     if (text) $("list-title").textContent = word("searching");
-    const read = text ? ask("search", { text }, signal) : readDay(signal);
-    /** @type {List | undefined} */
+    const read = text ? readMatches(text, signal) : readDay(signal);
     const found = await read.catch((error) => {
         if (!signal.aborted) say(error.message);
+        return undefined;
     });
-    if (signal.aborted) return false;
-    if ($("login").hidden) showSignedIn(true);
-    $("list").ariaBusy = "false";
-    $("day").hidden = text !== "";
-    $("to-arrivals").hidden = text === "";
-    list = found;
-    drawList(list);
-    const seen = [...(list?.items ?? []), ...(list?.latest ?? [])];
-    offer("items", seen.map(({ reservation }) => reservation.item_code));
-    offer("accounts", seen.map(({ account }) => account));
-    return true;
+    if (!signal.aborted) showList(found);
+    return !signal.aborted;
 }
 
 function fillFields() {
@@ -171,7 +203,8 @@ async function search(typed) {
     const [only, other] = ((await readList()) && view.text && list?.items) || [];
     // What the page says about an order may concern another guest than the match.
     const isOthers = list?.unsent || list?.closed_in?.some((account) => account !== only?.account);
-    if (only && !other && !isOthers) go(only.reservation.id);
+    // The clerk may have opened an exact match already.
+    if (only && !other && !isOthers && !list?.rest && !place.id) go(only.reservation.id);
 }
 
 /** @param {Partial<View>} change */

@@ -1,5 +1,6 @@
 //! The reservations of all accounts, for a support desk.
 
+use entity::database::Queue;
 use entity::tables::reservation::{Cursor, Selection};
 use entity::timestamp::Timestamp;
 use jobs::engine::representation::ReservationBody;
@@ -35,6 +36,11 @@ struct ListBody {
 struct SearchBody {
     /// A name or parts of it, an e-mail address, a telephone number, an order number or an id.
     text: String,
+    /// Only what an index finds at once: the reservation with this id, and those that were booked
+    /// under this order number. `closed_in` and `unsent` are then left empty. Search again without
+    /// it for all matches.
+    #[oai(default)]
+    exact_only: bool,
 }
 
 #[derive(Debug, Object)]
@@ -135,7 +141,7 @@ impl ReservationsApi {
             after: cursor.0,
         };
         let limit = u64::from(limit.0.unwrap_or(100)).clamp(1, LIST_LIMIT);
-        let (page, next_cursor) = read::page(&service, selection, limit).await?;
+        let (page, next_cursor) = read::page(&service, Queue::Operators, selection, limit).await?;
         Ok(Json(ListBody { items: page.iter().map(Into::into).collect(), next_cursor }))
     }
 
@@ -147,7 +153,12 @@ impl ReservationsApi {
     async fn search(&self, request: &Request, body: Json<SearchBody>) -> Result<Json<Matches>> {
         let (service, _) = operator(request, &[])?;
         let text = search_text(&body.text).map_err(|rule| refused(format!("`text` {rule}.")))?;
-        Ok(Json(service.operator.search(&text).await.map_err(problem)?))
+        let found = if body.exact_only {
+            service.operator.search_exactly(&text).await
+        } else {
+            service.operator.search(&text).await
+        };
+        Ok(Json(found.map_err(problem)?))
     }
 
     /// Show a reservation as it is now, and its history

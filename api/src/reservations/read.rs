@@ -1,6 +1,7 @@
 //! `GET /reservations/{id}` and `GET /reservations`.
 
 use chrono::{DateTime, Utc};
+use entity::database::Queue;
 use entity::tables::reservation::{self, Cursor, Reservation, Selection, Status};
 use entity::timestamp::Timestamp;
 use jobs::engine::representation::{ReservationBody, ReservationListBody};
@@ -39,7 +40,7 @@ pub(super) async fn list(
     QueryParameters::read(request, &LIST_PARAMETERS)?;
     let service = Service::of(request)?;
     let limit = limit.map_or(DEFAULT_LIMIT, |limit| limit.0);
-    let (page, next_cursor) = page(&service, selection, limit.into()).await?;
+    let (page, next_cursor) = page(&service, Queue::Clients, selection, limit.into()).await?;
     Ok(ReservationListBody::new(&page, next_cursor.as_deref()))
 }
 
@@ -49,6 +50,7 @@ pub(crate) const LIST_PARAMETERS: [&str; 7] =
 /// Returns a page, and the cursor of the next one.
 pub(crate) async fn page(
     service: &Service,
+    queue: Queue,
     selection: Selection,
     limit: u64,
 ) -> Result<(Vec<Reservation>, Option<String>), Problem> {
@@ -60,7 +62,7 @@ pub(crate) async fn page(
     }
     // Not in a task of its own: a list that scans must end when its caller leaves. Each of its
     // batches has a time limit.
-    let read = reservation::select(service.db(), selection, limit).await;
+    let read = reservation::select_in(service.db(), queue, selection, limit).await;
     let (page, next) = read.map_err(|error| storage_problem(&error))?;
     Ok((page, next.as_ref().map(Cursor::to_string)))
 }

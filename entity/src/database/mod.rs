@@ -32,6 +32,8 @@ mod writer;
 pub use error::StoreError;
 pub use migration::MigrateError;
 pub use migration::connect::ConnectError;
+#[doc(hidden)]
+pub use scan::Queue;
 
 use batch::{Batch, BatchSql, WriteBatches};
 use outdated::{Outdated, SessionState};
@@ -78,7 +80,7 @@ struct Inner {
     sessions: Sessions,
     acquire_timeout: Duration,
     /// The turns of the reads that may pass over a whole table.
-    scans: Arc<tokio::sync::Semaphore>,
+    scans: scan::Turns,
 }
 
 /// Sends the statements that the pool does not.
@@ -116,7 +118,7 @@ impl Database {
             statistics: Statistics::default(),
             sessions: Sessions::of(&settings.url),
             acquire_timeout: settings.acquire_timeout,
-            scans: Arc::new(scan::share_of(settings.pool)),
+            scans: scan::Turns::of(settings.pool),
         })))
     }
 

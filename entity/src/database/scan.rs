@@ -1,7 +1,9 @@
 //! Reads that may pass over a whole table. They take turns at a small share of the pool, so that
-//! bookings always find a connection and a processor.
+//! bookings always find a connection. Clients and operators have a share each.
 //!
 //! A turn is one batch. A caller who leaves drops its future: its batch ends, and no other begins.
+
+use std::sync::Arc;
 
 use sea_orm::{QueryResult, Value};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -14,33 +16,56 @@ use super::{Database, StoreError};
 /// The rows that one turn passes over. They take a few milliseconds.
 pub(crate) const BATCH: u64 = 2000;
 
-/// One connection in sixteen, and at least one.
-pub(super) fn share_of(pool: u32) -> Semaphore {
-    Semaphore::new((pool as usize / 16).max(1))
+/// Whose turns a read takes. The lists of one client must not keep a support desk waiting.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Queue {
+    Clients,
+    Operators,
+}
+
+#[derive(Debug)]
+pub(super) struct Turns {
+    clients: Arc<Semaphore>,
+    operators: Arc<Semaphore>,
+}
+
+impl Turns {
+    /// Each queue gets one connection in sixteen, and at least one. A pool of less than four cannot
+    /// spare two, so both queues share one.
+    pub(super) fn of(pool: u32) -> Self {
+        let share = || Arc::new(Semaphore::new((pool as usize / 16).max(1)));
+        let clients = share();
+        Self { operators: if pool < 4 { Arc::clone(&clients) } else { share() }, clients }
+    }
 }
 
 impl Database {
-    /// Runs a read when its turn has come.
+    /// Runs an operator's read when its turn has come.
     pub(crate) async fn in_turn<T: Send + 'static>(
         &self,
         read: impl Future<Output = Result<T, StoreError>> + Send + 'static,
     ) -> Result<T, StoreError> {
-        to_its_end(Some(self.turn().await?), read).await
+        to_its_end(Some(self.turn(Queue::Operators).await?), read).await
     }
 
-    /// Runs a read that should be short, and waits for it no longer than for a connection.
+    /// Runs a read that should be short, and waits for it no longer than for a connection. Without
+    /// a queue it takes no turn.
     pub(crate) async fn briefly<T: Send + 'static>(
         &self,
-        takes_turn: bool,
+        queue: Option<Queue>,
         read: impl Future<Output = Result<T, StoreError>> + Send + 'static,
     ) -> Result<T, StoreError> {
-        let turn = if takes_turn { Some(self.turn().await?) } else { None };
+        let turn = if let Some(queue) = queue { Some(self.turn(queue).await?) } else { None };
         let done = timeout(self.acquire_timeout(), to_its_end(turn, read)).await;
         done.map_err(|_elapsed| StoreError::timed_out())?
     }
 
-    async fn turn(&self) -> Result<OwnedSemaphorePermit, StoreError> {
-        let turn = timeout(self.acquire_timeout(), self.0.scans.clone().acquire_owned()).await;
+    async fn turn(&self, queue: Queue) -> Result<OwnedSemaphorePermit, StoreError> {
+        let turns = match queue {
+            Queue::Clients => &self.0.scans.clients,
+            Queue::Operators => &self.0.scans.operators,
+        };
+        let turn = timeout(self.acquire_timeout(), Arc::clone(turns).acquire_owned()).await;
         turn.ok().and_then(Result::ok).ok_or_else(StoreError::timed_out)
     }
 }

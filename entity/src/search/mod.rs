@@ -3,7 +3,7 @@
 //!
 //! A search reads every reservation and every key in batches, and compares them here. An index
 //! would make each booking dearer, and a stored folded name would outlast an erasure by a process
-//! of an earlier version.
+//! of an earlier version. Only ids and order numbers have indexes, which [`exact`] asks.
 
 mod fold;
 mod kanji;
@@ -11,18 +11,42 @@ mod wanted;
 
 use std::sync::Arc;
 
-use sea_orm::{DbErr, QueryResult};
+use sea_orm::{DbErr, QueryResult, Value};
 use serde::Deserialize;
 
 use crate::database::scan::{Scan, other_keys};
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
+use crate::tables::reservation_list::ACCOUNTS;
 use wanted::Closeness;
 pub use wanted::Wanted;
 
 /// Stands between the values of a batch. Ids, order numbers and JSON have no control characters.
 const SEPARATOR: char = '\u{1f}';
+
+/// The values of [`Wanted::order_numbers`].
+const ORDER_NUMBERS: &str = "($1, $2, $3, $4, $5, $6, $7, $8)";
+
+// The index of order numbers begins with the account. The `||` keeps the statement away from the
+// indexes of ids, which would give the rows in their order.
+statement!(EXACT as Sql, {
+    let select = |accounts: String| {
+        format!(
+            "SELECT id FROM (SELECT id || '' AS id FROM reservation WHERE account{{by_bytes}} \
+             {accounts} AND client_reference{{by_bytes}} IN {ORDER_NUMBERS} \
+             AND client_reference <> '' UNION SELECT id FROM reservation WHERE id{{by_bytes}} = $9 \
+             UNION SELECT reference FROM idempotency_key WHERE reference{{by_bytes}} = $9 \
+             AND operation = 'createReservation') AS found ORDER BY id{{by_bytes}} DESC LIMIT $10"
+        )
+    };
+    let accounts = format!("{ACCOUNTS} SELECT name FROM known");
+    Sql::for_each(
+        "search exactly",
+        &select(format!("= ANY (ARRAY({accounts}))")),
+        &select(format!("IN ({accounts})")),
+    )
+});
 
 // A batch is one text, because the drivers take longer for a row than the comparison does.
 statement!(
@@ -42,12 +66,34 @@ statement!(CLOSED as Sql, {
         |is_it: &str| format!("SELECT DISTINCT account FROM closed_order WHERE {is_it} ORDER BY 1");
     Sql::for_each(
         "search closed orders",
-        &select("lower(client_reference COLLATE \"C\") IN ($1, $2)"),
-        &select("client_reference COLLATE NOCASE IN ($1, $2)"),
+        &select(&format!("lower(client_reference COLLATE \"C\") IN {ORDER_NUMBERS}")),
+        &select(&format!("client_reference COLLATE NOCASE IN {ORDER_NUMBERS}")),
     )
 });
 
-type Found = Vec<(Closeness, String)>;
+/// The best is the least. A name in `metadata` comes last, because it may be that of an agent or a
+/// room, which thousands of reservations share.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Rank {
+    Guest(Closeness),
+    Metadata(Closeness),
+}
+
+type Found = Vec<(Rank, String)>;
+
+/// Returns those matches of [`search`] that indexes find, newest first: the reservation with this
+/// id, and those that were booked under a likely spelling of this order number.
+///
+/// # Errors
+/// [`StoreError`]: nothing is known.
+pub async fn exact(db: &Database, text: &str, limit: usize) -> Result<Vec<String>, StoreError> {
+    let wanted = Wanted::new(text);
+    let mut values: Vec<Value> = wanted.order_numbers().map(Into::into).into();
+    values.extend([wanted.id().into(), i64::try_from(limit).unwrap_or(i64::MAX).into()]);
+    let own = db.clone();
+    let rows = db.briefly(None, async move { own.read(&EXACT, values).await }).await?;
+    Ok(rows.iter().map(|row| row.try_get_by_index(0)).collect::<Result<_, DbErr>>()?)
+}
 
 /// Returns the ids of at most `limit` reservations, also of those that exist only in their key.
 /// Closer matches come first, and of equally close ones the newest.
@@ -86,8 +132,8 @@ pub async fn search(db: &Database, text: &str, limit: usize) -> Result<Vec<Strin
 /// # Errors
 /// [`StoreError`]: nothing is known.
 pub async fn closed_in(db: &Database, number: &str) -> Result<Vec<String>, StoreError> {
-    let [typed, folded, ..] = Wanted::new(number).order_numbers();
-    let (own, numbers) = (db.clone(), vec![typed.to_ascii_lowercase().into(), folded.into()]);
+    let numbers = Wanted::new(number).order_numbers().map(|it| it.to_ascii_lowercase().into());
+    let (own, numbers) = (db.clone(), numbers.into());
     let rows = db.in_turn(async move { own.read(&CLOSED, numbers).await }).await?;
     let accounts = rows.iter().map(|row| row.try_get_by_index(0));
     Ok(accounts.collect::<Result<Vec<String>, DbErr>>()?)
@@ -102,8 +148,8 @@ fn in_reservations(wanted: &Wanted, rows: &[QueryResult]) -> Result<Found, DbErr
             let extras = Some(extras).filter(|json| !json.is_empty());
             let extras = extras.and_then(|json| serde_json::from_str(json).ok());
             let ids = [id, order, booking_id];
-            let closeness = compare(wanted, &ids, name, note, &extras.unwrap_or_default());
-            found.extend(closeness.map(|closeness| (closeness, id.to_owned())));
+            let rank = compare(wanted, &ids, name, note, &extras.unwrap_or_default());
+            found.extend(rank.map(|rank| (rank, id.to_owned())));
         }
     }
     Ok(found)
@@ -125,24 +171,20 @@ fn in_keys(wanted: &Wanted, rows: &[QueryResult]) -> Result<Found, DbErr> {
         // An unreadable request matches only by its id.
         let Request { client_reference, reserved_by, note, extras } =
             serde_json::from_slice(&request).unwrap_or_default();
-        let closeness = compare(wanted, &[&id, &client_reference], &reserved_by, &note, &extras);
-        found.extend(closeness.map(|closeness| (closeness, id)));
+        let rank = compare(wanted, &[&id, &client_reference], &reserved_by, &note, &extras);
+        found.extend(rank.map(|rank| (rank, id)));
     }
     Ok(found)
 }
 
-fn compare(
-    wanted: &Wanted,
-    ids: &[&str],
-    name: &str,
-    note: &str,
-    extras: &Extras,
-) -> Option<Closeness> {
+fn compare(wanted: &Wanted, ids: &[&str], name: &str, note: &str, extras: &Extras) -> Option<Rank> {
     if ids.iter().any(|id| wanted.is_id(id)) {
-        return Some(Closeness::Exact);
+        return Some(Rank::Guest(Closeness::Exact));
     }
     let with_address = extras.texts().chain([note]).filter(|text| text.contains(['@', '＠']));
     let addresses = with_address.filter_map(|text| wanted.in_address(text));
     let phone = extras.phone().and_then(|phone| wanted.in_phone(phone));
-    addresses.chain(phone).chain(wanted.in_name(name)).min()
+    let of_guest = addresses.chain(phone).chain(wanted.in_name(name)).min();
+    let of_metadata = extras.metadata.values().filter_map(|value| wanted.in_name(value));
+    of_guest.map(Rank::Guest).or_else(|| of_metadata.min().map(Rank::Metadata))
 }

@@ -24,7 +24,7 @@ pub(super) enum Closeness {
 /// What an operator typed.
 pub struct Wanted {
     typed: String,
-    /// Folded with its punctuation.
+    /// Folded with its punctuation, but without a leading `#`.
     id: String,
     name: Folded,
     /// If it has an `@`.
@@ -36,19 +36,31 @@ pub struct Wanted {
 impl Wanted {
     #[must_use]
     pub fn new(typed: &str) -> Self {
-        let (typed, name) = (typed.trim().to_owned(), fold(typed, Marks::AsGaps));
+        let (typed, mut name) = (typed.trim().to_owned(), fold(typed, Marks::AsGaps));
         let address = fold(&typed, Marks::Kept);
         // A Japanese keyboard gives the mark of a long vowel for the hyphen.
         let is_number = name.plain.chars().all(|c| matches!(c, '0'..='9' | ' ' | 'ー'));
         let mut numbers = if is_number { digits(&address.plain) } else { Vec::new() };
         numbers.retain(|number| number.len() >= FEWEST_DIGITS);
-        let id = address.plain.trim().to_owned();
+        if !numbers.is_empty() {
+            // Its groups of digits are no words, which could stand anywhere.
+            name.plain.retain(|c| c != ' ');
+        }
+        let id = without_hash(&address.plain).to_owned();
         Self { typed, id, name, address: address.plain.contains('@').then_some(address), numbers }
     }
 
     /// Whether a text of any kind has this name, address or number in it.
     #[must_use]
     pub fn is_in(&self, text: &str) -> bool {
+        if let Some(address) = &self.address {
+            // Folding drops other punctuation than that of ASCII, and joins what stood around it.
+            return if text.is_ascii() {
+                address.spellings().any(|typed| has_address(&text.to_ascii_lowercase(), typed))
+            } else {
+                self.in_address(text).is_some()
+            };
+        }
         // In a free text, a name may begin anywhere and lack its gaps.
         let has_words = |stored: &str| {
             let (forwards, backwards): (String, String) =
@@ -60,7 +72,18 @@ impl Wanted {
         };
         fold(text, Marks::AsGaps).spellings().any(has_words)
             || (self.name.plain.is_empty() && !self.typed.is_empty() && text.contains(&self.typed))
-            || self.in_name(text).or(self.in_address(text)).or(self.in_phone(text)).is_some()
+            || self.in_name(text).or(self.in_phone(text)).is_some()
+    }
+
+    /// Whether a text is this name, address or number, and nothing more.
+    #[must_use]
+    pub fn is_all_of(&self, text: &str) -> bool {
+        [self.in_name(text), self.in_phone(text)].contains(&Some(Closeness::Whole))
+    }
+
+    /// The id of a reservation, if one was typed.
+    pub(super) fn id(&self) -> &str {
+        &self.id
     }
 
     /// Whether this whole id or order number was typed.
@@ -69,21 +92,31 @@ impl Wanted {
         if self.id.is_empty() {
             !stored.is_empty() && stored == self.typed
         } else if stored.is_ascii() {
-            stored.eq_ignore_ascii_case(&self.id)
+            without_hash(stored).eq_ignore_ascii_case(&self.id)
         } else {
-            fold(stored, Marks::Kept).plain.trim() == self.id
+            without_hash(&fold(stored, Marks::Kept).plain) == self.id
         }
     }
 
     /// The likely spellings of an order number, for places where the stored one cannot be folded.
+    /// The last one differs from the typed text only in its width.
     #[must_use]
-    pub fn order_numbers(&self) -> [String; 4] {
+    pub fn order_numbers(&self) -> [String; 8] {
         let narrow = self.typed.nfkc().collect::<String>().replace('ー', "-");
-        [self.typed.clone(), self.id.clone(), self.id.to_ascii_uppercase(), narrow]
+        let spellings = [&self.typed, &self.id, &self.id.to_ascii_uppercase(), &narrow];
+        std::array::from_fn(|n| match (n < spellings.len(), spellings[n % spellings.len()]) {
+            (true, text) if !self.id.is_empty() => {
+                text.strip_prefix('#').map_or_else(|| format!("#{text}"), Into::into)
+            }
+            (_, text) => text.clone(),
+        })
     }
 
-    /// Every typed word must stand in the name, in any order.
+    /// Every typed word must stand in the name, in any order. An address is not split into words.
     pub(super) fn in_name(&self, stored: &str) -> Option<Closeness> {
+        if self.address.is_some() {
+            return self.in_address(stored);
+        }
         if self.name.plain.is_empty() {
             return self.is_id(stored).then_some(Closeness::Whole);
         }
@@ -103,7 +136,7 @@ impl Wanted {
     }
 
     pub(super) fn in_address(&self, stored: &str) -> Option<Closeness> {
-        let (typed, stored) = (self.address.as_ref()?, fold(stored, Marks::Kept));
+        let (typed, stored) = (self.address.as_ref()?, fold(stored.trim(), Marks::Kept));
         let any = |fits: fn(&str, &str) -> bool| {
             stored.spellings().any(|stored| typed.spellings().any(|typed| fits(stored, typed)))
         };
@@ -134,6 +167,19 @@ impl Wanted {
         let pairs = self.numbers.iter().flat_map(|typed| stored.iter().map(move |it| (typed, it)));
         pairs.filter_map(|(typed, stored)| compare(typed, stored)).min()
     }
+}
+
+/// A shop prints `#1042`, and its guest says 1042.
+fn without_hash(number: &str) -> &str {
+    number.trim().trim_start_matches('#').trim_start()
+}
+
+/// The address `ito@example.com` is not in `m.ito@example.com`, which is somebody else's.
+fn has_address(text: &str, address: &str) -> bool {
+    text.match_indices(address).any(|(start, _)| {
+        let before = text[..start].trim_end_matches(['.', '-', '_', '+']);
+        address.starts_with('@') || !before.ends_with(|c: char| c.is_ascii_alphanumeric())
+    })
 }
 
 /// The digits of a folded number. `+49 (0)30` is dialled with and without its zero.
@@ -247,6 +293,38 @@ mod tests {
         assert_eq!(find("\u{200b}ｊｏｅｒｇ．ｍ＠example.com"), Some(Closeness::Whole));
         assert_eq!(find("m@example"), Some(Closeness::Parts));
         assert_eq!([find("jorgm@example.com"), find("jorg-m@example.com")], [None, None]);
+    }
+
+    #[test]
+    fn an_address_or_a_number_is_not_split_into_words() {
+        for (typed, stranger) in [
+            ("m.ito@example.com", "mai.saito5@example.com"),
+            ("m.ito@example.com", "ito.m@example.com"),
+            ("090-1234-5678", "090-5678-1234"),
+            ("03 12 34 56", "guest 56, room 1203, 34 nights"),
+        ] {
+            let wanted = Wanted::new(typed);
+            assert!(!wanted.is_in(stranger) && wanted.in_name(stranger).is_none(), "{stranger}");
+        }
+        let wanted = Wanted::new("m.ito@example.com");
+        for text in ["M.Ito@example.com", "mail:m.ito@example.com.", "090、m.ito@example.comです"]
+        {
+            assert!(wanted.is_in(text), "{text}");
+        }
+        assert!(!wanted.is_in("kim.ito@example.com") && !wanted.is_in("k.m.ito@example.com"));
+        assert!(Wanted::new("@example.com").is_in("m.ito@example.com"));
+    }
+
+    #[test]
+    fn the_hash_before_an_order_number_does_not_matter() {
+        let spellings = ["1042", "#1042", "＃１０４２"];
+        for typed in spellings.map(Wanted::new) {
+            assert!(spellings.iter().all(|stored| typed.is_id(stored)), "{}", typed.typed);
+            assert!(
+                ["1042", "#1042"].iter().all(|it| typed.order_numbers().contains(&(*it).into()))
+            );
+            assert!(!typed.is_id("10#42") && !typed.is_id("#"));
+        }
     }
 
     #[test]

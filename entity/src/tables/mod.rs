@@ -16,7 +16,7 @@ pub mod idempotency_key;
 pub mod job_run;
 pub mod operator_action;
 pub mod reservation;
-mod reservation_list;
+pub(crate) mod reservation_list;
 #[doc(hidden)]
 pub mod reservation_past;
 #[doc(hidden)]

@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use strum::{EnumString, IntoStaticStr};
 
 #[doc(hidden)]
-pub use super::reservation_list::{Cursor, Selection, select};
+pub use super::reservation_list::{Cursor, Selection, select, select_in};
 use crate::database::batch::Kind;
 use crate::database::scan::Scan;
 use crate::database::sql::{Sql, statement};

@@ -10,7 +10,7 @@ use uuid::Uuid;
 use super::reservation::{LATEST_REFERENCE, Reservation, Status, columns};
 use crate::database::scan::BATCH;
 use crate::database::sql::Sql;
-use crate::database::{Database, StoreError};
+use crate::database::{Database, Queue, StoreError};
 use crate::timestamp::Timestamp;
 
 /// What to list: newest first, or in the order of their starts if a time is given. An absent filter
@@ -69,6 +69,16 @@ impl std::str::FromStr for Cursor {
 /// Returns at most `limit` reservations, and the cursor for the next ones if there are more.
 pub async fn select(
     db: &Database,
+    selection: Selection,
+    limit: u64,
+) -> Result<(Vec<Reservation>, Option<Cursor>), StoreError> {
+    select_in(db, Queue::Clients, selection, limit).await
+}
+
+/// As [`select`], with the turns of this queue.
+pub async fn select_in(
+    db: &Database,
+    queue: Queue,
     mut selection: Selection,
     limit: u64,
 ) -> Result<(Vec<Reservation>, Option<Cursor>), StoreError> {
@@ -80,8 +90,8 @@ pub async fn select(
     let mut takes_turn = selection.joins_accounts() || !selection.is_in_order();
     loop {
         let batch = Batch { db: db.clone(), selection: selection.clone() };
-        let (found, end) =
-            db.briefly(takes_turn, batch.read(size, wanted - page.len() as u64)).await?;
+        let read = batch.read(size, wanted - page.len() as u64);
+        let (found, end) = db.briefly(takes_turn.then_some(queue), read).await?;
         page.extend(found);
         if end.is_none() || page.len() as u64 == wanted {
             break;
@@ -167,7 +177,7 @@ impl Selection {
 }
 
 /// Takes each account from an index in one step.
-const ACCOUNTS: &str = "WITH RECURSIVE known (name) AS (SELECT min(account{by_bytes}) \
+pub(crate) const ACCOUNTS: &str = "WITH RECURSIVE known (name) AS (SELECT min(account{by_bytes}) \
      FROM reservation UNION ALL SELECT (SELECT min(account{by_bytes}) FROM reservation \
      WHERE account{by_bytes} > name) FROM known WHERE name IS NOT NULL)";
 

@@ -195,6 +195,26 @@ async fn the_desk_reads_no_key_that_has_booked_for_somebody_else() {
     assert!(rows < 100, "{rows} rows");
 }
 
+#[tokio::test]
+#[ignore = "needs PostgreSQL"]
+async fn an_exact_search_reads_only_its_matches() {
+    const READ: &str = "SELECT ((SELECT sum(idx_tup_read) FROM pg_stat_user_indexes \
+         WHERE relname = 'reservation') + (SELECT seq_tup_read FROM pg_stat_user_tables \
+         WHERE relname = 'reservation'))::bigint";
+    let url = Fresh::postgres_database().await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    crate::search::fill(&fresh, 9000).await;
+    fresh.raw.execute_unprepared("ANALYZE reservation").await.unwrap();
+    drop(fresh);
+    let before = counted(&url, READ).await;
+    let fresh = Fresh::connect(url.clone(), None).await;
+    let found = entity::search::exact(&fresh.db, "ORDER", 2).await.unwrap();
+    assert_eq!(found.iter().map(|id| &id[32..]).collect::<Vec<_>>(), ["9000", "8100"]);
+    drop(fresh);
+    let read = counted(&url, READ).await - before;
+    assert!(read < 100, "{read} rows");
+}
+
 /// A session keeps the plans that it made while the table was empty.
 #[tokio::test]
 #[ignore = "needs PostgreSQL"]

@@ -1,6 +1,6 @@
 //! A reservation is found by what its guest knows.
 
-use entity::search::search;
+use entity::search::{exact, search};
 use entity::tables::reservation::{self, Details, Reservation, Selection, Status};
 use entity::timestamp::Timestamp;
 use sea_orm::ConnectionTrait as _;
@@ -136,6 +136,18 @@ async fn a_guest_is_found_however_the_desk_spells_it(fresh: Fresh) {
         for text in texts {
             assert_eq!(find(text, 10).await, expected, "{text}");
         }
+    }
+    // An index knows the order numbers of reservations, but not those of keys.
+    for (text, expected) in [
+        ("a-17", &[0][..]),
+        ("＃Ｂー１８", &[1]),
+        (&ids[1].to_uppercase(), &[1]),
+        (&ids[5], &[5]),
+        ("Jörg", &[]),
+        ("", &[]),
+    ] {
+        let expected: Vec<_> = expected.iter().map(|number| ids[*number].clone()).collect();
+        assert_eq!(exact(&fresh.db, text, 10).await.unwrap(), expected, "{text}");
     }
     assert_eq!(find("A-17", 3).await, [4, 0, 7]);
     // The key of an erased response no longer says that it has booked.

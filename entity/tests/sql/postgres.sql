@@ -172,13 +172,27 @@ UPDATE reservation
   WHERE id COLLATE "C" = $1
   AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL);
 
--- entity::lifecycle::erase::KEYS
-SELECT digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
-  WHERE  reservation_id = $1 OR position($2::bytea in request) > 0 OR position($2::bytea in change_to) > 0 FOR UPDATE;
+-- entity::lifecycle::erase::LOCK_KEYS
+SELECT reference, digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
+  WHERE true
+  AND (reservation_id = $3 OR position($4::bytea in request) > 0 OR position($4::bytea in change_to) > 0) FOR UPDATE;
 
--- entity::lifecycle::erase::RESERVATIONS
+-- entity::lifecycle::erase::LOCK_RESERVATIONS
 SELECT id, account FROM reservation
-  WHERE id = $1 OR reserved_by = $2 FOR UPDATE;
+  WHERE true
+  AND (id = $3 OR reserved_by = $4) FOR UPDATE;
+
+-- entity::lifecycle::erase::SCAN_KEYS
+SELECT reference, digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
+  WHERE reference COLLATE "C" >= $1
+  AND reference COLLATE "C" < $2
+  AND (reservation_id = $3 OR position($4::bytea in request) > 0 OR position($4::bytea in change_to) > 0);
+
+-- entity::lifecycle::erase::SCAN_RESERVATIONS
+SELECT id, account FROM reservation
+  WHERE id COLLATE "C" >= $1
+  AND id COLLATE "C" < $2
+  AND (id = $3 OR reserved_by = $4);
 
 -- entity::lifecycle::erase_ended::KEYS
 SELECT reference, digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
@@ -680,7 +694,22 @@ ROLLBACK TO claimed;
 
 -- entity::search::CLOSED
 SELECT DISTINCT account FROM closed_order
-  WHERE lower(client_reference COLLATE "C") IN ($1, $2) ORDER BY 1;
+  WHERE lower(client_reference COLLATE "C") IN ($1, $2, $3, $4, $5, $6, $7, $8) ORDER BY 1;
+
+-- entity::search::EXACT
+SELECT id FROM (SELECT id || '' AS id FROM reservation
+  WHERE account COLLATE "C" = ANY (ARRAY(WITH RECURSIVE known (name) AS (SELECT min(account COLLATE "C") FROM reservation UNION ALL
+  SELECT (SELECT min(account COLLATE "C") FROM reservation
+  WHERE account COLLATE "C" > name) FROM known
+  WHERE name IS NOT NULL)
+  SELECT name FROM known))
+  AND client_reference COLLATE "C" IN ($1, $2, $3, $4, $5, $6, $7, $8)
+  AND client_reference <> '' UNION
+  SELECT id FROM reservation
+  WHERE id COLLATE "C" = $9 UNION
+  SELECT reference FROM idempotency_key
+  WHERE reference COLLATE "C" = $9
+  AND operation = 'createReservation') AS found ORDER BY id COLLATE "C" DESC LIMIT $10;
 
 -- entity::search::KEYS
 SELECT reference, request FROM idempotency_key

@@ -167,13 +167,31 @@ UPDATE reservation
   WHERE id = $1
   AND (reserved_by <> $2 OR note IS NOT NULL OR extras IS NOT NULL);
 
--- entity::lifecycle::erase::KEYS
-SELECT digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
-  WHERE  reservation_id = $1 OR instr(request, $2) > 0 OR instr(change_to, $2) > 0;
+-- entity::lifecycle::erase::LOCK_KEYS
+SELECT reference, digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
+  WHERE rowid IN (SELECT rowid FROM idempotency_key
+  WHERE reference IN (SELECT value FROM json_each($1)) UNION ALL
+  SELECT rowid FROM idempotency_key
+  WHERE rowid > coalesce((SELECT rowid FROM idempotency_key
+  WHERE created_at_ms < $2 ORDER BY rowid DESC LIMIT 1), 0))
+  AND (reservation_id = $3 OR instr(request, $4) > 0 OR instr(change_to, $4) > 0);
 
--- entity::lifecycle::erase::RESERVATIONS
+-- entity::lifecycle::erase::LOCK_RESERVATIONS
 SELECT id, account FROM reservation
-  WHERE id = $1 OR reserved_by = $2;
+  WHERE id IN (SELECT value FROM json_each($1))
+  AND (id = $3 OR reserved_by = $4);
+
+-- entity::lifecycle::erase::SCAN_KEYS
+SELECT reference, digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
+  WHERE reference >= $1
+  AND reference < $2
+  AND (reservation_id = $3 OR instr(request, $4) > 0 OR instr(change_to, $4) > 0);
+
+-- entity::lifecycle::erase::SCAN_RESERVATIONS
+SELECT id, account FROM reservation
+  WHERE id >= $1
+  AND id < $2
+  AND (id = $3 OR reserved_by = $4);
 
 -- entity::lifecycle::erase_ended::KEYS
 SELECT reference, digest, state, request, change_to, reservation_id, account, next_look_at_ms FROM idempotency_key
@@ -618,7 +636,22 @@ ROLLBACK TO claimed;
 
 -- entity::search::CLOSED
 SELECT DISTINCT account FROM closed_order
-  WHERE client_reference COLLATE NOCASE IN ($1, $2) ORDER BY 1;
+  WHERE client_reference COLLATE NOCASE IN ($1, $2, $3, $4, $5, $6, $7, $8) ORDER BY 1;
+
+-- entity::search::EXACT
+SELECT id FROM (SELECT id || '' AS id FROM reservation
+  WHERE account IN (WITH RECURSIVE known (name) AS (SELECT min(account) FROM reservation UNION ALL
+  SELECT (SELECT min(account) FROM reservation
+  WHERE account > name) FROM known
+  WHERE name IS NOT NULL)
+  SELECT name FROM known)
+  AND client_reference IN ($1, $2, $3, $4, $5, $6, $7, $8)
+  AND client_reference <> '' UNION
+  SELECT id FROM reservation
+  WHERE id = $9 UNION
+  SELECT reference FROM idempotency_key
+  WHERE reference = $9
+  AND operation = 'createReservation') AS found ORDER BY id DESC LIMIT $10;
 
 -- entity::search::KEYS
 SELECT reference, request FROM idempotency_key

@@ -45,7 +45,7 @@ impl Operator {
 
     /// Finds the reservations and requests that name somebody similar, and that [`Operator::erase`]
     /// leaves: the same name in other letters, in another order or with other spaces, or a note
-    /// that contains it. It reads everything.
+    /// that contains it. Texts that have nothing else in them come first. It reads everything.
     ///
     /// # Errors
     /// [`OperatorError`]
@@ -61,7 +61,7 @@ impl Operator {
             let texts = [&details.reserved_by].into_iter().chain(&details.note);
             for text in texts.map(String::as_str).chain(extras.texts()) {
                 if wanted.is_in(text) {
-                    found.insert((id.to_owned(), text.to_owned()));
+                    found.insert((!wanted.is_all_of(text), id.to_owned(), text.to_owned()));
                 }
             }
         };
@@ -89,7 +89,7 @@ impl Operator {
         }
         Ok(found
             .into_iter()
-            .map(|(reservation_id, text)| Similar { reservation_id, text })
+            .map(|(_, reservation_id, text)| Similar { reservation_id, text })
             .collect())
     }
 

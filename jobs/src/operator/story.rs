@@ -167,6 +167,22 @@ impl Operator {
     #[doc(hidden)]
     pub async fn search(&self, text: &str) -> Result<Matches, OperatorError> {
         let ids = entity::search::search(self.keys.db(), text, MATCHES + 1).await?;
+        let mut found = self.matches(&ids).await?;
+        found.closed_in = entity::search::closed_in(self.keys.db(), text).await?;
+        // A match that is left out could be the reservation of that order.
+        if !found.more {
+            found.unsent = self.unsent(text, &found).await?;
+        }
+        Ok(found)
+    }
+
+    /// Finds only those matches of [`Operator::search`] that need no scan.
+    #[doc(hidden)]
+    pub async fn search_exactly(&self, text: &str) -> Result<Matches, OperatorError> {
+        self.matches(&entity::search::exact(self.keys.db(), text, MATCHES + 1).await?).await
+    }
+
+    async fn matches(&self, ids: &[String]) -> Result<Matches, OperatorError> {
         let mut items = Vec::new();
         for id in ids.iter().take(MATCHES) {
             // The key first: one that is finalized between the two reads has a reservation.
@@ -177,13 +193,7 @@ impl Operator {
                 (None, None) => {}
             }
         }
-        let closed_in = entity::search::closed_in(self.keys.db(), text).await?;
-        let mut found = Matches { items, more: ids.len() > MATCHES, closed_in, unsent: None };
-        // A match that is left out could be the reservation of that order.
-        if !found.more {
-            found.unsent = self.unsent(text, &found).await?;
-        }
-        Ok(found)
+        Ok(Matches { items, more: ids.len() > MATCHES, closed_in: Vec::new(), unsent: None })
     }
 
     /// Only the journal remembers such an order, under a digest of its account and its number.

@@ -16,7 +16,10 @@ tests!(both [
     the_desk_learns_that_an_order_met_an_outage,
     the_desk_learns_that_an_order_got_no_turn,
     the_commands_list_show_and_cancel,
-] sqlite [a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished]);
+] sqlite [
+    a_cancellation_that_fails_says_why_and_an_unknown_one_is_finished,
+    the_desk_finds_a_reading_in_the_metadata_and_an_order_without_its_hash,
+]);
 
 /// Calls the operator API, and compares every response with its document.
 pub struct Desk<'a> {
@@ -121,6 +124,31 @@ async fn the_desk_sees_current_values_and_history_at_any_age(case: &Case) {
         reply.expect_problem(400, "request-invalid");
     }
     assert!(!service.log().contains("muller"));
+}
+
+async fn the_desk_finds_a_reading_in_the_metadata_and_an_order_without_its_hash(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let desk = Desk::at(&service).await;
+    let book = async |more| service.post(&case.key(), &changed(&case.body(), more)).await.id();
+    let named = book(json!({"reserved_by": "はまさき えみり 1042"})).await;
+    let metadata = json!({"furigana": "ハマサキ エミ"});
+    let read = book(json!({"client_reference": "#1042", "metadata": metadata})).await;
+    let ids = async |body: Value| {
+        let found = desk.call("search", "", Some(body)).await.json();
+        let items = found["items"].as_array().unwrap().iter();
+        items.map(|item| item["reservation"]["id"].as_str().unwrap().to_owned()).collect::<Vec<_>>()
+    };
+    assert_eq!(ids(json!({"text": "ﾊﾏｻｷ ｴﾐ"})).await, [&*named, &*read]);
+    assert_eq!(ids(json!({"text": "furigana"})).await, [""; 0]);
+    assert_eq!(ids(json!({"text": "1042"})).await, [&*read, &*named]);
+    assert_eq!(ids(json!({"text": "1042", "exact_only": true})).await, [&*read]);
+    let shown = case.program("jobs").arguments(["reservations", "show", "1042"]).run().await;
+    assert!(shown.expect_success().stdout.contains(&read), "{shown:?}");
+
+    let order = json!({"client_reference": "#1043"});
+    service.request("POST", "/reservations/cancel").json(&order).await.expect_no_content();
+    let closed = desk.call("search", "", Some(json!({"text": "1043"}))).await.json();
+    assert_eq!(closed["closed_in"], json!(["local"]));
 }
 
 async fn the_history_outlives_the_keys_and_never_guesses(case: &Case) {

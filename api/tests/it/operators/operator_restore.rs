@@ -18,6 +18,7 @@ tests!(both [
     an_operator_says_what_the_booking_system_does_not_show,
     who_has_a_similar_name_is_shown_and_left,
     a_telephone_number_and_a_name_of_metadata_are_found,
+    an_address_lists_its_owner_first_and_no_stranger,
     a_person_is_erased_everywhere,
     all_tokens_but_one_are_revoked,
 ]);
@@ -477,6 +478,23 @@ async fn a_telephone_number_and_a_name_of_metadata_are_found(case: &Case) {
         erase("--reservation", &id).await.expect_success();
         assert_eq!(case.database.rows_with(stored).await, 0);
     }
+}
+
+async fn an_address_lists_its_owner_first_and_no_stranger(case: &Case) {
+    let (upstream, service) = case.start_service().await;
+    let book = async |more| service.post(&case.key(), &changed(&case.body(), more)).await.id();
+    for email in ["mai.saito5@example.com", "kim.ito@example.com"] {
+        book(json!({"contact": {"email": email}})).await;
+    }
+    let friend = book(json!({"note": "ask m.ito@example.com"})).await;
+    let owner = book(json!({"contact": {"email": "M.Ito@example.com"}})).await;
+    let erase = ["person", "erase", "--reserved-by", "m.ito@example.com", "--reason", "asked to"];
+    let found = case.jobs(&upstream).arguments(erase.into_iter().chain(["--dry-run"])).run().await;
+    let similar = found.expect_refusal().stderr.trim().split_once("similar: ").unwrap().1;
+    assert_eq!(
+        similar,
+        format!(r#""M.Ito@example.com" ({owner}), "ask m.ito@example.com" ({friend})"#)
+    );
 }
 
 async fn a_person_is_erased_everywhere(case: &Case) {

@@ -3,7 +3,9 @@
 use crate::databases::statements::statements;
 use crate::support::prelude::*;
 
-tests!(both [scans_end_when_their_callers_leave] postgres [
+tests!(both [scans_end_when_their_callers_leave] sqlite [
+    the_lists_of_clients_do_not_keep_an_operator_waiting,
+] postgres [
     scans_take_one_connection_and_bookings_go_on,
 ]);
 
@@ -49,11 +51,35 @@ async fn scans_end_when_their_callers_leave(case: &Case) {
     case.database.execute("DELETE FROM reservation").await;
 }
 
+/// In one queue, each batch of the operator would wait for a batch of every client.
+async fn the_lists_of_clients_do_not_keep_an_operator_waiting(case: &Case) {
+    const CLIENTS: u64 = 40;
+    let upstream = case.upstream().await;
+    let api = case.api(&upstream).set("SCHEDULER", "off").set("DATABASE_ACQUIRE_TIMEOUT", "60s");
+    let service = api.start().await;
+    fill(case, 40_000).await;
+    let list = service.get(RARE).unchecked();
+    let before = statements(&service).await;
+    assert_eq!(list.clone().await.status, 200);
+    let one = statements(&service).await - before;
+
+    let mut clients = Vec::new();
+    for _ in 0..CLIENTS {
+        clients.push(list.send().await.unwrap());
+    }
+    let began = statements(&service).await;
+    assert_eq!(service.get(&format!("/operator{RARE}")).unchecked().await.status, 200);
+    let sent = statements(&service).await - began;
+    assert!(sent < one * CLIENTS * 2 / 3, "{sent} statements, and {one} for one list");
+    case.database.execute("DELETE FROM reservation").await;
+}
+
 /// The lock stands for a table that takes long to read. No booking needs this table.
 async fn scans_take_one_connection_and_bookings_go_on(case: &Case) {
     let upstream = case.upstream().await;
     let api = case.api(&upstream).set("DATABASE_POOL", "4").set("SCHEDULER", "off");
     let service = api.set("DATABASE_ACQUIRE_TIMEOUT", "60s").start().await;
+    fill(case, 1000).await;
     let lock = case.database.hold_lock("LOCK TABLE closed_order").await;
     let search = service.request("POST", "/operator/search").json(&json!({"text": "nobody"}));
     let searches: Vec<_> = (0..8).map(|_| search.clone().unchecked().in_flight()).collect();
@@ -61,11 +87,16 @@ async fn scans_take_one_connection_and_bookings_go_on(case: &Case) {
          AND datname = current_database()";
     eventually("a search waits", async || case.database.texts(waiting).await.pop()).await;
     service.post(&case.key(), &case.body()).await.expect_created();
-    assert_eq!(service.get("/reservations").await.status, 200);
+    // A client's scan does not wait for those of operators.
+    assert_eq!(service.get(RARE).unchecked().await.status, 200);
     assert!(case.database.texts(waiting).await.len() <= 1);
+    let exact = json!({"text": "nobody", "exact_only": true});
+    let exact = service.request("POST", "/operator/search").json(&exact).unchecked();
+    assert_eq!(exact.await.status, 200);
     assert!(searches.iter().any(|search| !search.is_finished()), "the booking came after them");
     lock.release().await;
     for search in searches {
         search.await.unwrap();
     }
+    case.database.execute("DELETE FROM reservation WHERE booking_id = 'b'").await;
 }

@@ -147,8 +147,14 @@ async fn of_order(operator: &Operator, number: &str) -> Result<Story, Box<dyn Er
     const NONE: &str = "there is no reservation with this id or order number";
     let number = search_text(number).map_err(|_| NONE)?;
     let Matches { items, unsent, .. } = operator.search(&number).await?;
-    let found = items.into_iter().filter(|one| one.has_order(&number));
-    match &found.map(|one| one.reservation.id).collect::<Vec<_>>()[..] {
+    let with = |number: &str| -> Vec<_> {
+        items.iter().filter(|one| one.has_order(number)).map(|one| &*one.reservation.id).collect()
+    };
+    let mut found = with(&number);
+    if found.is_empty() {
+        found = with(&format!("#{number}"));
+    }
+    match &found[..] {
         [] => Err(unsent.as_ref().map_or_else(|| NONE.into(), why_unsent).into()),
         [id] => {
             unsent.iter().map(why_unsent).for_each(print_error);
