@@ -62,8 +62,8 @@ pub struct Arguments {
     /// Each of these keys also has a reservation with a `client_reference`
     #[arg(long)]
     pub reservations: bool,
-    /// Measure instead lists and searches among these reservations, and bookings beside them. With
-    /// several --server, the workloads are measured first
+    /// Measure instead lists and searches among these reservations, and bookings beside them and
+    /// beside an erasure and a backup. With several --server, the workloads are measured first
     #[arg(long, requires = "reservations")]
     pub desk: bool,
     /// Measure each server once more with traces, which are sent to a collector

@@ -82,8 +82,9 @@ impl Database {
     }
 
     /// Gives each copied key a reservation, with a reference that no new order has, a guest, and a
-    /// start in 2031. A quarter of them belong to nine other accounts. The journal gets two entries
-    /// for each, because a search reads it too.
+    /// start in 2031. One in 400 starts in 2020 instead, as a night's work for an erasure by age. A
+    /// quarter of them belong to nine other accounts. The journal gets two entries for each,
+    /// because a search reads it too.
     pub async fn prepare_reservations(&self) -> Outcome<()> {
         let connection = connect(&self.url).await?;
         let insert = r#"INSERT INTO reservation (id, account, status, item_code, quantity,
@@ -94,7 +95,8 @@ impl Database {
                 CASE n % 3 WHEN 0 THEN 'Taro Yamada-' WHEN 1 THEN '佐藤 花子 ' ELSE 'Anna Müller-'
                     END || n,
                 reference, created_at_ms, created_at_ms, substr(reference, 5),
-                1924992000000000 + n * 7919 % 8760 * 3600000000,
+                CASE WHEN n % 400 = 0 THEN 1577836800000000 ELSE 1924992000000000 END
+                    + n * 7919 % 8760 * 3600000000,
                 '{"contact":{"email":"guest' || n || '@example.com","phone":"090-'
                     || (10000000 + n) || '"}}'
             FROM (SELECT reference, account, created_at_ms,
