@@ -13,8 +13,7 @@ use mimalloc::MiMalloc;
 use program::arguments::{parse_as, show_used_settings};
 use program::terminal::{print_error, show};
 
-/// Takes less processor time for a request than the allocator of the C library
-/// (`docs/benchmarks.md`).
+/// A request takes 10 to 20 % less processor time than with the allocator of the C library.
 #[global_allocator]
 static ALLOCATOR: MiMalloc = MiMalloc;
 
