@@ -80,16 +80,6 @@ pub struct Arguments {
     /// A setting of the server, such as DATABASE_POOL=32
     #[arg(long, value_name = "NAME=VALUE", value_parser = pair)]
     pub set: Vec<(String, String)>,
-    /// Measure instead what callers notice of bodies that arrive slowly or never end
-    #[arg(
-        long,
-        value_name = "SECONDS",
-        num_args = 0..=1,
-        require_equals = true,
-        default_missing_value = "20",
-        value_parser = seconds
-    )]
-    pub slow_senders: Option<Duration>,
     /// Measure instead how this many callers wait for a slow booking system
     #[arg(
         long,
@@ -99,10 +89,6 @@ pub struct Arguments {
         default_missing_value = "2000"
     )]
     pub waiting: Option<usize>,
-    /// Measure instead bookings per second before and after the network forgets all connections to
-    /// PostgreSQL
-    #[arg(long)]
-    pub forgotten_connections: bool,
     /// Measure instead a rush on a booking system with limits: all cases, or those named
     #[arg(
         long,

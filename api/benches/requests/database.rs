@@ -165,16 +165,6 @@ impl Database {
         }
     }
 
-    /// `host:port` (PostgreSQL).
-    pub fn address(&self) -> String {
-        self.store.address()
-    }
-
-    /// The address through a proxy on this port (PostgreSQL).
-    pub fn url_through(&self, proxy: u16) -> String {
-        self.store.url(Some(proxy))
-    }
-
     pub async fn remove(self) {
         self.store.remove().await;
     }

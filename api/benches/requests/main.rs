@@ -18,7 +18,6 @@ mod connection;
 mod database;
 mod desk;
 mod empty_route;
-mod forgotten;
 mod growth;
 mod http;
 mod instructions;
@@ -30,7 +29,6 @@ mod process;
 mod rounds;
 mod rush;
 mod server;
-mod slow;
 mod sqlite;
 mod table;
 mod waiting;
@@ -69,13 +67,7 @@ fn run(arguments: &Arguments) -> Outcome<()> {
     if let Some(Role::EmptyRoute) = arguments.role {
         return Builder::new_multi_thread().enable_all().build()?.block_on(empty_route::serve());
     }
-    // A server waits at its start for the network that this program plays.
-    let mut runtime = if arguments.forgotten_connections {
-        Builder::new_multi_thread()
-    } else {
-        Builder::new_current_thread()
-    };
-    runtime.enable_all().build()?.block_on(async {
+    Builder::new_current_thread().enable_all().build()?.block_on(async {
         if let Some(Role::BookingSystem) = arguments.role {
             let listener = booking_system::listen()?;
             announce(listener.local_addr()?);
@@ -86,12 +78,8 @@ fn run(arguments: &Arguments) -> Outcome<()> {
             return rush::run(arguments).await;
         }
         let servers = Servers::prepare(arguments).await?;
-        let outcome = if let Some(length) = arguments.slow_senders {
-            unless_stopped(slow::run(length, &servers)).await
-        } else if let Some(callers) = arguments.waiting {
+        let outcome = if let Some(callers) = arguments.waiting {
             unless_stopped(waiting::run(callers, &servers)).await
-        } else if arguments.forgotten_connections {
-            unless_stopped(forgotten::run(&servers)).await
         } else if arguments.desk {
             // The rates first: the scans of an earlier build may outlast its process.
             let compares = arguments.server.len() > 1;
