@@ -47,6 +47,12 @@ pub(super) enum Circuit {
     Reads,
 }
 
+impl Circuit {
+    pub(super) const fn is_of_sends(self) -> bool {
+        !matches!(self, Self::Lookups | Self::Reads)
+    }
+}
+
 fn hash(name: &str) -> u64 {
     static HASHER: LazyLock<RandomState> = LazyLock::new(RandomState::new);
     HASHER.hash_one(name)

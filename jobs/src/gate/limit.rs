@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use super::incident::{CALM, Incident};
 use super::latency::{Latency, SAMPLE};
+use super::losses::Losses;
 use super::signal::Ending;
 
 const FIRST: f64 = 8.0;
@@ -44,11 +45,6 @@ const NEAR_TIMEOUT: f64 = 0.4;
 /// A trial should end within this time even if the system is full already.
 const SAFE: f64 = 0.6;
 
-/// So many answers make up for one lost call, so that stray failures do not add up.
-const LOSS: f64 = 10.0;
-/// So many quick 502, 503 or 504 may be chance.
-const STRAY_ERRORS: f64 = 3.0;
-
 #[derive(Debug)]
 pub(super) struct Limit {
     /// About so many calls at once have shown no queue.
@@ -64,8 +60,7 @@ pub(super) struct Limit {
     /// The first round after the last step back. Earlier calls were the reason for it, and must not
     /// count again.
     shrunk_in: u64,
-    /// The answers that must still make up for quick errors. A small round would forget them.
-    owed_for_errors: f64,
+    losses: Losses,
     /// Whether the last answered send took so long that a queue may be near the timeout.
     was_slow: bool,
     incident: Incident,
@@ -124,10 +119,6 @@ struct Round {
     slowest: f64,
     /// The sends that were answered since the sample last grew.
     unsampled: u32,
-    /// The answers that must still make up for timeouts and 429s. These two also count outside the
-    /// sample.
-    owed: f64,
-    answered: f64,
 }
 
 impl Round {
@@ -139,18 +130,6 @@ impl Round {
     /// so it takes the time of one call.
     fn is_trying(&self) -> bool {
         !self.was_full || self.sampled() < if self.number == 0 { 4.0 } else { 6.0 }
-    }
-
-    /// Answers count in advance only during the trial: a full system loses its calls after all
-    /// others have booked. Only 24 answers of a quiet time count, or they would hide the losses of
-    /// the next rush.
-    fn note_answer(&mut self, trial: f64, role: Role) {
-        let load = if role.is_baseline { trial.min(FIRST) } else { trial };
-        if self.is_trying() && self.answered < STEP * load {
-            self.answered += 1.0;
-        } else {
-            self.owed = (self.owed - 1.0).max(0.0);
-        }
     }
 }
 
@@ -204,7 +183,7 @@ impl Limit {
             baseline: Latency::default(),
             stepped_back: None,
             shrunk_in: 0,
-            owed_for_errors: 0.0,
+            losses: Losses::default(),
             was_slow: false,
             incident: Incident::new(),
             round: Round::default(),
@@ -267,7 +246,7 @@ impl Limit {
                     return Some(reason);
                 }
             } else if ending.answered_in().is_some() {
-                self.owed_for_errors = (self.owed_for_errors - 1.0).max(0.0);
+                self.losses.call_answered();
                 if !matches!(ending, Ending::LookedUp(_)) {
                     self.incident.send_answered(self.proven >= FIRST);
                     self.return_to_first(is_sample && matches!(ending, Ending::Booked(_)));
@@ -298,7 +277,7 @@ impl Limit {
                 if role.is_baseline {
                     self.baseline.add(seconds);
                 }
-                self.round.note_answer(self.trial, role);
+                self.note_room(role);
                 if is_sample {
                     self.round.times.add(seconds);
                     self.round.slowest = self.round.slowest.max(seconds);
@@ -308,7 +287,7 @@ impl Limit {
                 // A full system may still answer refusals and lookups, so in a rush they excuse no
                 // timeout.
                 if role.is_baseline && ending != Ending::Silent {
-                    self.round.note_answer(self.trial, role);
+                    self.note_room(role);
                 }
                 // Such a turn may end at once. If no booking took its place, the trial would prove
                 // calls that were never under way together.
@@ -320,14 +299,22 @@ impl Limit {
         }
     }
 
+    /// Answers count in advance only during the trial: a full system loses its calls after all
+    /// others have booked. Only 24 answers of a quiet time count, or they would hide the losses of
+    /// the next rush.
+    fn note_room(&mut self, role: Role) {
+        let load = if role.is_baseline { self.trial.min(FIRST) } else { self.trial };
+        self.losses.room_shown(if self.round.is_trying() { STEP * load } else { 0.0 });
+    }
+
     /// `None`: this ending is no sign of a full system.
     fn loss_of(&self, ending: Ending) -> Option<Reason> {
         match ending {
-            Ending::Error(took) if took.as_secs_f64() < NEAR_TIMEOUT * self.timeout => {
+            Ending::GatewayError(took) if took.as_secs_f64() < NEAR_TIMEOUT * self.timeout => {
                 Some(Reason::Errors)
             }
             Ending::Unavailable(_) => Some(Reason::Errors),
-            Ending::Error(_) | Ending::Lost => Some(Reason::Timeouts),
+            Ending::GatewayError(_) | Ending::TimedOut => Some(Reason::Timeouts),
             Ending::Busy(_) => Some(Reason::RateLimit),
             _ => None,
         }
@@ -340,17 +327,10 @@ impl Limit {
         if reason == Reason::Errors && self.incident.error_under_load(role.running) {
             self.phase = Phase::SlowStart;
         }
-        if !self.incident.may_fall() {
-            return false;
-        }
         // Calls may fail for reasons of their own, unless losses have left only a few turns.
-        let chance = if self.proven >= FIRST / 2.0 { LOSS } else { 0.0 };
-        let (owed, excused) = match reason {
-            Reason::Errors => (&mut self.owed_for_errors, STRAY_ERRORS * chance),
-            _ => (&mut self.round.owed, self.round.answered.max(chance)),
-        };
-        *owed += LOSS;
-        *owed > excused.max(self.proven.round())
+        let may_be_chance = self.proven >= FIRST / 2.0;
+        self.incident.may_fall()
+            && self.losses.call_lost(reason, self.proven.round(), may_be_chance)
     }
 
     fn fall(&mut self, role: Role, reason: Reason) {
@@ -360,7 +340,7 @@ impl Limit {
             true => Phase::SlowStart,
             false => Phase::Careful { growth: GROWTH_AFTER_LOSS },
         };
-        self.owed_for_errors = 0.0;
+        self.losses = Losses::default();
         self.step_back((self.trial / 2.0).min(self.proven), None);
     }
 
@@ -468,6 +448,7 @@ impl Limit {
 
     fn next_round(&mut self, proven: f64, step: f64) {
         self.round = Round { number: self.round.number + 1, ..Round::default() };
+        self.losses.round_ended();
         self.proven = proven.max(1.0);
         self.trial = (self.proven * step).min(MOST);
     }

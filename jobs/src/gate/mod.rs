@@ -10,11 +10,13 @@
 //! No crate fits: those that adapt a limit are layers around a call, but a worker needs its turn
 //! *before* it claims a key and checks its lease.
 
+mod counting;
 mod gated;
 mod incident;
 mod lane;
 mod latency;
 mod limit;
+mod losses;
 mod pace;
 mod pause;
 mod queue;

@@ -152,8 +152,8 @@ impl Pauses {
                 }
             }
             Ending::Unavailable(retry_after) => self.obey((None, circuit), retry_after, false, now),
-            Ending::Unreachable => self.obey((None, circuit), RECONNECT_AFTER, false, now),
-            Ending::Lost | Ending::Error(_) | Ending::Failed => {
+            Ending::NoConnection => self.obey((None, circuit), RECONNECT_AFTER, false, now),
+            Ending::TimedOut | Ending::GatewayError(_) | Ending::NoUsableResponse => {
                 if self.count_failure((Some(item), circuit), now) == 1 {
                     self.count_failure((None, circuit), now);
                 }

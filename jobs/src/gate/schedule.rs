@@ -4,7 +4,8 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use super::lane::{Circuit, Lane, Purpose};
+use super::counting::{Counted, counted};
+use super::lane::{Lane, Purpose};
 use super::limit::{Fall, Limit, Role};
 use super::pace::Pace;
 use super::pause::Pauses;
@@ -113,35 +114,26 @@ impl<W> Schedule<W> {
             Some(Call { requests: requests @ 2.., .. }) => self.pace.count(requests - 1, now),
             Some(_) => {}
         }
-        let (item, mut circuit) = (id.lane.item, id.lane.circuit(id.priority));
-        let mut was_probe = role.is_none();
-        let is_send = |circuit| !matches!(circuit, Circuit::Lookups | Circuit::Reads);
-        // A retry lines up to send, and then uses its turn for a lookup. The next send is the probe.
-        if is_send(circuit) && call.is_some_and(|call| call.kind == Kind::Lookup) {
-            self.pauses.ended((item, circuit), was_probe, Ending::Silent, now);
-            (circuit, was_probe) = (Circuit::Lookups, false);
-        }
-        let is_uncounted = circuit == Circuit::Repetitions || self.concurrency == Concurrency::Off;
-        let ending = match call.map_or(Ending::Silent, |call| call.ending) {
-            Ending::Lost | Ending::Error(_) | Ending::Failed if is_uncounted => Ending::Uncounted,
-            // These may fail for reasons of their own, and can safely be repeated. Only their
-            // timeouts block turns.
-            Ending::Error(_) | Ending::Failed if is_beside_bookings(id.lane) => Ending::Uncounted,
-            ending => ending,
-        };
+        let (item, turn_of) = (id.lane.item, id.lane.circuit(id.priority));
+        let (kind, ending) = call.map_or((Kind::Send, Ending::Silent), |c| (c.kind, c.ending));
+        let Counted { circuit, by_pauses, by_limit } =
+            counted(turn_of, kind, ending, self.concurrency);
         if let Some(took) = ending.answered_in() {
             self.call_takes = (self.call_takes * 7 + took) / 8;
         }
-        self.pauses.ended((item, circuit), was_probe, ending, now);
-        // Most lookups follow a send that has failed and was counted. Reads may fail by themselves.
-        let counts = is_send(circuit) || ending.answered_in().is_some() || ending == Ending::Silent;
-        let is_error = matches!(call, Some(Call { ending: Ending::Error(_), .. }));
+        let was_probe = role.is_none();
+        if circuit != turn_of {
+            // The turn of a send was used for a lookup, so the next send is the probe.
+            self.pauses.ended((item, turn_of), was_probe, Ending::Silent, now);
+        }
+        self.pauses.ended((item, circuit), was_probe && circuit == turn_of, by_pauses, now);
+        let is_error = matches!(ending, Ending::GatewayError(_));
         match role {
-            Some(role) => self.limit.ended(role, if counts { ending } else { Ending::Uncounted }),
+            Some(role) => self.limit.ended(role, by_limit),
             // A full proxy turns a probe away too, while earlier calls are still under way.
             None if is_error && self.queue.has_running(id.lane) => None,
-            None if is_send(circuit) => {
-                self.limit.probe_ended(ending);
+            None if circuit.is_of_sends() => {
+                self.limit.probe_ended(by_limit);
                 None
             }
             None => None,

@@ -51,18 +51,19 @@ pub(super) enum Ending {
     /// An answered lookup. Sends may still fail.
     LookedUp(Duration),
     /// No response in time: the system may be full.
-    Lost,
+    TimedOut,
     /// 502, 503 or 504 after this time: the system may be full or down.
-    Error(Duration),
+    GatewayError(Duration),
     /// Another 5xx, or a broken connection.
-    Failed,
+    NoUsableResponse,
     /// One of these three, but it must not hold other calls back.
     Uncounted,
     /// 429, with its `Retry-After`.
     Busy(Duration),
     /// 503 with a `Retry-After`.
     Unavailable(Duration),
-    Unreachable,
+    NoConnection,
+    /// The call says nothing about the booking system.
     Silent,
 }
 
@@ -83,10 +84,12 @@ impl Ending {
             (_, Some(Fault::Status { status: 503, retry_after: Some(retry_after) })) => {
                 Self::Unavailable(*retry_after)
             }
-            (Signal::Failed, Some(Fault::Status { .. })) => Self::Error(took),
-            (Signal::Failed, _) => Self::Lost,
-            (_, Some(Fault::NoConnection(_))) => Self::Unreachable,
-            (_, Some(Fault::Disconnected | Fault::Status { status: 500.., .. })) => Self::Failed,
+            (Signal::Failed, Some(Fault::Status { .. })) => Self::GatewayError(took),
+            (Signal::Failed, _) => Self::TimedOut,
+            (_, Some(Fault::NoConnection(_))) => Self::NoConnection,
+            (_, Some(Fault::Disconnected | Fault::Status { status: 500.., .. })) => {
+                Self::NoUsableResponse
+            }
             (Signal::None, _) => Self::Silent,
         }
     }

@@ -122,7 +122,8 @@ impl Rush {
                     let worker = self.workers.iter_mut().min().unwrap();
                     *worker = self.now.max(*worker) + takes(self.calls);
                     let took = *worker - self.now;
-                    let ending = if took > TIMEOUT { Ending::Lost } else { Ending::Booked(took) };
+                    let ending =
+                        if took > TIMEOUT { Ending::TimedOut } else { Ending::Booked(took) };
                     self.under_way
                         .insert((self.now + took.min(TIMEOUT), self.calls), (index, id, ending));
                 }
@@ -262,16 +263,16 @@ fn lost_calls_halve_the_limit_once_and_only_a_used_limit_grows() {
     for _ in 0..100 {
         schedule.book("seat", BOOKED, ms(0));
     }
-    schedule.book("seat", Ending::Lost, ms(0));
+    schedule.book("seat", Ending::TimedOut, ms(0));
     assert_eq!(schedule.limit(), Some(8), "one lost call may be chance");
     (0..9).for_each(|item| schedule.push(lane(&item.to_string()), Priority::New, ()));
     let turns = schedule.all(ms(0));
     assert_eq!(turns.len(), 8);
-    schedule.end(&turns, Ending::Lost);
+    schedule.end(&turns, Ending::TimedOut);
     assert_eq!(schedule.limit(), Some(4));
 }
 
-const ERROR: Ending = Ending::Error(ms(1));
+const ERROR: Ending = Ending::GatewayError(ms(1));
 const LOOKED_UP: Ending = Ending::LookedUp(ms(1));
 
 #[test]
@@ -279,14 +280,18 @@ fn an_incident_lowers_the_limit_again_only_after_a_later_send_is_answered() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
     let early = schedule.begin(1);
     for (item, limit) in [("a", 8), ("a", 4)] {
-        schedule.book(item, Ending::Lost, ms(0));
+        schedule.book(item, Ending::TimedOut, ms(0));
         assert_eq!(schedule.limit(), Some(limit));
     }
     schedule.end(&early, BOOKED);
     schedule.call(Lane::new("shop", "a", Kind::Lookup), Priority::Settling, LOOKED_UP, ms(0));
-    assert!((0..4).all(|_| schedule.book("b", Ending::Lost, ms(0))));
+    assert!((0..4).all(|_| schedule.book("b", Ending::TimedOut, ms(0))));
     assert_eq!(schedule.limit(), Some(4));
-    assert!([BOOKED, Ending::Lost, Ending::Lost].iter().all(|end| schedule.book("c", *end, ms(0))));
+    assert!([BOOKED, Ending::TimedOut, Ending::TimedOut].iter().all(|end| schedule.book(
+        "c",
+        *end,
+        ms(0)
+    )));
     assert!(schedule.limit() < Some(4));
 }
 
@@ -294,7 +299,7 @@ fn an_incident_lowers_the_limit_again_only_after_a_later_send_is_answered() {
 fn three_quick_errors_may_be_chance_but_a_slow_one_is_a_timeout() {
     for (ending, count, reason) in [
         (ERROR, 4, Reason::Errors),
-        (Ending::Error(ms(5000)), 2, Reason::Timeouts),
+        (Ending::GatewayError(ms(5000)), 2, Reason::Timeouts),
         (Ending::Busy(ms(1)), 2, Reason::RateLimit),
     ] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
@@ -310,7 +315,7 @@ fn three_quick_errors_may_be_chance_but_a_slow_one_is_a_timeout() {
 fn failures_of_lookups_and_reads_leave_the_limit_alone() {
     for lane in [Lane::new("shop", "seat", Kind::Lookup), Lane::of_reads("shop")] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        assert!((0..5).all(|_| schedule.call(lane, Priority::New, Ending::Lost, ms(0))));
+        assert!((0..5).all(|_| schedule.call(lane, Priority::New, Ending::TimedOut, ms(0))));
         assert_eq!(schedule.limit(), Some(8));
     }
 }
@@ -320,7 +325,7 @@ fn reads_that_fail_pause_only_reads() {
     let (reads, lookups) = (Lane::of_reads("shop"), Lane::new("shop", "shop", Kind::Lookup));
     for (ending, pauses_its_account, pauses_all) in [
         (ERROR, false, false),
-        (Ending::Lost, true, false),
+        (Ending::TimedOut, true, false),
         (Ending::Busy(ms(5000)), true, false),
         (Ending::Unavailable(ms(5000)), true, true),
     ] {
@@ -336,7 +341,7 @@ fn reads_that_fail_pause_only_reads() {
 fn any_answered_send_brings_a_low_limit_back_to_eight() {
     for answer in [BOOKED, Ending::Answered(ms(1))] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        for ending in [Ending::Lost, Ending::Lost, BOOKED].repeat(2) {
+        for ending in [Ending::TimedOut, Ending::TimedOut, BOOKED].repeat(2) {
             schedule.book("seat", ending, ms(0));
         }
         assert!(schedule.limit() < Some(4));
@@ -351,7 +356,7 @@ fn a_low_limit_climbs_at_once_only_if_no_answer_is_slow() {
     for (before, after, limit) in [(1, 1, 6), (9000, 1, 4), (1, 9000, 4)] {
         let [before, after] = [before, after].map(|took| Ending::Answered(ms(took)));
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        for ending in [before, Ending::Lost, Ending::Lost, after, after] {
+        for ending in [before, Ending::TimedOut, Ending::TimedOut, after, after] {
             schedule.book("seat", ending, ms(0));
         }
         assert_eq!(schedule.limit(), Some(limit), "{before:?} {after:?}");
@@ -388,7 +393,7 @@ fn a_probe_that_fails_alone_lets_the_limit_grow_as_at_the_start() {
 #[test]
 fn repetitions_take_no_probe_from_a_new_request_or_a_cancellation() {
     let repeat = |schedule: &mut Schedule<()>, now| {
-        schedule.call(lane("seat"), Priority::Settling, Ending::Failed, ms(now))
+        schedule.call(lane("seat"), Priority::Settling, Ending::NoUsableResponse, ms(now))
     };
     for (first, priority, now) in [
         (lane("seat"), Priority::New, 3000),
@@ -397,7 +402,7 @@ fn repetitions_take_no_probe_from_a_new_request_or_a_cancellation() {
         (lane("seat"), Priority::New, 15_000),
     ] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        assert!((0..5).all(|_| schedule.book("seat", Ending::Failed, ms(0))));
+        assert!((0..5).all(|_| schedule.book("seat", Ending::NoUsableResponse, ms(0))));
         assert!(!repeat(&mut schedule, 0));
         let probes = [1000, 3000, 7000, 15_000].into_iter().filter(|at| *at <= now);
         assert!(probes.into_iter().all(|at| repeat(&mut schedule, at)));
@@ -409,7 +414,9 @@ fn repetitions_take_no_probe_from_a_new_request_or_a_cancellation() {
 #[test]
 fn cancellations_that_fail_pause_no_booking_and_only_their_timeouts_count() {
     let cancellations = Lane::of_cancellations("shop", "seat");
-    for (ending, counts) in [(ERROR, false), (Ending::Failed, false), (Ending::Lost, true)] {
+    for (ending, counts) in
+        [(ERROR, false), (Ending::NoUsableResponse, false), (Ending::TimedOut, true)]
+    {
         let mut schedule = Schedule::new(&settings("auto", "off"));
         let are_sent =
             (0..6).all(|_| schedule.call(cancellations, Priority::Settling, ending, ms(0)));
@@ -434,7 +441,7 @@ fn a_fall_before_the_first_answer_is_not_excused() {
 #[test]
 fn a_lookup_in_the_turn_of_a_send_ends_no_pause_of_sends() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
-    assert!((0..5).all(|_| schedule.book("seat", Ending::Failed, ms(0))));
+    assert!((0..5).all(|_| schedule.book("seat", Ending::NoUsableResponse, ms(0))));
     (0..5).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
     let [((), probe)] = schedule.all(ms(1000))[..] else { panic!("one probe") };
     let lookup = Call { kind: Kind::Lookup, ending: LOOKED_UP, requests: 1 };
@@ -450,7 +457,7 @@ fn stray_failures_of_a_quiet_day_leave_the_limit_alone() {
             for call in 1..500 {
                 // Chance may also bring two at once.
                 let is_lost = call > 50 && call % one_in == 0 || (30..32).contains(&call);
-                schedule.book("seat", if is_lost { Ending::Lost } else { answer }, ms(0));
+                schedule.book("seat", if is_lost { Ending::TimedOut } else { answer }, ms(0));
             }
             assert_eq!(schedule.limit() == Some(8), is_stray, "{answer:?}, one in {one_in}");
         }
@@ -464,9 +471,9 @@ fn a_quiet_time_excuses_two_lost_calls_of_the_next_rush_and_no_more() {
         assert_eq!([8, 24].map(|count| schedule.batch(count, 1)), [24, 72]);
         assert!((0..300).all(|_| schedule.book("seat", answer, ms(0))));
         let trial = schedule.begin(40);
-        schedule.end(&trial[..2], Ending::Lost);
+        schedule.end(&trial[..2], Ending::TimedOut);
         assert_eq!(schedule.limit(), Some(72));
-        schedule.end(&trial[2..3], Ending::Lost);
+        schedule.end(&trial[2..3], Ending::TimedOut);
         assert_eq!(schedule.limit(), Some(24), "{answer:?}");
     }
 }
@@ -475,16 +482,16 @@ fn a_quiet_time_excuses_two_lost_calls_of_the_next_rush_and_no_more() {
 fn refusals_in_a_rush_do_not_hide_lost_calls() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
     let turns = schedule.begin(7);
-    schedule.end(&turns[..1], Ending::Lost);
+    schedule.end(&turns[..1], Ending::TimedOut);
     assert!((0..50).all(|_| schedule.book("sold out", Ending::Answered(ms(1)), ms(0))));
-    schedule.end(&turns[1..2], Ending::Lost);
+    schedule.end(&turns[1..2], Ending::TimedOut);
     assert_eq!(schedule.limit(), Some(4));
 }
 
 #[test]
 fn the_limit_stays_between_one_and_ten_thousand() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
-    for ending in [Ending::Lost, Ending::Lost, BOOKED].repeat(10) {
+    for ending in [Ending::TimedOut, Ending::TimedOut, BOOKED].repeat(10) {
         assert!(schedule.book("seat", ending, ms(0)));
     }
     assert_eq!(schedule.limit(), Some(1));
@@ -561,7 +568,7 @@ fn the_check_of_the_baseline_ignores_earlier_losses_and_never_raises_the_limit()
     schedule.batch(24, 200);
     let trial = schedule.begin(72);
     schedule.end(&trial[3..], Ending::Booked(ms(450)));
-    schedule.end(&trial[..3], Ending::Lost);
+    schedule.end(&trial[..3], Ending::TimedOut);
     assert_eq!(schedule.limit(), Some(8));
     // The next rush comes an hour later, and the system has become slower.
     for count in [[1; 50].as_slice(), &[8]].concat() {
@@ -762,7 +769,7 @@ fn a_429_pauses_its_item_and_that_of_a_second_item_pauses_all() {
 
 #[test]
 fn an_outage_gets_single_probes_until_a_send_is_answered() {
-    for (ending, wait) in [(Ending::Unavailable(ms(3000)), 3000), (Ending::Unreachable, 250)] {
+    for (ending, wait) in [(Ending::Unavailable(ms(3000)), 3000), (Ending::NoConnection, 250)] {
         let mut schedule = Schedule::new(&settings("off", "off"));
         schedule.book("seat", ending, ms(0));
         (0..10).for_each(|_| schedule.push(lane("other"), Priority::New, ()));
@@ -780,7 +787,7 @@ fn an_outage_gets_single_probes_until_a_send_is_answered() {
 
 #[test]
 fn five_failures_in_a_row_pause_their_item_and_those_of_five_items_pause_all() {
-    for ending in [Ending::Lost, Ending::Failed] {
+    for ending in [Ending::TimedOut, Ending::NoUsableResponse] {
         let mut off = Schedule::new(&settings("off", "off"));
         assert!((0..10).all(|_| off.book("broken", ending, ms(0))));
         let mut schedule = Schedule::new(&settings("4", "off"));
@@ -791,15 +798,20 @@ fn five_failures_in_a_row_pause_their_item_and_those_of_five_items_pause_all() {
         assert!(["a", "b", "c", "d", "e"].iter().all(|item| schedule.book(item, ending, ms(0))));
         assert!(!schedule.book("other", BOOKED, ms(0)));
     }
-    let began = beginnings("off", 40, |_| send(Ending::Lost));
+    let began = beginnings("off", 40, |_| send(Ending::TimedOut));
     assert_eq!(began[5..].iter().map(Duration::as_secs).collect::<Vec<_>>(), [1, 3, 7, 15, 25, 35]);
 }
 
 #[test]
 fn one_request_that_hangs_again_and_again_holds_nobody_back() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
-    schedule.book("seat", Ending::Lost, ms(0));
-    assert!((0..20).all(|_| schedule.call(lane("seat"), Priority::Settling, Ending::Lost, ms(0))));
+    schedule.book("seat", Ending::TimedOut, ms(0));
+    assert!((0..20).all(|_| schedule.call(
+        lane("seat"),
+        Priority::Settling,
+        Ending::TimedOut,
+        ms(0)
+    )));
     (0..9).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
     assert_eq!(schedule.all(ms(0)).len(), 8);
 }

@@ -130,13 +130,13 @@ impl System {
                     busy_until.push(Reverse(end));
                 }
                 let ending = match (end.abs_diff(now), takes) {
-                    (took, _) if took > TIMEOUT => Ending::Lost,
+                    (took, _) if took > TIMEOUT => Ending::TimedOut,
                     (took, Refusal) => Ending::Answered(took),
                     (took, _) => Ending::Booked(took),
                 };
-                lost += usize::from(ending == Ending::Lost);
+                lost += usize::from(ending == Ending::TimedOut);
                 let fails = self.fails > 0.0 && dice.random_bool(self.fails);
-                let ending = if fails { Ending::Error(end.abs_diff(now)) } else { ending };
+                let ending = if fails { Ending::GatewayError(end.abs_diff(now)) } else { ending };
                 let call = (process, limit.began(*running, true), ending);
                 under_way.insert((end.min(now + TIMEOUT), waits.len()), call);
             }

@@ -272,14 +272,14 @@ impl Run<'_> {
         let at_once = seconds(AT_ONCE * self.dice.random_range(0.5..1.5));
         let (took, ending) = match failure {
             Some(Failure::Gateway(share)) if self.dice.random_bool(share) => {
-                (at_once, Ending::Error(at_once))
+                (at_once, Ending::GatewayError(at_once))
             }
-            Some(Failure::InternalError) => (at_once, Ending::Failed),
-            Some(Failure::Hang) => (TIMEOUT, Ending::Lost),
+            Some(Failure::InternalError) => (at_once, Ending::NoUsableResponse),
+            Some(Failure::Hang) => (TIMEOUT, Ending::TimedOut),
             Some(Failure::Maintenance) => (at_once, Ending::Unavailable(seconds(5.0))),
-            Some(Failure::NoConnection) => (at_once, Ending::Unreachable),
+            Some(Failure::NoConnection) => (at_once, Ending::NoConnection),
             Some(Failure::RateLimit) => (at_once, Ending::Busy(seconds(3.0))),
-            _ if self.at_proxy.len() >= proxy_allows => (at_once, Ending::Error(at_once)),
+            _ if self.at_proxy.len() >= proxy_allows => (at_once, Ending::GatewayError(at_once)),
             _ => {
                 let took = match (caller.wish, self.world.others_take) {
                     (wish, _) if is_lookup || wish == Wish::SoldOut => at_once,
@@ -289,7 +289,7 @@ impl Run<'_> {
                 self.at_proxy.extend((proxy_allows < WIDE).then_some(self.now + took));
                 self.progress[index].is_decided |= !is_lookup;
                 match (kind, caller.wish) {
-                    _ if took > TIMEOUT => (TIMEOUT, Ending::Lost),
+                    _ if took > TIMEOUT => (TIMEOUT, Ending::TimedOut),
                     (Kind::Lookup, _) => (took, Ending::LookedUp(took)),
                     (Kind::Send, Wish::Booking) => (took, Ending::Booked(took)),
                     (Kind::Send, _) => (took, Ending::Answered(took)),
@@ -328,7 +328,7 @@ impl Run<'_> {
                 Some((Step::Repeat, Duration::ZERO))
             }
             (Ending::Booked(_) | Ending::Answered(_) | Ending::LookedUp(_), _) => None,
-            (Ending::Busy(_) | Ending::Unreachable, Step::Send) => Some((Step::Send, pause)),
+            (Ending::Busy(_) | Ending::NoConnection, Step::Send) => Some((Step::Send, pause)),
             _ if wish == Wish::Ticket => Some((Step::Send, pause)),
             _ => {
                 progress.is_unknown |= call.kind == Kind::Send;

@@ -1,0 +1,87 @@
+//! Decides whether the failure of a call counts towards a pause, and against the limit.
+
+use super::lane::Circuit::{self, Cancellations, Lookups, Reads, Repetitions};
+use super::signal::Ending;
+use super::{Concurrency, Kind};
+
+/// What the pauses and the limit learn from a call.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) struct Counted {
+    /// The circuit of the call, which need not be that of its turn.
+    pub(super) circuit: Circuit,
+    pub(super) by_pauses: Ending,
+    pub(super) by_limit: Ending,
+}
+
+pub(super) fn counted(
+    turn_of: Circuit,
+    kind: Kind,
+    ending: Ending,
+    concurrency: Concurrency,
+) -> Counted {
+    // A retry lines up to send, and may then use its turn for a lookup.
+    let circuit = if turn_of.is_of_sends() && kind == Kind::Lookup { Lookups } else { turn_of };
+    let counts_nothing = circuit == Repetitions || concurrency == Concurrency::Off;
+    // These may fail for reasons of their own, and can safely be repeated. Only their timeouts
+    // block turns.
+    let counts_only_timeouts = matches!(turn_of, Cancellations | Reads);
+    let by_pauses = match ending {
+        Ending::TimedOut if counts_nothing => Ending::Uncounted,
+        Ending::GatewayError(_) | Ending::NoUsableResponse
+            if counts_nothing || counts_only_timeouts =>
+        {
+            Ending::Uncounted
+        }
+        ending => ending,
+    };
+    // Most lookups follow a send that has failed and was counted. Reads may fail by themselves.
+    let has_failed = ending.answered_in().is_none() && ending != Ending::Silent;
+    let by_limit = if has_failed && !circuit.is_of_sends() { Ending::Uncounted } else { by_pauses };
+    Counted { circuit, by_pauses, by_limit }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::Circuit::FirstSends;
+    use super::Concurrency::{Auto, Off};
+    use super::Kind::{Lookup, Send};
+    use super::*;
+
+    /// P: the pauses learn of the failure. L: the limit does.
+    #[test]
+    fn a_failure_counts_by_its_circuit() {
+        let time = Duration::from_secs(1);
+        let failures = [
+            Ending::TimedOut,
+            Ending::GatewayError(time),
+            Ending::NoUsableResponse,
+            Ending::Busy(time),
+            Ending::Unavailable(time),
+            Ending::NoConnection,
+        ];
+        for (turn_of, kind, concurrency, circuit, expected) in [
+            (FirstSends, Send, Auto, FirstSends, "PL PL PL PL PL PL"),
+            (FirstSends, Send, Off, FirstSends, "-- -- -- PL PL PL"),
+            (Repetitions, Send, Auto, Repetitions, "-- -- -- PL PL PL"),
+            (Cancellations, Send, Auto, Cancellations, "PL -- -- PL PL PL"),
+            (Lookups, Lookup, Auto, Lookups, "P- P- P- P- P- P-"),
+            (FirstSends, Lookup, Auto, Lookups, "P- P- P- P- P- P-"),
+            (Repetitions, Lookup, Auto, Lookups, "P- P- P- P- P- P-"),
+            (Cancellations, Lookup, Auto, Lookups, "P- -- -- P- P- P-"),
+            (Reads, Lookup, Auto, Reads, "P- -- -- P- P- P-"),
+        ] {
+            let count = |ending| counted(turn_of, kind, ending, concurrency);
+            let row = failures.map(|ending| {
+                let mark = |learnt, letter| if learnt == ending { letter } else { '-' };
+                let Counted { by_pauses, by_limit, .. } = count(ending);
+                format!("{}{}", mark(by_pauses, 'P'), mark(by_limit, 'L'))
+            });
+            assert_eq!(row.join(" "), expected, "{kind:?} in a turn of {turn_of:?}");
+            for ending in [Ending::Answered(time), Ending::Silent] {
+                assert_eq!(count(ending), Counted { circuit, by_pauses: ending, by_limit: ending });
+            }
+        }
+    }
+}
