@@ -347,7 +347,7 @@ impl Turn {
         self.make(call, true).await
     }
 
-    /// As [`Turn::call`], for a cancellation. Its success proves no capacity for bookings.
+    /// As [`Turn::call`], for a cancellation.
     pub(crate) async fn cancel<R: CallResult>(self, call: impl Future<Output = R>) -> R {
         self.make(call, false).await
     }
@@ -359,11 +359,8 @@ impl Turn {
         place.call = Some(Call { kind: R::KIND, ending: Ending::Silent, requests: 1 });
         let began = Instant::now();
         let (result, traffic) = crate::booking::traffic::of(call).await;
-        let ending = match (traffic.retry_after, Ending::of(&result, began.elapsed())) {
-            (Some(retry_after), _) => Ending::Busy(retry_after),
-            (None, Ending::Booked(took)) if !may_book => Ending::Answered(took),
-            (None, ending) => ending,
-        };
+        let ending = Ending::of(&result, began.elapsed(), may_book);
+        let ending = traffic.retry_after.map_or(ending, Ending::Busy);
         place.call = Some(Call { kind: R::KIND, ending, requests: traffic.requests });
         result
     }

@@ -75,9 +75,10 @@ impl Ending {
         }
     }
 
-    pub(super) fn of<R: CallResult>(result: &R, took: Duration) -> Self {
+    /// `may_book` is false for a cancellation, whose success proves no capacity for bookings.
+    pub(super) fn of<R: CallResult>(result: &R, took: Duration, may_book: bool) -> Self {
         match (result.signal(took), result.fault()) {
-            (Signal::Answered(took), _) if result.has_booked() => Self::Booked(took),
+            (Signal::Answered(took), _) if may_book && result.has_booked() => Self::Booked(took),
             (Signal::Answered(took), _) if R::KIND == Kind::Lookup => Self::LookedUp(took),
             (Signal::Answered(took), _) => Self::Answered(took),
             (Signal::Busy(retry_after), _) => Self::Busy(retry_after),

@@ -5,23 +5,14 @@ use std::ops::Range;
 use rand::rngs::Xoshiro256PlusPlus as Dice;
 use rand::{RngExt as _, SeedableRng as _};
 
-use super::population::Takes::About;
-use super::population::{System, WIDE};
-use super::world::{Caller, Failure, Seen, Wish, World};
-
-const GUEST: Caller =
-    Caller { comes_at: 0.0, wish: Wish::Booking, account: "shop", item: "show", fails: None };
+use super::population::System;
+use super::world::Takes::About;
+use super::world::{Caller, Failure, GUEST, Seen, WIDE, Wish, World, evenly};
 
 /// The seeds of the tests that draw at random. Set `GATE_SEEDS_FROM` to try others.
 fn seeds() -> Range<u64> {
     let first = std::env::var("GATE_SEEDS_FROM").map_or(1000, |text| text.parse().unwrap());
     first..first + 200
-}
-
-/// So many callers, evenly over this time.
-fn evenly(count: usize, time: Range<f64>, caller: Caller) -> Vec<Caller> {
-    let at = |n: usize| time.start + (time.end - time.start) * n as f64 / count as f64;
-    (0..count).map(|n| Caller { comes_at: at(n), ..caller }).collect()
 }
 
 /// The mean time from their arrival to their answer.

@@ -1,7 +1,7 @@
 //! Judges the gate in simulated time. `--nocapture` shows the figures.
 //!
-//! `population` drives the limit alone, on many systems that work. `incidents` drives the whole
-//! gate of `world`, on the same systems while they fail.
+//! `world` runs the gate. `population` judges it on many systems that work, and `incidents` on the
+//! same systems while they fail.
 
 #![expect(clippy::print_stdout, reason = "the tests print their figures")]
 

@@ -1,52 +1,21 @@
-//! Judges the rule for the limit on many booking systems, in simulated time.
+//! Judges the rule for the limit on many booking systems that work.
 //!
-//! A system has workers and one queue, which it serves even if the sender has gone. The yardstick
-//! is the best fixed limit, which knows the number of workers.
+//! The yardstick is the best fixed limit, which knows the number of workers.
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BinaryHeap, VecDeque};
-use std::time::Duration;
+use std::num::NonZeroUsize;
 
 use rand::rngs::Xoshiro256PlusPlus as Dice;
 use rand::{RngExt as _, SeedableRng as _};
 
-use crate::gate::limit::Limit;
-use crate::gate::signal::Ending;
+use super::world::Takes::{self, About, Between, Skewed};
+use super::world::{Caller, Failure, GUEST, WIDE, Wish, World, evenly};
+use crate::gate::Concurrency::{self, Auto, Fixed};
 use Load::{AfterQuiet, Burst, Steady, TwoSales};
-use Takes::{About, Between, Refusal, Skewed};
-
-pub(super) const TIMEOUT: Duration = Duration::from_secs(10);
-/// More workers than any load needs.
-pub(super) const WIDE: usize = 1_000_000;
-
-/// The seconds that a worker needs for a call.
-#[derive(Debug, Clone, Copy)]
-pub(super) enum Takes {
-    About(f64),
-    Between(f64, f64),
-    /// Log-normal, with this median.
-    Skewed(f64),
-    Refusal,
-}
-
-impl Takes {
-    pub(super) fn draw(self, dice: &mut Dice) -> f64 {
-        match self {
-            About(seconds) => seconds * dice.random_range(0.95..1.05),
-            Between(least, most) => dice.random_range(least..most),
-            Skewed(median) => {
-                let normal = (0..12).map(|_| dice.random::<f64>()).sum::<f64>() - 6.0;
-                (median * (0.7 * normal).exp()).min(9.5)
-            }
-            Refusal => 0.001,
-        }
-    }
-}
 
 #[derive(Debug, Clone, Copy)]
 enum Load {
     Burst(usize),
-    /// 1,500 calls at once, and 200 more after 30 s.
+    /// 1,500 callers at once for what is sold out, and 200 for something else after 30 s.
     TwoSales,
     /// Calls per second, and for how many seconds.
     Steady(f64, f64),
@@ -59,7 +28,7 @@ pub(super) struct System {
     pub(super) workers: usize,
     pub(super) takes: Takes,
     /// From this second on, calls take another time.
-    later: Option<(u64, Takes)>,
+    later: Option<(f64, Takes)>,
     /// The share of calls that it refuses at once.
     pub(super) refuses: f64,
     /// The share of calls that get a 502, whatever the load.
@@ -73,86 +42,55 @@ const fn system(workers: usize, takes: Takes, load: Load) -> System {
 }
 
 #[derive(Debug)]
-struct Seen {
+struct Figures {
     seconds: f64,
     median_wait: f64,
     lost_share: f64,
 }
 
 impl System {
-    fn run(&self, seed: u64, fixed: Option<usize>) -> Seen {
-        let mut arrivals: VecDeque<_> = match self.load {
-            Burst(calls) => vec![0.0; calls],
-            TwoSales => [vec![0.0; 1500], vec![30.0; 200]].concat(),
-            Steady(rate, end) => (0..(rate * end) as usize).map(|n| n as f64 / rate).collect(),
-            AfterQuiet(rate) => (0..30)
-                .map(|n| f64::from(n) * 3.3)
-                .chain((0..rate * 180).map(|n| 100.0 + n as f64 / rate as f64))
-                .collect(),
-        }
-        .into_iter()
-        .map(Duration::from_secs_f64)
-        .collect();
-        let mut dice = Dice::seed_from_u64(seed);
-        let mut gates: Vec<_> =
-            (0..self.processes).map(|_| (Limit::new(TIMEOUT), VecDeque::new(), 0)).collect();
-        let (mut busy_until, mut under_way) = (BinaryHeap::new(), BTreeMap::new());
-        let (mut now, mut waits, mut lost) = (Duration::ZERO, Vec::new(), 0);
-        loop {
-            let next_end = under_way.first_key_value().map_or(Duration::MAX, |((at, _), _)| *at);
-            let process;
-            if let Some(at) = arrivals.pop_front_if(|at| *at <= next_end) {
-                (now, process) = (at, arrivals.len() % self.processes);
-                gates[process].1.push_back(now);
-            } else if let Some(((at, _), (index, role, ending))) = under_way.pop_first() {
-                (now, process) = (at, index);
-                let (limit, _, running) = &mut gates[process];
-                limit.ended(role, ending);
-                *running -= 1;
-            } else {
-                break;
+    fn callers(&self, dice: &mut Dice) -> Vec<Caller> {
+        let sold_out = Caller { wish: Wish::SoldOut, ..GUEST };
+        let mut callers = match self.load {
+            Burst(count) => vec![GUEST; count],
+            TwoSales => [vec![sold_out; 1500], evenly(200, 30.0..30.0, GUEST)].concat(),
+            Steady(rate, end) => evenly((rate * end) as usize, 0.0..end, GUEST),
+            AfterQuiet(rate) => {
+                [evenly(30, 0.0..100.0, GUEST), evenly(rate * 180, 100.0..280.0, GUEST)].concat()
             }
-            let (limit, waiting, running) = &mut gates[process];
-            while *running < fixed.unwrap_or(limit.value())
-                && let Some(arrived) = waiting.pop_front()
-            {
-                waits.push(now.abs_diff(arrived));
-                *running += 1;
-                let takes = match self.later {
-                    _ if dice.random_bool(self.refuses) => Refusal,
-                    Some((from, takes)) if now.as_secs() >= from => takes,
-                    _ => self.takes,
-                };
-                let free = (busy_until.len() == self.workers).then(|| busy_until.pop()).flatten();
-                let start = free.map_or(now, |Reverse(free)| now.max(free));
-                let end = start + Duration::from_secs_f64(takes.draw(&mut dice));
-                if self.workers < WIDE {
-                    busy_until.push(Reverse(end));
-                }
-                let ending = match (end.abs_diff(now), takes) {
-                    (took, _) if took > TIMEOUT => Ending::TimedOut,
-                    (took, Refusal) => Ending::Answered(took),
-                    (took, _) => Ending::Booked(took),
-                };
-                lost += usize::from(ending == Ending::TimedOut);
-                let fails = self.fails > 0.0 && dice.random_bool(self.fails);
-                let ending = if fails { Ending::GatewayError(end.abs_diff(now)) } else { ending };
-                let call = (process, limit.began(*running, true), ending);
-                under_way.insert((end.min(now + TIMEOUT), waits.len()), call);
-            }
+        };
+        for caller in callers.iter_mut().filter(|_| dice.random_bool(self.refuses)) {
+            caller.wish = Wish::SoldOut;
         }
-        waits.sort();
-        Seen {
-            seconds: now.as_secs_f64(),
-            median_wait: waits[waits.len() / 2].as_secs_f64(),
-            lost_share: lost as f64 / waits.len() as f64,
+        callers
+    }
+
+    fn run(&self, seed: u64, concurrency: Concurrency) -> Figures {
+        let ends_at = 86_400.0;
+        let world = World {
+            later: self.later,
+            incident: (self.fails > 0.0).then_some((Failure::Gateway(self.fails), 0.0..ends_at)),
+            processes: self.processes,
+            concurrency,
+            callers: self.callers(&mut Dice::seed_from_u64(seed.rotate_left(32))),
+            ends_at,
+            ..World::new(self.workers, self.takes)
+        };
+        let seen = world.run(seed);
+        let turns = world.callers.iter().zip(&seen.turn_at);
+        let mut waits: Vec<_> = turns.map(|(caller, at)| at.unwrap() - caller.comes_at).collect();
+        Figures {
+            seconds: seen.answered_at.into_iter().fold(0.0, f64::max),
+            median_wait: *waits.select_nth_unstable_by(world.callers.len() / 2, f64::total_cmp).1,
+            lost_share: seen.timed_out as f64 / world.callers.len() as f64,
         }
     }
 
     /// Whether the rule was quick enough, and the share of calls that it lost.
     fn judge(&self, seed: u64) -> (bool, f64) {
-        let seen = self.run(seed, None);
-        let best = self.run(seed, Some(self.workers.div_ceil(self.processes)));
+        let seen = self.run(seed, Auto);
+        let share = NonZeroUsize::new(self.workers.div_ceil(self.processes)).unwrap();
+        let best = self.run(seed, Fixed(share));
         let ratio = seen.seconds / best.seconds;
         let is_quick = match (self.workers, self.load) {
             (WIDE, Steady(..) | AfterQuiet(_)) => ratio <= 1.1 && seen.median_wait < 10.0,
@@ -199,11 +137,11 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
     let (quick, half) = (About(0.2), Between(0.4, 0.6));
     let steady = |takes, rate| system(WIDE, takes, Steady(rate, 120.0));
     let slows = |from, to, rate| System {
-        later: Some((20, to)),
+        later: Some((20.0, to)),
         ..system(WIDE, from, Steady(rate, 180.0))
     };
     let slows_in_the_rush =
-        |from, to| System { later: Some((100, to)), ..system(WIDE, from, AfterQuiet(15)) };
+        |from, to| System { later: Some((100.0, to)), ..system(WIDE, from, AfterQuiet(15)) };
     let usual = [
         system(4, quick, Burst(600)),
         System { processes: 3, ..system(4, quick, Burst(600)) },
@@ -215,8 +153,8 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
         system(1, About(1.0), AfterQuiet(2)),
         System { refuses: 0.5, ..system(2, half, Burst(600)) },
         System { refuses: 0.8, ..system(50, About(4.0), Burst(6000)) },
-        System { later: Some((20, half)), ..system(2, Refusal, TwoSales) },
-        System { later: Some((10, Between(0.9, 1.1))), ..system(4, quick, Burst(800)) },
+        system(2, half, TwoSales),
+        System { later: Some((10.0, Between(0.9, 1.1))), ..system(4, quick, Burst(800)) },
         system(WIDE, Between(0.04, 0.06), Burst(6000)),
         system(WIDE, About(2.0), Burst(200)),
         system(WIDE, Between(5.9, 6.1), Burst(200)),
@@ -237,12 +175,12 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
     // Its slow rounds look like the queue of a full system. Fewer lost calls there come first, so
     // these callers sometimes wait longer than the goal.
     let uneven = steady(Between(2.0, 9.0), 10.0);
-    let waits: Vec<_> = (1000..1050).map(|seed| uneven.run(seed, None).median_wait).collect();
+    let waits: Vec<_> = (1000..1050).map(|seed| uneven.run(seed, Auto).median_wait).collect();
     let quick_starts = waits.iter().filter(|wait| **wait < 10.0).count();
     println!("calls of 2 to 9 s: {quick_starts} of 50 cold starts meet the wait");
     assert!(quick_starts >= 35);
     let flaky = System { fails: 0.03, ..system(WIDE, About(2.0), Burst(1000)) };
-    let seconds = (1000..1050).map(|seed| flaky.run(seed, None).seconds).sum::<f64>() / 50.0;
+    let seconds = (1000..1050).map(|seed| flaky.run(seed, Auto).seconds).sum::<f64>() / 50.0;
     assert!(seconds < 25.0, "stray failures throttle a burst: {seconds}");
     for (systems, may_lose) in [(&usual[..], 0.02), (&deceptive[..], 0.07)] {
         for system in systems {
@@ -256,7 +194,7 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
 
 #[test]
 fn nearly_all_systems_drawn_at_random_meet_the_goals() {
-    for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 13, 4)] {
+    for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 11, 5)] {
         let runs: Vec<_> =
             (1000..1200).map(|seed| System::draw(seed, is_wide).judge(seed)).collect();
         let slow = runs.iter().filter(|(is_quick, _)| !is_quick).count();

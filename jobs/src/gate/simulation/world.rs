@@ -1,4 +1,4 @@
-//! A booking system, its callers and their gates.
+//! A booking system, its callers and their gates. Only time and the network are simulated.
 //!
 //! The callers behave as `engine/settle` does. After a failure they look the booking up and send it
 //! again, after a refusal they look it up, and after a call without an effect they come back.
@@ -12,7 +12,8 @@ use rand::rngs::Xoshiro256PlusPlus as Dice;
 use rand::{RngExt as _, SeedableRng as _};
 use tokio::time::Instant;
 
-use super::population::{TIMEOUT, Takes, WIDE};
+use crate::booking::Refusal;
+use crate::booking::adapter::{Fault, Sent};
 use crate::gate::lane::Circuit;
 use crate::gate::queue::PlaceId;
 use crate::gate::schedule::{Call, Schedule};
@@ -21,6 +22,31 @@ use crate::gate::{Concurrency, GateSettings, Kind, Lane, Priority};
 
 /// The time of a call that needs no worker, such as a lookup or an error of a proxy.
 const AT_ONCE: f64 = 0.02;
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// More workers than any load needs.
+pub(super) const WIDE: usize = 1_000_000;
+
+/// The seconds that a worker needs for a call.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Takes {
+    About(f64),
+    Between(f64, f64),
+    /// Log-normal, with this median.
+    Skewed(f64),
+}
+
+impl Takes {
+    pub(super) fn draw(self, dice: &mut Dice) -> f64 {
+        match self {
+            Self::About(seconds) => seconds * dice.random_range(0.95..1.05),
+            Self::Between(least, most) => dice.random_range(least..most),
+            Self::Skewed(median) => {
+                let normal = (0..12).map(|_| dice.random::<f64>()).sum::<f64>() - 6.0;
+                (median * (0.7 * normal).exp()).min(9.5)
+            }
+        }
+    }
+}
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Wish {
@@ -39,6 +65,15 @@ pub(super) struct Caller {
     pub(super) item: &'static str,
     /// How the sends of this caller fail, whatever the state of the system.
     pub(super) fails: Option<Failure>,
+}
+
+pub(super) const GUEST: Caller =
+    Caller { comes_at: 0.0, wish: Wish::Booking, account: "shop", item: "show", fails: None };
+
+/// So many callers, evenly over this time.
+pub(super) fn evenly(count: usize, time: Range<f64>, caller: Caller) -> Vec<Caller> {
+    let at = |n: usize| time.start + (time.end - time.start) * n as f64 / count as f64;
+    (0..count).map(|n| Caller { comes_at: at(n), ..caller }).collect()
 }
 
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -60,6 +95,8 @@ pub(super) enum Failure {
 pub(super) struct World {
     pub(super) workers: usize,
     pub(super) takes: Takes,
+    /// From this second on, bookings take another time.
+    pub(super) later: Option<(f64, Takes)>,
     /// The time of a ticket or a cancellation, if they need no worker.
     pub(super) others_take: Option<f64>,
     /// A proxy allows so many calls at once, and answers 503 beyond.
@@ -80,6 +117,9 @@ pub(super) struct World {
 pub(super) struct Seen {
     /// When each caller got a final answer, or the end of the run.
     pub(super) answered_at: Vec<f64>,
+    /// When each caller got the first turn.
+    pub(super) turn_at: Vec<Option<f64>>,
+    pub(super) timed_out: usize,
     /// The callers with a send that failed. Without a lookup, each needs an operator.
     pub(super) unknown: usize,
     /// The moment that `restarts` describes.
@@ -138,6 +178,7 @@ impl World {
         Self {
             workers,
             takes,
+            later: None,
             others_take: None,
             proxy_allows: WIDE,
             incident: None,
@@ -164,6 +205,7 @@ impl World {
             is_decided: false,
         };
         let answered_at = vec![self.ends_at; self.callers.len()];
+        let turn_at = vec![None; self.callers.len()];
         let mut run = Run {
             world: self,
             dice: Dice::seed_from_u64(seed),
@@ -177,7 +219,7 @@ impl World {
             progress: vec![fresh; self.callers.len()],
             workers: BinaryHeap::new(),
             at_proxy: Vec::new(),
-            seen: Seen { answered_at, unknown: 0, recovered_at: None },
+            seen: Seen { answered_at, turn_at, timed_out: 0, unknown: 0, recovered_at: None },
         };
         for (index, caller) in self.callers.iter().enumerate() {
             run.after(seconds(caller.comes_at), Event::LinesUp(index));
@@ -246,7 +288,9 @@ impl Run<'_> {
         for process in 0..self.gates.len() {
             while let Some((index, id)) = self.gates[process].next(self.now) {
                 self.progress[index].is_waiting = false;
+                self.seen.turn_at[index].get_or_insert(self.now.as_secs_f64());
                 let (took, call) = self.call(index);
+                self.seen.timed_out += usize::from(call.ending == Ending::TimedOut);
                 self.after(took, Event::Ends(index, id, call, !self.has_restarted));
             }
             if let Some(at) = self.gates[process].opens_at(self.now) {
@@ -255,11 +299,28 @@ impl Run<'_> {
         }
     }
 
-    /// Returns how long the call takes, and how it ends.
+    /// Returns how long the call takes, and what the gate makes of an adapter's result.
     fn call(&mut self, index: usize) -> (Duration, Call) {
+        let (wish, step) = (self.world.callers[index].wish, self.progress[index].step);
+        let (took, result) = self.respond(index);
+        if step == Step::LookUp || wish == Wish::Ticket {
+            let ending = Ending::of(&result, took, true);
+            return (took, Call { kind: Kind::Lookup, ending, requests: 1 });
+        }
+        let sent = match result {
+            Ok(()) if wish == Wish::SoldOut => Sent::Refused(Refusal::with_status(409)),
+            Ok(()) => Sent::Done { status: 200, result: () },
+            Err(why @ (Fault::NoConnection(_) | Fault::Busy { .. })) => Sent::NoEffect(why),
+            Err(why) => Sent::Unknown(why),
+        };
+        let ending = Ending::of(&sent, took, wish != Wish::Cancellation);
+        (took, Call { kind: Kind::Send, ending, requests: 1 })
+    }
+
+    /// Plays the booking system and its proxy.
+    fn respond(&mut self, index: usize) -> (Duration, Result<(), Fault>) {
         let caller = self.world.callers[index];
         let is_lookup = self.progress[index].step == Step::LookUp;
-        let kind = if is_lookup || caller.wish == Wish::Ticket { Kind::Lookup } else { Kind::Send };
         let incident = self.world.incident.as_ref().filter(|(_, time)| {
             time.contains(&self.now.as_secs_f64()) && !(is_lookup && self.world.spares_lookups)
         });
@@ -270,16 +331,15 @@ impl Run<'_> {
         };
         self.at_proxy.retain(|free_at| self.now < *free_at);
         let at_once = seconds(AT_ONCE * self.dice.random_range(0.5..1.5));
-        let (took, ending) = match failure {
-            Some(Failure::Gateway(share)) if self.dice.random_bool(share) => {
-                (at_once, Ending::GatewayError(at_once))
-            }
-            Some(Failure::InternalError) => (at_once, Ending::NoUsableResponse),
-            Some(Failure::Hang) => (TIMEOUT, Ending::TimedOut),
-            Some(Failure::Maintenance) => (at_once, Ending::Unavailable(seconds(5.0))),
-            Some(Failure::NoConnection) => (at_once, Ending::NoConnection),
-            Some(Failure::RateLimit) => (at_once, Ending::Busy(seconds(3.0))),
-            _ if self.at_proxy.len() >= proxy_allows => (at_once, Ending::GatewayError(at_once)),
+        let status = |status, retry_after| (at_once, Err(Fault::Status { status, retry_after }));
+        match failure {
+            Some(Failure::Gateway(share)) if self.dice.random_bool(share) => status(502, None),
+            Some(Failure::InternalError) => status(500, None),
+            Some(Failure::Hang) => (TIMEOUT, Err(Fault::TimedOut)),
+            Some(Failure::Maintenance) => status(503, Some(seconds(5.0))),
+            Some(Failure::NoConnection) => (at_once, Err(Fault::NoConnection(None))),
+            Some(Failure::RateLimit) => (at_once, Err(Fault::Busy { retry_after_s: 3 })),
+            _ if self.at_proxy.len() >= proxy_allows => status(503, None),
             _ => {
                 let took = match (caller.wish, self.world.others_take) {
                     (wish, _) if is_lookup || wish == Wish::SoldOut => at_once,
@@ -288,22 +348,18 @@ impl Run<'_> {
                 };
                 self.at_proxy.extend((proxy_allows < WIDE).then_some(self.now + took));
                 self.progress[index].is_decided |= !is_lookup;
-                match (kind, caller.wish) {
-                    _ if took > TIMEOUT => (TIMEOUT, Ending::TimedOut),
-                    (Kind::Lookup, _) => (took, Ending::LookedUp(took)),
-                    (Kind::Send, Wish::Booking) => (took, Ending::Booked(took)),
-                    (Kind::Send, _) => (took, Ending::Answered(took)),
-                }
+                if took > TIMEOUT { (TIMEOUT, Err(Fault::TimedOut)) } else { (took, Ok(())) }
             }
-        };
-        (took, Call { kind, ending, requests: 1 })
+        }
     }
 
     /// The workers share one queue, and serve it even if the sender has gone.
     fn work(&mut self) -> Duration {
         let free_at = (self.workers.len() == self.world.workers).then(|| self.workers.pop());
         let start = free_at.flatten().map_or(self.now, |Reverse(at)| self.now.max(at));
-        let end = start + seconds(self.world.takes.draw(&mut self.dice));
+        let later = self.world.later.filter(|(from, _)| self.now >= seconds(*from));
+        let takes = later.map_or(self.world.takes, |(_, takes)| takes);
+        let end = start + seconds(takes.draw(&mut self.dice));
         self.workers.extend((self.world.workers < WIDE).then_some(Reverse(end)));
         end.abs_diff(self.now)
     }
