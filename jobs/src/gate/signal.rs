@@ -46,7 +46,8 @@ pub trait CallResult {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Ending {
     Booked(Duration),
-    /// A refusal or a cancellation. It may be far quicker than a booking, so its time says nothing.
+    /// A refusal, a cancellation or "pending". It may be far quicker than a booking, so its time
+    /// says nothing.
     Answered(Duration),
     /// An answered lookup. Sends may still fail.
     LookedUp(Duration),
@@ -54,7 +55,8 @@ pub(super) enum Ending {
     TimedOut,
     /// 502, 503 or 504 after this time: the system may be full or down.
     GatewayError(Duration),
-    /// Another 5xx, or a broken connection.
+    /// Another 5xx, a broken connection, or something else in place of a response, such as a
+    /// maintenance page.
     NoUsableResponse,
     /// One of these three, but it must not hold other calls back.
     Uncounted,
@@ -77,7 +79,12 @@ impl Ending {
 
     /// `may_book` is false for a cancellation, whose success proves no capacity for bookings.
     pub(super) fn of<R: CallResult>(result: &R, took: Duration, may_book: bool) -> Self {
-        match (result.signal(took), result.fault()) {
+        let signal = match result.fault() {
+            // A system that says "pending" or "exists" works. So this ends a row of failures.
+            Some(Fault::Undecided | Fault::Exists) => Signal::Answered(took),
+            _ => result.signal(took),
+        };
+        match (signal, result.fault()) {
             (Signal::Answered(took), _) if may_book && result.has_booked() => Self::Booked(took),
             (Signal::Answered(took), _) if R::KIND == Kind::Lookup => Self::LookedUp(took),
             (Signal::Answered(took), _) => Self::Answered(took),
@@ -88,11 +95,22 @@ impl Ending {
             (Signal::Failed, Some(Fault::Status { .. })) => Self::GatewayError(took),
             (Signal::Failed, _) => Self::TimedOut,
             (_, Some(Fault::NoConnection(_))) => Self::NoConnection,
-            (_, Some(Fault::Disconnected | Fault::Status { status: 500.., .. })) => {
-                Self::NoUsableResponse
-            }
+            (_, Some(fault)) if is_of_a_broken_system(fault) => Self::NoUsableResponse,
             (Signal::None, _) => Self::Silent,
         }
+    }
+}
+
+/// Names the faults that count towards a pause, so that a new one counts only if it is added here.
+/// A maintenance page comes with 200 or a redirect. A 202 or a 4xx may be the word of a system that
+/// works, and so is a lookup that shows several bookings.
+fn is_of_a_broken_system(fault: &Fault) -> bool {
+    match fault {
+        Fault::Disconnected
+        | Fault::Status { status: 200 | 300..400 | 500.., .. }
+        | Fault::ContentCoding(_) => true,
+        Fault::Unreadable(_) => *fault != Fault::SEVERAL,
+        _ => false,
     }
 }
 

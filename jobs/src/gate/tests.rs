@@ -5,6 +5,7 @@ use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
 use std::time::Duration;
 
 use super::*;
+use crate::booking::adapter::{Fault, Sent};
 
 const TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -802,6 +803,47 @@ fn five_failures_in_a_row_pause_their_item_and_those_of_five_items_pause_all() {
     assert_eq!(began[5..].iter().map(Duration::as_secs).collect::<Vec<_>>(), [1, 3, 7, 15, 25, 35]);
 }
 
+fn unknown(fault: Fault) -> Ending {
+    Ending::of(&Sent::<()>::Unknown(fault), ms(1), true)
+}
+
+#[test]
+fn a_page_in_place_of_a_response_opens_the_breaker_but_no_word_of_a_working_system_does() {
+    let status = |status| Fault::Status { status, retry_after: None };
+    let of_a_page = [status(200), status(302), status(307), Fault::Unreadable(None)];
+    let of_a_working_system = [
+        Fault::Undecided,
+        Fault::Exists,
+        Fault::EarlierChangeUndecided,
+        Fault::NotListedYet,
+        Fault::NotShown,
+        Fault::SEVERAL,
+        status(202),
+        status(409),
+    ];
+    for (faults, sent) in [(&of_a_page[..], 5), (&of_a_working_system[..], 40)] {
+        for fault in faults {
+            let (mut schedule, ending) =
+                (Schedule::new(&settings("auto", "off")), unknown(fault.clone()));
+            let count = (0..40).filter(|_| schedule.book("seat", ending, ms(0))).count();
+            assert_eq!((count, schedule.limit()), (sent, Some(8)), "{fault:?}");
+        }
+    }
+}
+
+#[test]
+fn pending_ends_a_row_of_failures_and_a_pause() {
+    for works in [unknown(Fault::Undecided), unknown(Fault::Exists)] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        let broken = Ending::NoUsableResponse;
+        for ending in [[broken; 4].as_slice(), &[works], &[broken; 5]].concat() {
+            assert!(schedule.book("seat", ending, ms(0)));
+        }
+        assert!(schedule.book("seat", works, ms(1000)), "a probe");
+        assert_eq!(schedule.pauses.since(lane("seat").item, lane::Circuit::FirstSends), None);
+    }
+}
+
 #[test]
 fn one_request_that_hangs_again_and_again_holds_nobody_back() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
@@ -915,7 +957,7 @@ async fn a_cancellation_proves_no_capacity_even_in_the_turn_of_a_booking() {
         let gate = Gate::new(&settings("auto", "off"));
         for place in [(); 8].map(|()| gate.line_up(lane("seat"), Priority::New)) {
             let turn = place.turn().await.unwrap();
-            let done = async { crate::booking::adapter::Sent::Done { status: 200, result: () } };
+            let done = async { Sent::Done { status: 200, result: () } };
             let _ = if cancels { turn.cancel(done).await } else { turn.call(done).await };
         }
         assert_eq!(gate.lock().schedule.limit(), Some(limit));

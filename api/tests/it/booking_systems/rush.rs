@@ -17,6 +17,7 @@ tests!(both [
     the_429s_of_two_items_hold_all_calls_back_until_a_probe_succeeds,
     a_429_of_one_item_leaves_the_others_alone,
     an_outage_holds_the_queue_back,
+    a_maintenance_page_holds_the_queue_back,
     a_gate_that_is_too_narrow_says_so,
     cancellations_that_time_out_lower_the_limit_and_the_log_says_why,
     tickets_that_hang_leave_a_turn_to_those_of_another_account,
@@ -288,6 +289,25 @@ async fn an_outage_holds_the_queue_back(case: &Case) {
     let _held = tokio::spawn(service.post(&case.key(), &other).attempt());
     until_waiting(&service, 1).await;
     assert_eq!((upstream.request_count(), gate_metric(&service, "running").await), (1, 0));
+}
+
+async fn a_maintenance_page_holds_the_queue_back(case: &Case) {
+    let upstream = case.upstream_with(false, false).await;
+    let setup = one_at_a_time(case, &upstream).set("BOOKING_TIMEOUT", "1h");
+    let service = setup.set("ANSWER_WITHIN", "1h").set("KEY_RETENTION", "2h").start().await;
+    for (page, held) in [(Page(200), 1), (Redirect(302, "/maintenance".into()), 2)] {
+        let body = case.body();
+        upstream.on_post(&body, [vec![page]]);
+        for _ in 0..5 {
+            service.post(&case.key(), &body).await.expect_problem(503, "outcome-pending");
+        }
+        assert_eq!(gate_metric(&service, "paused").await, 1);
+        let _held = tokio::spawn(service.post(&case.key(), &body).attempt());
+        until_waiting(&service, held).await;
+        assert_eq!(upstream.posts(&body).len(), 5);
+        // Another item works, so the pause stays with this one.
+        service.post(&case.key(), &case.body()).await.expect_created();
+    }
 }
 
 async fn a_gate_that_is_too_narrow_says_so(case: &Case) {
