@@ -108,6 +108,7 @@ struct Round {
     number: u64,
     /// If the round only checks the baseline: the limit that follows if the baseline was right.
     checks_for: Option<f64>,
+    follows_clear_trial: bool,
     /// Whether the calls under way have reached the trial.
     was_full: bool,
     /// The calls that could have joined the sample.
@@ -196,9 +197,9 @@ impl Limit {
         (if self.round.is_trying() { self.trial } else { self.proven }).round() as usize
     }
 
-    /// Whether rounds were judged, and no queue or loss has shown for many of them.
-    pub(super) fn sees_no_queue(&self) -> bool {
-        self.trial > FIRST && self.phase.growth() > GROWTH_WHEN_CLEAR
+    /// Whether the last round was a trial that passed, and no queue or loss has shown for many.
+    pub(super) const fn sees_no_queue(&self) -> bool {
+        self.round.follows_clear_trial
     }
 
     /// Notes that a call begins, which makes `running` calls. [`Limit::ended`] must follow.
@@ -431,7 +432,10 @@ impl Limit {
         }
         // If the system is full already, calls take longer by the same factor.
         let safe = SAFE * self.timeout / self.round.slowest;
+        // The first round tries nothing: a system with eight workers passes it too.
+        let was_trial = self.trial > self.proven.max(FIRST);
         self.next_round(enough.max(self.proven), safe.max(RISK).min(self.phase.step()));
+        self.round.follows_clear_trial = was_trial && self.phase.growth() > GROWTH_WHEN_CLEAR;
         self.phase.speed_up(self.margin(times));
     }
 

@@ -860,10 +860,12 @@ fn one_request_that_hangs_again_and_again_holds_nobody_back() {
 
 #[test]
 fn a_gate_is_too_narrow_only_if_the_system_shows_no_queue() {
-    for (workers, seconds, is_too_narrow) in [(1000, 13, true), (1000, 1, false), (4, 13, false)] {
+    for (workers, seconds, is_too_narrow) in
+        [(1000, 9, true), (1000, 1, false), (4, 13, false), (8, 5, false), (8, 13, false)]
+    {
         let mut rush = Rush::new(1, workers);
         rush.run(seconds, |_| ms(4000));
-        assert_eq!(rush.processes[0].is_too_narrow(), is_too_narrow);
+        assert_eq!(rush.processes[0].is_too_narrow(), is_too_narrow, "{workers}, {seconds} s");
     }
     let mut rush = Rush::new(1, 20);
     rush.run(5, varying(200));

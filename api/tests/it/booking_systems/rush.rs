@@ -310,19 +310,26 @@ async fn a_maintenance_page_holds_the_queue_back(case: &Case) {
     }
 }
 
+/// The first eight calls prove nothing: a system with eight workers answers them just as well.
 async fn a_gate_that_is_too_narrow_says_so(case: &Case) {
     let upstream = case.upstream().await;
     let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "12s").set("ANSWER_WITHIN", "60s");
     let service = setup.start().await;
     let body = case.body();
-    upstream.on_post(&body, [vec![Delay(4000), Answer]]);
+    let calls = |count, step| vec![vec![step, Answer]; count];
+    let (first, trial) = (calls(8, Delay(4000)), calls(32, Gate("go on")));
+    upstream.on_post(&body, [first, trial, calls(1, Delay(10_000))].concat());
     let _callers: Vec<_> =
-        (0..80).map(|_| tokio::spawn(service.post(&case.key(), &body).attempt())).collect();
+        (0..120).map(|_| tokio::spawn(service.post(&case.key(), &body).attempt())).collect();
+    eventually("a trial begins", async || (upstream.posts(&body).len() > 16).then_some(())).await;
+    assert_eq!(gate_metric(&service, "too_narrow").await, 0);
+    assert!(!service.log().contains("set BOOKING_CONCURRENCY"));
+    upstream.open_gate("go on");
     eventually("the gate is too narrow", async || {
-        (gate_metric(&service, "too_narrow").await == 1).then_some(())
+        let is_advised = service.log().contains("set BOOKING_CONCURRENCY");
+        (is_advised && gate_metric(&service, "too_narrow").await == 1).then_some(())
     })
     .await;
-    assert!(service.log().contains("set BOOKING_CONCURRENCY"));
 }
 
 async fn cancellations_that_time_out_lower_the_limit_and_the_log_says_why(case: &Case) {
