@@ -297,7 +297,9 @@ async fn one_account_leaves_room_in_the_queue(case: &Case) {
 
 /// Leaves these requests marked, as a crash does.
 async fn leave_marked(case: &Case, upstream: &Upstream, bodies: &[&Value]) -> Vec<String> {
-    let service = one_at_a_time(case, upstream).set("BOOKING_RATE", "1/h").start().await;
+    // The release job might find work of an earlier process, and take the only turn of the hour.
+    let setup = one_at_a_time(case, upstream).set("BOOKING_RATE", "1/h").set("SCHEDULER", "off");
+    let service = setup.start().await;
     service.post(&case.key(), &case.body()).await.expect_created();
     let keys: Vec<_> = bodies.iter().map(|_| case.key()).collect();
     for (key, body) in keys.iter().zip(bodies) {
@@ -531,7 +533,7 @@ async fn a_throttled_item_leaves_slots_to_others(case: &Case) {
 
 async fn closed_orders_leave_slots_to_a_202(case: &Case) {
     let (upstream, throttled, other) = (case.upstream().await, case.body(), case.body());
-    let service = case.api(&upstream).set("SCHEDULER", "off").set("LEASE", "2s").start().await;
+    let service = case.api(&upstream).set("SCHEDULER", "off").start().await;
     upstream.on_change([vec![Status(403)]]);
     for number in 0..10 {
         let order = json!({"client_reference": number.to_string()});
@@ -539,8 +541,8 @@ async fn closed_orders_leave_slots_to_a_202(case: &Case) {
         service.request("POST", "/reservations/cancel").json(&order).await;
     }
     service.kill_9();
-    let keys = leave_marked(case, &upstream, &[&other]).await;
     case.database.execute("UPDATE closed_order SET next_check_at_ms = 1").await;
+    let keys = leave_marked(case, &upstream, &[&other]).await;
     upstream.on_change([vec![Silence]]);
     let setup = one_at_a_time(case, &upstream).set("BOOKING_CONCURRENCY", 8);
     let service = setup.set("RECOVERY_CALLS", 2).start().await;
