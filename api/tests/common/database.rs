@@ -1,6 +1,7 @@
 //! A new database for each test: an SQLite file, or a database on a PostgreSQL server.
 
 use std::path::Path;
+use std::sync::Mutex;
 
 use sea_orm::{
     ConnectOptions, ConnectionTrait, Database as Sea, DatabaseConnection, DbBackend, DbErr,
@@ -35,6 +36,9 @@ pub struct Database {
     server: String,
     /// Empty on SQLite.
     name: String,
+    /// The connection of the last query (PostgreSQL). Tests ask again and again, and a new session
+    /// costs the server many times as much as a query. On SQLite it would keep the files open.
+    idle: Mutex<Option<DatabaseConnection>>,
 }
 
 impl Database {
@@ -45,6 +49,7 @@ impl Database {
                 engine,
                 server: format!("sqlite://{}", folder.join("reservations.db").display()),
                 name: String::new(),
+                idle: Mutex::default(),
             },
             Engine::Postgres => Self::create_on(server_of_the_run()).await,
         }
@@ -56,6 +61,7 @@ impl Database {
             engine: Engine::Postgres,
             server,
             name: format!("test_{}", uuid::Uuid::new_v4().simple()),
+            idle: Mutex::default(),
         };
         // A template with open connections cannot be copied. Nobody can connect to template0.
         database
@@ -116,10 +122,18 @@ impl Database {
     }
 
     pub async fn try_rows(&self, sql: &str) -> Result<Vec<QueryResult>, DbErr> {
-        let connection = self.try_connect().await?;
+        let idle = self.idle.lock().unwrap().take();
+        let connection = match idle {
+            Some(connection) => connection,
+            None => self.try_connect().await?,
+        };
         let rows =
             connection.query_all_raw(Statement::from_string(self.engine.backend(), sql)).await;
-        let _ = connection.close().await;
+        if self.engine == Engine::Postgres && rows.is_ok() {
+            *self.idle.lock().unwrap() = Some(connection);
+        } else {
+            let _ = connection.close().await;
+        }
         rows
     }
 
@@ -133,6 +147,11 @@ impl Database {
     }
 
     pub async fn try_as_admin(&self, sql: &str) -> Result<(), DbErr> {
+        // An open session would block a DROP DATABASE, and miss the settings of an ALTER DATABASE.
+        let idle = self.idle.lock().unwrap().take();
+        if let Some(connection) = idle {
+            let _ = connection.close().await;
+        }
         let connection = open(&format!("{}/postgres", self.server)).await?;
         let done = connection.execute_unprepared(sql).await;
         let _ = connection.close().await;
