@@ -46,7 +46,7 @@ fn it_passes_the_conformance_suite() {
         adapters::books_once_after_a_crash(case, &pretix().await).await
     });
     for storm in adapters::storms() {
-        run(Engine::Postgres, "storm", async |case| {
+        run(Engine::Postgres, "storm", async move |case| {
             adapters::survives_a_storm(case, &pretix().await, storm).await
         });
     }

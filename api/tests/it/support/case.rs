@@ -7,6 +7,7 @@ use super::service::{Service, Setup};
 use super::upstream::Upstream;
 use super::wait::eventually;
 use futures_util::FutureExt;
+use futures_util::future::LocalBoxFuture;
 use serde_json::{Value, json};
 use std::panic::AssertUnwindSafe;
 use std::path::Path;
@@ -31,7 +32,14 @@ pub struct Case {
 }
 
 /// Runs one test function on one engine.
-pub fn run(engine: Engine, name: &str, test: impl AsyncFnOnce(&Case)) {
+pub fn run(engine: Engine, name: &str, test: impl AsyncFnOnce(&Case) + 'static) {
+    run_boxed(engine, name, Box::new(|case| Box::pin(async move { test(case).await })));
+}
+
+/// If [`run_boxed`] were generic, the compiler would build tokio's runtime once per test.
+type Test = Box<dyn for<'a> FnOnce(&'a Case) -> LocalBoxFuture<'a, ()>>;
+
+fn run_boxed(engine: Engine, name: &str, test: Test) {
     super::programs::build_once();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)
