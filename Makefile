@@ -9,7 +9,10 @@ RELEASED := 34fdfb9
 CARGO_DENY_VERSION := 0.19.0
 
 # The same storm every time; more of it by make chaos.
-SHORT_STORM := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= cargo test -q -p api --test chaos -- --test-threads=2
+SHORT_STORM := CHAOS_SECONDS=10 CHAOS_SEED=1 CHAOS_FAULTS= CHAOS_MAX_FAULTS= cargo test -q --workspace --test chaos -- --test-threads=2
+
+# The runs of the model and the simulations only compute. They get the processor time that the other tests leave while they wait.
+COMPUTING := runs:: gate::simulation::
 
 SHORT_REQUESTS := cargo bench --profile dev -p api --bench requests -- --check --mapped
 SHORT_DESK := cargo bench --profile dev -p api --bench requests -- --check --desk --reservations
@@ -30,9 +33,11 @@ help: ## list the targets
 build: ## build every binary
 	cargo build --workspace
 
-test: tools build ## run the server's tests and a short storm, on SQLite and on PostgreSQL, and the browser tests (what is missing is installed on Debian)
-	.ci/with-postgres bash -c '.ci/test && $(SHORT_STORM)'
-	timeout 10m .ci/browser
+test: tools ## run the server's tests and a short storm, on SQLite and on PostgreSQL, and the browser tests (what is missing is installed on Debian)
+	cargo build --workspace --bins --tests
+	.ci/with-postgres .ci/together --follow \
+		'.ci/test -- $(addprefix --skip ,$(COMPUTING)) && $(SHORT_STORM) && timeout --foreground 10m .ci/browser' \
+		'nice -n 19 .ci/test -q --tests -- $(COMPUTING)'
 
 tools:
 	@.ci/needs 'ls /usr/lib/postgresql/*/bin/initdb || command -v initdb' postgresql \
