@@ -1,108 +1,67 @@
-//! Tells a full booking system from a broken one. It uses no clock and no network.
+//! Says when lost calls may lower the limit, and when their incident is over. It uses no clock;
+//! times count from the start of the process.
 //!
-//! Both lose calls, and the limit falls for both. But only a full system is a reason to stay low.
-//! TCP has the same problem, and two of its answers are here: one reduction per window, and the
-//! undoing of a spurious reduction (RFC 4015).
+//! A broken booking system loses calls as a full one does, and the limit falls for both. Only a
+//! full one is a reason to stay low, but nothing tells the two apart for certain. So after a calm
+//! time the limit grows as in a new process. A full system then loses calls again, and the next
+//! calm time is twice as long.
 
-/// So many answered sends in a row end an incident.
-pub(super) const CALM: u32 = 16;
-/// A load is *light* up to this share of one that the system has just served without losses.
-const LIGHT: f64 = 0.7;
-/// What remains of that load after each error under a light one. The system may have shrunk.
-const FADES_TO: f64 = 0.9;
+use std::time::Duration;
 
-#[derive(Debug)]
+// Both count in `BOOKING_TIMEOUT`s.
+/// The first calm time.
+const CALM: f64 = 0.7;
+/// A fall so soon after the end of an incident shows that it was not over. No calm time is longer.
+const SOON: u32 = 12;
+
+#[derive(Debug, Default)]
 pub(super) struct Incident {
-    last_fall: LastFall,
-    /// The sends that were answered since the last lost call.
-    calm: u32,
-    was_ever_answered: bool,
-    /// The calls at once in the last round without a queue and without losses.
-    served: f64,
-    /// Whether the next fall at a proven load counts as spurious. A second one does not: the limit
-    /// would climb into a full system again and again.
-    has_excuse: bool,
-    /// Whether a failed probe would undo the last fall. One that hangs may end long after it.
-    awaits_probe: bool,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum LastFall {
-    /// No send that began after it has been answered, so further losses are no news.
-    Unanswered,
-    /// It may still turn out to be spurious.
-    Recent,
-    Past,
+    is_open: bool,
+    /// Calls have timed out as they do in a queue. Each new start would fill that queue again, so
+    /// bookings must first be quick for the whole calm time.
+    follows_queue: bool,
+    /// No send that began after the last fall has been answered, so further losses are no news.
+    is_unanswered: bool,
+    calm_since: Duration,
+    calm: Duration,
+    ended_at: Option<Duration>,
 }
 
 impl Incident {
-    pub(super) const fn new() -> Self {
-        Self {
-            last_fall: LastFall::Past,
-            calm: 0,
-            was_ever_answered: false,
-            served: 0.0,
-            has_excuse: true,
-            awaits_probe: false,
+    /// Notes a lost call, and returns whether it may lower the limit. An outage does that once.
+    pub(super) const fn call_lost(&mut self, now: Duration) -> bool {
+        self.calm_since = now;
+        !self.is_unanswered
+    }
+
+    pub(super) fn fell(&mut self, follows_queue: bool, timeout: Duration, now: Duration) {
+        if !self.is_open {
+            self.calm = match self.ended_at {
+                Some(at) if now < at + timeout * SOON => (self.calm * 2).min(timeout * SOON),
+                _ => timeout.mul_f64(CALM),
+            };
         }
+        self.follows_queue |= follows_queue;
+        (self.is_open, self.is_unanswered) = (true, true);
     }
 
-    pub(super) fn may_fall(&self) -> bool {
-        self.last_fall != LastFall::Unanswered
-    }
-
-    /// Returns whether this shows that the last fall was spurious. Each fall is undone only once, or
-    /// a broken item would keep the limit climbing.
-    pub(super) fn probe_failed(&mut self) -> bool {
-        std::mem::take(&mut self.awaits_probe)
-    }
-
-    /// `has_recovered`: the limit is at least that of a new process.
-    pub(super) fn send_answered(&mut self, has_recovered: bool) {
-        self.calm = self.calm.saturating_add(1);
-        self.was_ever_answered = true;
-        if self.calm >= CALM {
-            self.last_fall = LastFall::Past;
-            self.has_excuse |= has_recovered;
-        } else if self.last_fall == LastFall::Unanswered {
-            self.last_fall = LastFall::Recent;
+    /// Returns whether this answer ends the incident.
+    pub(super) fn send_answered(
+        &mut self,
+        has_booked: bool,
+        is_quick: bool,
+        now: Duration,
+    ) -> bool {
+        self.is_unanswered = false;
+        if self.follows_queue && !is_quick {
+            self.calm_since = now;
         }
-    }
-
-    pub(super) const fn call_lost(&mut self) {
-        self.calm = 0;
-    }
-
-    /// Notes a quick error of a call that was one of `running`. Returns whether this shows that the
-    /// last fall was spurious: under so light a load, a full system would have answered.
-    pub(super) fn error_under_load(&mut self, running: f64) -> bool {
-        let is_spurious =
-            self.last_fall != LastFall::Past && running <= (LIGHT * self.served).max(1.0);
-        if is_spurious {
-            self.served *= FADES_TO;
-            self.has_excuse = true;
+        // A refusal may be quick although bookings queue.
+        let is_proof = has_booked || !self.follows_queue;
+        let is_over = self.is_open && is_proof && now >= self.calm_since + self.calm;
+        if is_over {
+            (self.is_open, self.follows_queue, self.ended_at) = (false, false, Some(now));
         }
-        is_spurious
-    }
-
-    pub(super) const fn round_passed(&mut self, trial: f64) {
-        if self.calm >= CALM / 2 {
-            self.served = trial;
-        }
-    }
-
-    /// Notes a fall. Returns whether it counts as spurious.
-    ///
-    /// `in_trial`: the lost call went beyond the proven limit. `after_queue`: answers became slow
-    /// before calls timed out. Both are what a full system does.
-    pub(super) const fn fell(&mut self, in_trial: bool, after_queue: bool) -> bool {
-        self.last_fall = LastFall::Unanswered;
-        // If even the first calls were too many, the probe waits behind them.
-        self.awaits_probe = !after_queue || self.served > 0.0;
-        // Nothing has proven the first limit yet.
-        self.has_excuse &= self.was_ever_answered;
-        let is_spurious = !in_trial && !after_queue && self.has_excuse;
-        self.has_excuse &= !is_spurious;
-        is_spurious
+        is_over
     }
 }

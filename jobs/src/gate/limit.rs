@@ -2,12 +2,12 @@
 //!
 //! A system that has spare workers books at its *baseline latency*. A full one queues our calls, so
 //! they take longer, or it loses them. Each *round* tries a higher limit once, and judges it by a
-//! sample of the bookings that began near it. `ARCHITECTURE.md` tells the rule. Its numbers come
+//! sample of the bookings that began near it. `ARCHITECTURE.md` has an example. The numbers come
 //! from `simulation`, so judge a change there and not by one system.
 
 use std::time::Duration;
 
-use super::incident::{CALM, Incident};
+use super::incident::Incident;
 use super::latency::{Latency, SAMPLE};
 use super::losses::Losses;
 use super::signal::Ending;
@@ -118,8 +118,6 @@ struct Round {
     open: u32,
     times: Latency,
     slowest: f64,
-    /// The sends that were answered since the sample last grew.
-    unsampled: u32,
 }
 
 impl Round {
@@ -141,8 +139,8 @@ pub(super) struct Role {
     /// So few calls were under way that this one met no queue of ours.
     is_baseline: bool,
     is_sample: bool,
-    /// The calls under way when it began, with itself.
-    running: f64,
+    /// With this call, more were under way than the limit has proven.
+    is_beyond_proof: bool,
 }
 
 /// A fall of the limit, for the log.
@@ -186,7 +184,7 @@ impl Limit {
             shrunk_in: 0,
             losses: Losses::default(),
             was_slow: false,
-            incident: Incident::new(),
+            incident: Incident::default(),
             round: Round::default(),
         }
     }
@@ -213,45 +211,51 @@ impl Limit {
         round.open += u32::from(is_sample);
         round.was_full |= running >= trial;
         let is_baseline = running * 2.0 <= self.proven.round().min(FIRST);
-        Role { round: round.number, is_baseline, is_sample, running }
+        let is_beyond_proof = running > self.proven.round();
+        Role { round: round.number, is_baseline, is_sample, is_beyond_proof }
     }
 
-    pub(super) fn ended(&mut self, role: Role, ending: Ending) -> Option<Fall> {
+    pub(super) fn ended(&mut self, role: Role, ending: Ending, now: Duration) -> Option<Fall> {
         let from = self.trial.round() as usize;
-        let reason = self.learn(role, ending)?;
+        let reason = self.learn(role, ending, now)?;
         Some(Fall { from, to: self.value(), reason }).filter(|fall| fall.to < from)
     }
 
-    /// A probe meets the cause of its pause, so its time says nothing about the capacity. If it
-    /// fails although it goes alone, the load was not that cause.
-    pub(super) fn probe_ended(&mut self, ending: Ending) {
-        match ending {
-            Ending::Booked(_) | Ending::Answered(_) => {
-                self.incident.send_answered(self.proven >= FIRST);
-            }
-            Ending::LookedUp(_) | Ending::Silent => {}
-            _ if self.incident.probe_failed() => self.phase = Phase::SlowStart,
-            _ => {}
+    /// Learns whether an incident is over. Unlike [`Limit::ended`], this is also for probes.
+    pub(super) fn send_ended(&mut self, ending: Ending, now: Duration) {
+        let (Ending::Booked(took) | Ending::Answered(took)) = ending else { return };
+        let is_quick = took.as_secs_f64() <= NEAR_TIMEOUT * self.timeout;
+        self.was_slow = !is_quick && took.as_secs_f64() > QUEUED * self.baseline.seconds();
+        if self.incident.send_answered(ending == Ending::Booked(took), is_quick, now) {
+            self.phase = Phase::SlowStart;
+        }
+        // Only the bookings of a rush end a round, so a low limit would outlast a quiet time, a
+        // sold-out sale and a mass cancellation. It climbs by single calls, because a leap to eight
+        // would lose six of them at a proxy that allows two.
+        if self.phase == Phase::SlowStart && self.proven < FIRST && !self.was_slow {
+            self.proven = (self.proven + 1.0).min(FIRST);
+            self.trial = self.trial.max(self.proven);
         }
     }
 
     /// Returns a reason if the limit has stepped back.
-    fn learn(&mut self, role: Role, ending: Ending) -> Option<Reason> {
+    fn learn(&mut self, role: Role, ending: Ending, now: Duration) -> Option<Reason> {
         let is_sample = role.is_sample && role.round == self.round.number;
         self.round.open -= u32::from(is_sample);
         self.measure(role, ending, is_sample);
         if role.round >= self.shrunk_in {
             if let Some(reason) = self.loss_of(ending) {
-                if self.are_too_many_lost(role, reason) {
-                    self.fall(role, reason);
+                // Calls may fail for reasons of their own, unless losses have left only a few turns.
+                let may_be_chance = self.proven >= FIRST / 2.0;
+                if self.incident.call_lost(now)
+                    && self.losses.call_lost(reason, self.proven.round(), may_be_chance)
+                {
+                    self.fall(role, reason, now);
                     return Some(reason);
                 }
             } else if ending.answered_in().is_some() {
                 self.losses.call_answered();
-                if !matches!(ending, Ending::LookedUp(_)) {
-                    self.incident.send_answered(self.proven >= FIRST);
-                    self.return_to_first(is_sample && matches!(ending, Ending::Booked(_)));
-                }
+                self.send_ended(ending, now);
             }
         }
         if !is_sample || self.round.open > 0 || self.round.times.count < 4.0 {
@@ -268,10 +272,6 @@ impl Limit {
 
     /// Adds the call to the baseline and to its round.
     fn measure(&mut self, role: Role, ending: Ending, is_sample: bool) {
-        if let Ending::Booked(took) | Ending::Answered(took) = ending {
-            let usual = (NEAR_TIMEOUT * self.timeout).max(QUEUED * self.baseline.seconds());
-            self.was_slow = took.as_secs_f64() > usual;
-        }
         match ending {
             Ending::Booked(took) => {
                 let seconds = took.as_secs_f64() + TINY * self.timeout;
@@ -321,44 +321,13 @@ impl Limit {
         }
     }
 
-    /// Counts a lost call.
-    fn are_too_many_lost(&mut self, role: Role, reason: Reason) -> bool {
-        self.incident.call_lost();
-        self.round.unsampled = 0;
-        if reason == Reason::Errors && self.incident.error_under_load(role.running) {
-            self.phase = Phase::SlowStart;
-        }
-        // Calls may fail for reasons of their own, unless losses have left only a few turns.
-        let may_be_chance = self.proven >= FIRST / 2.0;
-        self.incident.may_fall()
-            && self.losses.call_lost(reason, self.proven.round(), may_be_chance)
-    }
-
-    fn fall(&mut self, role: Role, reason: Reason) {
-        let in_trial = role.running > self.proven.round();
-        self.phase = match self.incident.fell(in_trial, reason == Reason::Timeouts && self.was_slow)
-        {
-            true => Phase::SlowStart,
-            false => Phase::Careful { growth: GROWTH_AFTER_LOSS },
-        };
+    fn fall(&mut self, role: Role, reason: Reason, now: Duration) {
+        // A system that hangs loses calls within the proven limit, and without slow answers first.
+        let follows_queue = reason == Reason::Timeouts && (self.was_slow || role.is_beyond_proof);
+        self.incident.fell(follows_queue, Duration::from_secs_f64(self.timeout), now);
+        self.phase = Phase::Careful { growth: GROWTH_AFTER_LOSS };
         self.losses = Losses::default();
         self.step_back((self.trial / 2.0).min(self.proven), None);
-    }
-
-    /// Lets any answered send bring a low limit back to the first one. Only the bookings of a rush
-    /// end a round, so it would outlast a quiet time, a sold-out sale and a mass cancellation.
-    fn return_to_first(&mut self, is_sampled: bool) {
-        if self.proven >= FIRST || self.was_slow {
-            return;
-        }
-        self.round.unsampled = if is_sampled { 0 } else { self.round.unsampled + 1 };
-        if self.phase == Phase::SlowStart {
-            self.proven = (self.proven + 1.0).min(FIRST);
-            self.trial = self.trial.max(self.proven);
-        } else if self.round.unsampled >= CALM && self.round.open == 0 {
-            self.next_round((self.proven * self.phase.step()).min(FIRST), 1.0);
-            self.phase.speed_up(GROWTH_RISES_BY.1);
-        }
     }
 
     /// The first calls of a rush may have waited for this process, which was busy with its callers.
@@ -425,7 +394,6 @@ impl Limit {
     }
 
     fn grow(&mut self, times: Latency, enough: f64) {
-        self.incident.round_passed(self.trial);
         let is_quicker = times.seconds() < self.baseline.seconds();
         if is_quicker || (self.phase.step() >= RISK && times.slower_than(self.baseline) <= 1.0) {
             self.baseline.merge(times);

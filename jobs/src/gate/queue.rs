@@ -91,10 +91,6 @@ impl<W> Queue<W> {
         self.lanes.get(&lane).is_some_and(|state| !state.waiting.iter().all(BTreeMap::is_empty))
     }
 
-    pub(super) fn has_running(&self, lane: Lane) -> bool {
-        self.lanes.get(&lane).is_some_and(|state| state.share.running > 0)
-    }
-
     pub(super) fn push(
         &mut self,
         lane: Lane,

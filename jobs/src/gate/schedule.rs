@@ -127,16 +127,12 @@ impl<W> Schedule<W> {
             self.pauses.ended((item, turn_of), was_probe, Ending::Silent, now);
         }
         self.pauses.ended((item, circuit), was_probe && circuit == turn_of, by_pauses, now);
-        let is_error = matches!(ending, Ending::GatewayError(_));
         match role {
-            Some(role) => self.limit.ended(role, by_limit),
-            // A full proxy turns a probe away too, while earlier calls are still under way.
-            None if is_error && self.queue.has_running(id.lane) => None,
-            None if circuit.is_of_sends() => {
-                self.limit.probe_ended(by_limit);
+            Some(role) => self.limit.ended(role, by_limit, now),
+            None => {
+                self.limit.send_ended(by_limit, now);
                 None
             }
-            None => None,
         }
         .filter(|_| self.concurrency == Concurrency::Auto)
     }

@@ -338,54 +338,78 @@ fn reads_that_fail_pause_only_reads() {
     }
 }
 
-#[test]
-fn any_answered_send_brings_a_low_limit_back_to_eight() {
-    for answer in [BOOKED, Ending::Answered(ms(1))] {
-        let mut schedule = Schedule::new(&settings("auto", "off"));
-        for ending in [Ending::TimedOut, Ending::TimedOut, BOOKED].repeat(2) {
-            schedule.book("seat", ending, ms(0));
-        }
-        assert!(schedule.limit() < Some(4));
-        assert!((0..200).all(|_| schedule.book("seat", answer, ms(0))));
-        assert_eq!(schedule.limit(), Some(8), "{answer:?}");
+impl Schedule<()> {
+    /// Loses calls until the limit falls.
+    fn fall(&mut self, now: Duration) {
+        let before = self.limit();
+        let fell =
+            (0..4).any(|_| self.book("seat", Ending::TimedOut, now) && self.limit() < before);
+        assert!(fell, "{before:?}");
     }
 }
 
-/// Slow answers show a queue that is near the timeout.
 #[test]
-fn a_low_limit_climbs_at_once_only_if_no_answer_is_slow() {
-    for (before, after, limit) in [(1, 1, 6), (9000, 1, 4), (1, 9000, 4)] {
-        let [before, after] = [before, after].map(|took| Ending::Answered(ms(took)));
+fn after_a_calm_time_any_answered_send_raises_a_low_limit_by_one() {
+    for answer in [BOOKED, Ending::Answered(ms(1))] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
-        for ending in [before, Ending::TimedOut, Ending::TimedOut, after, after] {
-            schedule.book("seat", ending, ms(0));
+        schedule.fall(ms(0));
+        // This call lowers nothing, but the calm time begins again.
+        schedule.book("seat", Ending::TimedOut, ms(1000));
+        let limits = [7900, 8100, 8100, 8100, 8100, 8100].map(|now| {
+            assert!(schedule.book("seat", answer, ms(now)));
+            schedule.limit().unwrap()
+        });
+        assert_eq!(limits, [4, 5, 6, 7, 8, 8], "{answer:?}");
+    }
+}
+
+#[test]
+fn the_calm_time_doubles_while_each_new_start_soon_loses_calls() {
+    let (mut schedule, mut now) = (Schedule::new(&settings("auto", "off")), ms(0));
+    for (falls_after_s, calm_s) in
+        [(0, 7), (1, 14), (119, 28), (1, 56), (1, 112), (1, 120), (1, 120), (121, 7)]
+    {
+        now += ms(falls_after_s * 1000);
+        schedule.fall(now);
+        now += ms(calm_s * 1000 + 100);
+        for (at, limit) in [(now - ms(200), 4), (now, 8)] {
+            assert!((0..4).all(|_| schedule.book("seat", Ending::Answered(ms(1)), at)));
+            assert_eq!(schedule.limit(), Some(limit), "{calm_s} s");
         }
+    }
+}
+
+#[test]
+fn losses_after_slow_answers_keep_the_limit_low_until_bookings_are_quick() {
+    let (refused, slow) = (Ending::Answered(ms(1)), Ending::Answered(ms(9000)));
+    for (before, after, limit) in [
+        (refused, [refused, refused], 6),
+        (refused, [slow, slow], 4),
+        (refused, [refused, slow], 5),
+        (slow, [refused, refused], 4),
+        (slow, [Ending::Booked(ms(5000)), BOOKED], 4),
+        (slow, [BOOKED, refused], 6),
+    ] {
+        let mut schedule = Schedule::new(&settings("auto", "off"));
+        schedule.book("seat", before, ms(0));
+        schedule.fall(ms(0));
+        assert!(after.iter().all(|ending| schedule.book("seat", *ending, ms(60_000))));
         assert_eq!(schedule.limit(), Some(limit), "{before:?} {after:?}");
     }
 }
 
 #[test]
-fn only_one_failed_probe_undoes_a_fall() {
-    let mut incident = incident::Incident::new();
-    assert!(!incident.probe_failed());
-    incident.fell(true, false);
-    assert!(incident.probe_failed() && !incident.probe_failed());
-}
-
-#[test]
-fn a_probe_that_fails_alone_lets_the_limit_grow_as_at_the_start() {
-    for (probe, under_way, limit) in [(BOOKED, 0, 8), (ERROR, 0, 24), (ERROR, 4, 8)] {
+fn after_a_calm_time_trials_are_as_large_as_at_the_start() {
+    for (now, limit) in [(3000, 8), (8000, 24)] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
         schedule.batch(8, 1);
         let trial = schedule.begin(24);
         schedule.end(&trial[12..], ERROR);
-        schedule.end(&trial[under_way..12], BOOKED);
+        schedule.end(&trial[..12], BOOKED);
         assert_eq!(schedule.limit(), Some(8));
-        assert!(schedule.book("seat", probe, ms(1000)));
-        schedule.end(&trial[..under_way], BOOKED);
-        assert!(schedule.book("seat", BOOKED, ms(3000)));
+        assert!(schedule.book("seat", BOOKED, ms(now)), "a probe");
         (0..8).for_each(|_| schedule.push(lane("seat"), Priority::New, ()));
-        let round = schedule.all(ms(3000));
+        let round = schedule.all(ms(now));
         schedule.end(&round, BOOKED);
         assert_eq!(schedule.limit(), Some(limit));
     }
@@ -423,18 +447,6 @@ fn cancellations_that_fail_pause_no_booking_and_only_their_timeouts_count() {
             (0..6).all(|_| schedule.call(cancellations, Priority::Settling, ending, ms(0)));
         assert_eq!((!are_sent, schedule.limit() == Some(4)), (counts, counts), "{ending:?}");
         assert!(schedule.book("seat", BOOKED, ms(0)), "{ending:?}");
-    }
-}
-
-/// Such a system may slow all its calls together, so that none of the first ones is answered.
-#[test]
-fn a_fall_before_the_first_answer_is_not_excused() {
-    for was_answered in [true, false] {
-        let mut incident = incident::Incident::new();
-        if was_answered {
-            incident.send_answered(true);
-        }
-        assert_eq!(incident.fell(false, false), was_answered);
     }
 }
 
@@ -861,7 +873,7 @@ fn one_request_that_hangs_again_and_again_holds_nobody_back() {
 #[test]
 fn a_gate_is_too_narrow_only_if_the_system_shows_no_queue() {
     for (workers, seconds, is_too_narrow) in
-        [(1000, 9, true), (1000, 1, false), (4, 13, false), (8, 5, false), (8, 13, false)]
+        [(1000, 13, true), (1000, 1, false), (4, 13, false), (8, 5, false), (8, 13, false)]
     {
         let mut rush = Rush::new(1, workers);
         rush.run(seconds, |_| ms(4000));

@@ -1,19 +1,12 @@
 //! The whole gate during and after incidents of the booking system.
 
-use std::ops::Range;
-
 use rand::rngs::Xoshiro256PlusPlus as Dice;
 use rand::{RngExt as _, SeedableRng as _};
 
 use super::population::System;
+use super::seeds;
 use super::world::Takes::About;
 use super::world::{Caller, Failure, GUEST, Seen, WIDE, Wish, World, evenly};
-
-/// The seeds of the tests that draw at random. Set `GATE_SEEDS_FROM` to try others.
-fn seeds() -> Range<u64> {
-    let first = std::env::var("GATE_SEEDS_FROM").map_or(1000, |text| text.parse().unwrap());
-    first..first + 200
-}
 
 /// The mean time from their arrival to their answer.
 fn mean_wait(world: &World, seen: &Seen, is_meant: impl Fn(&Caller) -> bool) -> f64 {
@@ -162,6 +155,27 @@ fn callers_go_at_full_speed_after_an_outage() {
         let what = format!("{failure:?} for {lasts} s");
         let (seconds, _) = served(&what, &world, |caller| caller.comes_at >= ends);
         assert!(seconds < 2.0 * (over + 2.0));
+    }
+}
+
+/// A rolling deploy, and other times in which only some calls fail. A new process answers these
+/// callers after 2 s.
+#[test]
+fn callers_go_at_full_speed_soon_after_a_partial_outage() {
+    for (failure, lasts) in
+        [(Failure::Gateway(0.33), 30.0), (Failure::Gateway(0.6), 20.0), (Failure::BrownOut, 40.0)]
+    {
+        let ends = 10.0 + lasts;
+        let world = World {
+            incident: Some((failure, 10.0..ends)),
+            processes: 2,
+            callers: evenly(4 * (ends as usize + 40), 0.0..ends + 40.0, GUEST),
+            ..World::new(WIDE, About(2.0))
+        };
+        let wait = |seed| mean_wait(&world, &world.run(seed), |c| c.comes_at >= ends + 10.0);
+        let longest = seeds().take(20).map(wait).fold(0.0, f64::max);
+        println!("{failure:?} for {lasts} s: later callers wait up to {longest:.1} s on average");
+        assert!(longest < 8.0);
     }
 }
 

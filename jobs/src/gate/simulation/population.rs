@@ -7,6 +7,7 @@ use std::num::NonZeroUsize;
 use rand::rngs::Xoshiro256PlusPlus as Dice;
 use rand::{RngExt as _, SeedableRng as _};
 
+use super::seeds;
 use super::world::Takes::{self, About, Between, Skewed};
 use super::world::{Caller, Failure, GUEST, WIDE, Wish, World, evenly};
 use crate::gate::Concurrency::{self, Auto, Fixed};
@@ -195,8 +196,7 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
 #[test]
 fn nearly_all_systems_drawn_at_random_meet_the_goals() {
     for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 11, 5)] {
-        let runs: Vec<_> =
-            (1000..1200).map(|seed| System::draw(seed, is_wide).judge(seed)).collect();
+        let runs: Vec<_> = seeds().map(|seed| System::draw(seed, is_wide).judge(seed)).collect();
         let slow = runs.iter().filter(|(is_quick, _)| !is_quick).count();
         let losing = runs.iter().filter(|(_, lost)| *lost >= 0.02).count();
         let mean_loss = runs.iter().map(|(_, lost)| lost).sum::<f64>() / 200.0;

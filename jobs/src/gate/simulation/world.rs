@@ -87,6 +87,8 @@ pub(super) enum Failure {
     Maintenance,
     NoConnection,
     RateLimit,
+    /// Calls take from half of `BOOKING_TIMEOUT` to one and a half of it.
+    BrownOut,
     /// The proxy allows only so many calls at once.
     Narrow(usize),
 }
@@ -342,6 +344,9 @@ impl Run<'_> {
             _ if self.at_proxy.len() >= proxy_allows => status(503, None),
             _ => {
                 let took = match (caller.wish, self.world.others_take) {
+                    _ if failure == Some(Failure::BrownOut) => {
+                        TIMEOUT.mul_f64(self.dice.random_range(0.5..1.5))
+                    }
                     (wish, _) if is_lookup || wish == Wish::SoldOut => at_once,
                     (Wish::Ticket | Wish::Cancellation, Some(time)) => seconds(time),
                     _ => self.work(),
