@@ -12,9 +12,8 @@ use jobs::engine::cancel::refusal_in;
 use jobs::engine::closed_order::Progress;
 use jobs::engine::representation;
 
-use super::flow;
+use super::approval;
 use super::keyed::KeyedRequest;
-use super::prefer::Preference;
 use super::problems::{outcome_pending_soon, refused};
 use super::response::{Content, KeyedResponse};
 use crate::problem::{Code, Problem};
@@ -35,7 +34,15 @@ pub(crate) async fn close_and_cancel(
         let check = settler.keys().close_order(&order, HEAD_START_MS).await?;
         Ok((check, settler.left_of_order(&order).await?))
     });
-    let (check, left) = closed.await?;
+    let (check, mut left) = closed.await?;
+    if left.may_book && service.settler.may_wait() {
+        let (settler, order) = (service.settler.clone(), check.order.clone());
+        let withdrawn = approval::in_time(service, async move {
+            settler.withdraw_order(&order).await?;
+            settler.left_of_order(&order).await
+        });
+        left = withdrawn.await.unwrap_or(left);
+    }
 
     let ends = join_all(left.confirmed.iter().map(|booked| cancel(service, booked))).await;
     let bookings: Vec<_> = ends.iter().map(progress).collect();
@@ -60,7 +67,7 @@ pub(crate) async fn close_and_cancel(
 async fn cancel(service: &Arc<Service>, booked: &Reservation) -> Result<(), Problem> {
     let request = KeyedRequest::cancel(booked.account.clone(), booked.id.clone(), Ok(None));
     let request = KeyedRequest { is_admitted: true, ..request };
-    let response = flow::answer(service, &request, Preference::default()).await?;
+    let response = approval::cancel(service, &request).await?;
     let (status, body) = response.content.status_and_body();
     refusal_in(status, body).map_or(Ok(()), |refusal| Err(refused(service, &booked.id, refusal)))
 }

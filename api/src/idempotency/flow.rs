@@ -15,7 +15,7 @@ use super::response::KeyedResponse;
 use super::stored::{self, Stored};
 use super::turn::{self, Waited};
 use super::wait_policy::WaitPolicy;
-use super::{order, outcome, problems};
+use super::{approval, order, outcome, problems};
 use crate::problem::{Code, Problem};
 pub use crate::released::respond;
 use crate::state::Service;
@@ -35,10 +35,14 @@ pub(crate) async fn answer(
     let mut response = match replay_from_memory(service, request) {
         Some(response) => response,
         // On the heap, because every layer around this future copies it, also for a replay.
-        None => Box::pin(answer_from_storage(service, request, &policy))
-            .await
-            .inspect_err(|problem| count_conflict(service, problem))
-            .map_err(|problem| in_the_words_of(&request.intent, problem))?,
+        None => match Box::pin(answer_from_storage(service, request, &policy)).await {
+            Ok(response) => response,
+            Err(problem) => {
+                count_conflict(service, &problem);
+                let problem = in_the_words_of(&request.intent, problem);
+                return Err(Box::pin(approval::tell(service, request, problem)).await);
+            }
+        },
     };
     if response.preference_applied.is_none() {
         response.preference_applied = policy.applied(false);

@@ -4,6 +4,7 @@
 //! Begin with [`flow`], which answers one request from top to bottom.
 
 mod accepted;
+pub(crate) mod approval;
 pub mod cache;
 pub(crate) mod cancel_order;
 mod claim;

@@ -57,7 +57,7 @@ async fn first_response(
     service: &Service,
     record: &Record,
     intent: &Intent,
-    Ended { outcome, unclaimed_for }: Ended,
+    Ended { outcome, unclaimed_for, .. }: Ended,
 ) -> Result<KeyedResponse, Problem> {
     match outcome {
         Outcome::Completed(response) => Ok(Content::new(&response, &service.public_base).into()),

@@ -20,6 +20,7 @@ use serde_json::Value;
 
 use crate::auth::Caller;
 use crate::found::Found;
+use crate::idempotency::approval::tell_busy;
 use crate::idempotency::precondition::is_settled;
 use crate::idempotency::problems::{reservation_busy, unanswered};
 use crate::problem::{Code, Problem};
@@ -115,7 +116,7 @@ pub(super) async fn get(
             let instance = representation::location(&service.public_base, id);
             return Err(Problem::new(Code::BookingRejected, detail).instance(instance));
         }
-        Found::KeyOnly(_) => return Err(reservation_busy(None)),
+        Found::KeyOnly(_) => return Err(tell_busy(&service, id, reservation_busy(None)).await),
     };
     of(&service, &reservation).await
 }

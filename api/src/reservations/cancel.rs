@@ -6,10 +6,9 @@ use poem::Request;
 use super::fields::OrderNumber;
 use crate::auth::Caller;
 use crate::entity_tag::IfMatch;
+use crate::idempotency::approval;
 use crate::idempotency::cancel_order::close_and_cancel;
-use crate::idempotency::flow;
 use crate::idempotency::keyed::KeyedRequest;
-use crate::idempotency::prefer::Preference;
 use crate::idempotency::response::KeyedResponse;
 use crate::problem::Problem;
 use crate::query::QueryParameters;
@@ -24,7 +23,7 @@ pub(super) async fn cancel(
     QueryParameters::read(request, &[])?;
     let service = Service::of(request)?;
     let cancellation = KeyedRequest::cancel(caller.principal.account, id.to_owned(), if_match);
-    flow::answer(&service, &cancellation, Preference::default()).await
+    approval::cancel(&service, &cancellation).await
 }
 
 pub(super) async fn cancel_order(

@@ -24,3 +24,4 @@ mod processes;
 mod recovery;
 mod requests;
 mod reservations;
+mod rooms;

@@ -14,6 +14,12 @@ use crate::database::StoreError;
 pub enum Obstacle {
     /// Several bookings have our reference, or one that is not ours has it.
     SeveralBookings,
+    /// Lookups no longer show a booking that was pending.
+    Vanished,
+    /// A booking that was pending is approved with other values than were asked for.
+    OtherValues,
+    /// The cancellation of a pending booking does not get through.
+    NotWithdrawn,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -26,6 +32,10 @@ pub struct Marks {
     pub doubted_reference: Option<String>,
     pub is_parked: bool,
     pub obstacle: Option<Obstacle>,
+    /// The booking was pending before the first send of this change.
+    pub was_pending: bool,
+    /// The booking system has shown the request as pending.
+    pub is_waiting: bool,
 }
 
 impl Marks {
@@ -38,6 +48,8 @@ impl Marks {
             doubted_reference: key.doubted_reference,
             is_parked: key.state == KeyState::OutcomeUnknown && key.parked_at_ms.is_some(),
             obstacle: key.obstacle,
+            was_pending: key.was_pending == Some(1),
+            is_waiting: row.try_get::<Option<i64>>("", "waiting_since_ms")?.is_some(),
         })
     }
 }

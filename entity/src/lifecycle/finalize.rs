@@ -17,6 +17,7 @@ use crate::tables::reservation::Details;
 use crate::tables::reservation::{self, FIELDS, Reservation, Status};
 use crate::tables::reservation_past::NOTE_CHANGE;
 use crate::tables::reservation_versions::KEEP_VERSION;
+use crate::tables::webhook::event;
 
 /// What the response says about the reservation.
 #[derive(Debug, Clone, PartialEq)]
@@ -160,6 +161,34 @@ impl Keys {
         if done == Transition::Applied {
             return Ok(done);
         }
+        self.has_completed(lease).await
+    }
+
+    /// Stores the refusal of a change, cancels the reservation that has lost its booking by it, and
+    /// writes the event of that `operation` after the key's. It may be repeated as
+    /// [`Keys::finalize`].
+    #[doc(hidden)]
+    pub async fn finalize_and_cancel(
+        &self,
+        lease: &Lease,
+        response: &StoredResponse,
+        (lost, at_ms): (&Reservation, i64),
+        operation: &str,
+        retention_ms: i64,
+    ) -> Result<Transition, StoreError> {
+        let tx = self.db.begin().await?;
+        if apply(&tx, &Effect::Cancel { id: lost.id.clone(), at_ms }).await?
+            && Target::Lease(lease).store(&tx, response, retention_ms).await?
+        {
+            let events = event::without_key(&self.db, lost, "reservation.cancelled", operation)?;
+            tx.execute_built("write events", &events).await?;
+            return Transition::Applied.end(tx).await;
+        }
+        tx.rollback().await?;
+        self.has_completed(lease).await
+    }
+
+    async fn has_completed(&self, lease: &Lease) -> Result<Transition, StoreError> {
         // Perhaps an earlier try succeeded, and only its acknowledgement was lost.
         let record = self.find(&lease.digest).await?;
         let ours = record.is_some_and(|r| {

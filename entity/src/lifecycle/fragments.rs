@@ -32,3 +32,12 @@ pub(super) fn later_of(column: &str, ago: &str) -> String {
          ELSE {{now}} - {ago} END"
     )
 }
+
+/// Matches a key with its row in `waiting_key`.
+pub(super) const ITS_WAIT: &str = "waiting_key.digest = idempotency_key.digest \
+     AND waiting_key.reference = idempotency_key.reference";
+
+/// A column of the key's row in `waiting_key`. Null if the key does not wait.
+pub(super) fn waiting(column: &str) -> String {
+    format!("(SELECT {column} FROM waiting_key WHERE {ITS_WAIT})")
+}

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use super::fragments::{UNSENT, later_of, new_attempt};
+use super::fragments::{UNSENT, later_of, new_attempt, waiting};
 use super::shared_write::{Renewal, SharedWrite};
 use super::{Keys, Lease, LeasedKey, Origin, Transition};
 use crate::database::StoreError;
@@ -35,17 +35,19 @@ statement!(TAKE_OVER_UNSENT as Sql, {
 
 const LAPSED: &str = "lease_until_ms <= {now}";
 
-statement!(
-    RECHECK = Event::Recheck.as_str(),
-    "{}",
-    sweep(
-        Event::Recheck,
-        // The `look-again` of an earlier release gives a parked key a next recheck.
-        "next_look_at_ms <= {now} AND (lease_until_ms IS NULL OR lease_until_ms <= {now}) \
-         AND parked_at_ms IS NULL",
-        "next_look_at_ms"
-    )
-);
+statement!(RECHECK = Event::Recheck.as_str(), "{}", recheck("IS NOT TRUE"));
+statement!(RECHECK_WAITING = Event::Recheck.as_str(), "{}", recheck("IS TRUE"));
+
+/// `is_slow` selects the keys that have waited for a decision for long, or all others.
+fn recheck(is_slow: &str) -> String {
+    // The `look-again` of an earlier release gives a parked key a next recheck.
+    let due = format!(
+        "next_look_at_ms <= {{now}} AND (lease_until_ms IS NULL OR lease_until_ms <= {{now}}) \
+         AND parked_at_ms IS NULL AND ({} <= {{now}}) {is_slow}",
+        waiting("slow_from_ms")
+    );
+    sweep(Event::Recheck, &due, "next_look_at_ms")
+}
 
 /// Leases the keys that are due, longest due first.
 fn sweep(event: Event, due: &str, order: &str) -> String {
@@ -145,6 +147,17 @@ impl Keys {
         limit: u64,
     ) -> Result<Vec<LeasedKey>, StoreError> {
         self.take(&RECHECK, Origin::Recheck, token, lease_ms, limit, None).await
+    }
+
+    /// As [`Keys::take_for_recheck`], which leaves them: one of the keys that have waited for a
+    /// decision for long.
+    #[doc(hidden)]
+    pub async fn take_waiting(
+        &self,
+        token: &str,
+        lease_ms: i64,
+    ) -> Result<Option<LeasedKey>, StoreError> {
+        Ok(self.take(&RECHECK_WAITING, Origin::Recheck, token, lease_ms, 1, None).await?.pop())
     }
 
     async fn take(

@@ -28,6 +28,7 @@ mod refresh;
 mod resolve;
 mod shared_write;
 mod unsent;
+mod waiting;
 mod write_check;
 
 use std::sync::Arc;

@@ -5,7 +5,7 @@
 //! a parked key is `outcome_unknown` without a next recheck, which no release sends or releases.
 
 use super::Keys;
-use super::fragments::SAME_ATTEMPT;
+use super::fragments::{SAME_ATTEMPT, waiting};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Obstacle, Record};
@@ -20,7 +20,9 @@ statement!(
      accepted_at_ms = CASE WHEN state <> 'released' THEN accepted_at_ms END, \
      maybe_sent_until_ms = {{now}}, parked_at_ms = {{now}} WHERE operation <> 'cancelReservation' \
      AND (state = 'in_progress' OR state = 'outcome_unknown' \
-     OR (state = 'released' AND next_look_at_ms IS NOT NULL)) RETURNING {}",
+     OR (state = 'released' AND next_look_at_ms IS NOT NULL)) \
+     AND (operation <> 'createReservation' OR state = 'released' OR {} IS NULL) RETURNING {}",
+    waiting("since_ms"),
     *COLUMNS
 );
 
@@ -32,7 +34,8 @@ statement!(
 #[doc(hidden)]
 impl Keys {
     /// Parks every unsettled creation and change, and every released key before its final check.
-    /// Returns them. Without an `action` it changes nothing.
+    /// A creation that waits is never sent or released, so it goes on. Returns the parked keys.
+    /// Without an `action` it changes nothing.
     ///
     /// # Errors
     /// [`StoreError`]: all or none are parked. Parking them again is harmless.

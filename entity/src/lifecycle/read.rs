@@ -9,6 +9,7 @@ use sea_orm::{
 };
 
 use super::Keys;
+use super::fragments::waiting;
 use crate::database::batch::{BatchSql, Kind};
 use crate::database::group_commit::Batched;
 use crate::database::scan::{Scan, other_keys};
@@ -36,6 +37,7 @@ pub struct Backlog {
     pub in_progress: i64,
     /// In progress, but their worker is gone or has given up.
     pub lapsed: i64,
+    /// Without those about which the booking system still decides.
     pub outcome_unknown: i64,
     /// Released keys that wait for their final check.
     pub released: i64,
@@ -48,8 +50,12 @@ pub struct Backlog {
 }
 
 statement!(BACKLOG as Sql, {
-    let (lapsed, unknown) =
-        ("state = 'in_progress' AND lease_until_ms <= {now}", "state = 'outcome_unknown'");
+    let lapsed = "state = 'in_progress' AND lease_until_ms <= {now}";
+    let unknown = &format!(
+        "state = 'outcome_unknown' AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL \
+         OR {} IS NULL)",
+        waiting("since_ms")
+    );
     let count =
         |condition: &str| format!("(SELECT count(*) FROM idempotency_key WHERE {condition})");
     let oldest = |column: &str, condition: &str| {
@@ -74,10 +80,14 @@ statement!(BACKLOG as Sql, {
 
 // Each part has its index.
 statement!(FOR_A_PERSON as Sql, {
-    let select = |condition| format!("SELECT {} FROM idempotency_key WHERE {condition}", *COLUMNS);
+    let columns = format!("{}, {} AS waiting_since_ms", *COLUMNS, waiting("since_ms"));
+    let select = |condition| format!("SELECT {columns} FROM idempotency_key WHERE {condition}");
     let parts = [
-        "state = 'outcome_unknown' AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL \
-         OR created_at_ms <= {now} - $2)",
+        &format!(
+            "state = 'outcome_unknown' AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL \
+             OR coalesce({}, created_at_ms + $2) <= {{now}})",
+            waiting("list_at_ms")
+        ),
         "state = 'in_progress' AND obstacle IS NOT NULL",
         "state = 'released' AND next_look_at_ms IS NOT NULL AND obstacle IS NOT NULL",
     ];
@@ -228,7 +238,8 @@ impl Keys {
     }
 
     /// Lists the keys that will not settle by themselves, oldest first: those without a recheck,
-    /// those with an obstacle, and unknown ones that are older than `patience_ms`.
+    /// those with an obstacle, and unknown ones that are older than `patience_ms`. A key that waits
+    /// for a decision has a time of its own.
     #[doc(hidden)]
     pub async fn for_a_person(
         &self,
@@ -245,7 +256,8 @@ impl Keys {
     pub async fn marks(&self, seen: &Record) -> Result<Marks, StoreError> {
         let same = Entity::find()
             .filter(self.db.bytewise(Column::Reference).eq(&seen.reference))
-            .filter(Column::Attempt.eq(seen.attempt));
+            .filter(Column::Attempt.eq(seen.attempt))
+            .expr_as(Expr::cust(waiting("since_ms")), "waiting_since_ms");
         let row = self.db.select("read marks", &self.with_clock(same)).await?.pop();
         Ok(row.as_ref().map(Marks::read).transpose()?.unwrap_or_default())
     }

@@ -4,6 +4,7 @@
 use super::finalize::{Effect, Target};
 use super::fragments::UNKNOWN_AND_IDLE;
 use super::outcomes::give_up;
+use super::waiting::FORGET;
 use super::{Keys, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
@@ -69,6 +70,7 @@ impl Keys {
         ];
         let tx = self.db.begin().await?;
         let released = give_up(&tx, &RELEASE, values).await?;
+        tx.execute(&FORGET, vec![seen.digest.into()]).await?;
         action.write(&tx, seen).await?;
         released.end(tx).await
     }

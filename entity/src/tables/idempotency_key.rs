@@ -74,6 +74,8 @@ pub mod row {
         pub parked_at_ms: Option<i64>,
         /// What the last lookup showed that only a person can put right.
         pub obstacle: Option<Obstacle>,
+        /// 1 if the booking was pending before the first send of this change.
+        pub was_pending: Option<i64>,
     }
 
     #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

@@ -25,4 +25,8 @@ pub mod reservation_versions;
 pub mod server_settings;
 #[doc(hidden)]
 pub mod standing_booking;
+#[doc(hidden)]
+pub mod waiting_key;
 pub mod webhook;
+#[doc(hidden)]
+pub mod withdrawal;

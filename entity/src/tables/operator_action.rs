@@ -7,7 +7,6 @@ use sea_orm::{QueryOrder as _, QueryTrait as _};
 use crate::database::sql::{ROW_ID, Sql, statement, ties};
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::Record;
-use crate::tables::reservation::Reservation;
 
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
 #[sea_orm(table_name = "operator_action")]
@@ -101,10 +100,10 @@ impl OperatorAction {
 #[doc(hidden)]
 pub async fn announce(
     db: &Database,
-    reservation: &Reservation,
+    reference: &str,
+    account: &str,
     action: &OperatorAction,
 ) -> Result<(), StoreError> {
-    let (reference, account) = (&reservation.id, &reservation.account);
     let tx = db.begin().await?;
     action.write(&tx, Subject { reference, account, attempt: 0 }).await?;
     tx.commit().await

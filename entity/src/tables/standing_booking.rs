@@ -1,4 +1,5 @@
-//! The table `standing_booking`: the bookings that closed orders still have.
+//! The table `standing_booking`: the bookings that closed orders and withdrawn reservations still
+//! have.
 //!
 //! A row counts only while its reservation is confirmed. So an entry goes in the commit that
 //! cancels the reservation, whoever makes it, and the cleanup job deletes the row later.
@@ -158,15 +159,17 @@ fn at_most(limit: u64) -> sea_orm::Value {
     i64::try_from(limit).unwrap_or(i64::MAX).into()
 }
 
-/// Notes that a check has left this reservation of its order. It is listed in `list_in_ms`.
+/// Notes that a check has left this reservation of its order, or a withdrawal without a `check`.
+/// It is listed in `list_in_ms`.
 pub async fn note(
     db: &Database,
-    check: &OrderCheck,
+    check: Option<&OrderCheck>,
     reservation_id: &str,
     is_refused: bool,
     list_in_ms: i64,
 ) -> Result<(), StoreError> {
-    let (closings, is_refused) = (check.closings.into(), i64::from(is_refused).into());
+    let closings = check.map_or(0, |check| check.closings).into();
+    let is_refused = i64::from(is_refused).into();
     let values = vec![reservation_id.into(), closings, is_refused, list_in_ms.into()];
     db.execute(&NOTE, values).await.map(drop)
 }

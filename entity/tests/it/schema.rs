@@ -58,8 +58,10 @@ async fn every_table_has_an_entity_with_all_its_columns(fresh: Fresh) {
         columns_of(reservation::row::Entity),
         columns_of(server_settings::Entity),
         columns_of(standing_booking::Entity),
+        columns_of(waiting_key::Entity),
         columns_of(webhook::Entity),
         columns_of(webhook::event::Entity),
+        columns_of(withdrawal::Entity),
     ];
     // On PostgreSQL, a unique index that compares bytes stands for a primary key of text.
     let postgres = "SELECT relname || '.' || attname || CASE atttypid::regtype::text \

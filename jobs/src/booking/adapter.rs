@@ -88,6 +88,8 @@ pub struct Habits {
     pub repeats_changes: bool,
     /// A lookup may show the old values for this long after a change.
     pub lags_for: Duration,
+    /// The system may take a request, and decide about it later.
+    pub decides_later: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.
@@ -98,12 +100,31 @@ pub enum Sent<T = Applied> {
         result: T,
     },
     Refused(Refusal),
+    /// The system has answered the request with this booking, and decides later. Return it through
+    /// [`Sent::pending`].
+    Pending {
+        status: u16,
+        booking: Booking,
+    },
+    /// As [`Lookup::Declined`].
+    Declined,
     /// Nothing is booked under this reference, and nothing can be any more: its hold has expired.
     Spent,
     /// This call certainly did nothing.
     NoEffect(Fault),
     /// The request may have had an effect, or may still have one.
     Unknown(Fault),
+}
+
+impl<T> Sent<T> {
+    /// A caller that awaits no decision takes a pending booking for an unknown outcome.
+    #[must_use]
+    pub fn pending(status: u16, booking: Booking, context: &Context<'_>) -> Self {
+        match context.awaits_decision {
+            true => Self::Pending { status, booking },
+            false => Self::Unknown(Fault::Undecided),
+        }
+    }
 }
 
 /// What a change or a cancellation found out besides.
@@ -156,6 +177,11 @@ impl Inspected {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Lookup {
     Found(Booking),
+    /// The system has the booking or its change, and decides later. Only for a context that
+    /// [awaits the decision](Context::awaits_decision), as the next.
+    Pending(Booking),
+    /// The system has refused the booking as our change has left it, so the old one is lost too.
+    Declined,
     /// The booking system waits for our confirmation.
     Held,
     /// Somebody cancelled the hold before it was confirmed.
@@ -176,6 +202,8 @@ impl Lookup {
             Self::Found(booking) => Ok(Standing::Booked(booking)),
             Self::NotFound => Ok(Standing::NotFound),
             Self::Held
+            | Self::Pending(_)
+            | Self::Declined
             | Self::HoldCancelled
             | Self::Refused(_)
             | Self::Spent
@@ -228,6 +256,10 @@ pub enum Fault {
     /// The supplier still decides about an earlier change.
     #[error("no decision yet about an earlier change")]
     EarlierChangeUndecided,
+    /// The booking is pending before the first send of a change, or is so no more. The engine stores
+    /// that first, because a later lookup cannot tell.
+    #[error("the state before the change is not stored yet")]
+    PendingBefore(bool),
     /// The booking system accepted a change, but shows other values than we sent.
     #[error("a change that the booking does not show")]
     NotShown,
@@ -301,6 +333,7 @@ impl Fault {
             | Self::Undecided
             | Self::Exists
             | Self::OtherBooking
+            | Self::PendingBefore(_)
             | Self::NotShown
             | Self::NotListedYet
             | Self::ListIncomplete

@@ -5,6 +5,7 @@ use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::{Details, Reservation};
 use entity::tables::reservation_past::{CHANGEABLE, Past};
 
+use super::shown::{Change, Shown};
 use super::{LeaseLasts, Reason, Refusal};
 
 /// Most systems cannot find a booking by our reference alone. Later releases may add members.
@@ -20,13 +21,19 @@ pub struct Context<'a> {
     pub changed_to: Option<&'a Details>,
     /// The contact and the metadata. Empty if there are none, or they are not known.
     pub extras: &'a Extras,
-    /// `None` until the booking is confirmed.
+    /// `None` until the booking is confirmed, or shown as pending.
     pub booking_id: Option<&'a str>,
     /// The reservation was made or changed less than `BOOKING_TIMEOUT` + `ABSENT_AFTER` ago, so a
     /// search may not show its booking yet.
     pub is_recent: bool,
     /// An earlier request of this key may have had an effect.
     pub was_sent: bool,
+    /// The caller tells a pending booking from an unknown outcome.
+    pub awaits_decision: bool,
+    /// The booking with `booking_id` was shown as pending after a send of this key.
+    pub(crate) is_waiting: bool,
+    /// The booking was pending before the first send of this change.
+    pub(crate) was_pending: bool,
     /// A reservation exists. An operator who adopts a booking names a `booking_id` without one.
     pub(crate) has_reservation: bool,
     /// The account of the reservation. Empty until the booking is confirmed.
@@ -39,6 +46,17 @@ pub struct Context<'a> {
     pub(crate) named: &'a [&'static str],
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
+}
+
+/// The quantity and the times that a booking shows, beside those of a request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Shows {
+    Requested,
+    /// Those before the change.
+    Old,
+    Other,
+    /// None that tell the change from what was before.
+    Nothing,
 }
 
 impl<'a> Context<'a> {
@@ -54,6 +72,9 @@ impl<'a> Context<'a> {
             booking_id: None,
             is_recent: false,
             was_sent: false,
+            awaits_decision: false,
+            is_waiting: false,
+            was_pending: false,
             has_reservation: false,
             account: "",
             was_changed: false,
@@ -111,6 +132,40 @@ impl<'a> Context<'a> {
         let named = [quantity, start || end, start || end, note];
         let is_set = if changes.contains(&true) { changes } else { named };
         CHANGEABLE.into_iter().zip(is_set).filter(|(_, is)| *is).map(|(member, _)| member).collect()
+    }
+
+    /// Compares a booking with the request. Systems shorten texts, so a note counts only if nothing
+    /// else is changed.
+    pub(crate) fn compare(&self, shown: &Shown) -> Shows {
+        let differs = |details, members: &[&str]| {
+            shown.differences(details).iter().any(|name| *name != "note" && members.contains(name))
+        };
+        match (self.details, self.changed_to) {
+            (None, _) => Shows::Nothing,
+            (Some(asked), None) if differs(asked, &CHANGEABLE) => Shows::Other,
+            // The caller undoes what staff have changed.
+            (Some(before), Some(after))
+                if before == after && differs(after, &self.members_to_set(after)) =>
+            {
+                Shows::Old
+            }
+            (Some(before), Some(after)) if before != after => {
+                match (shown.compare(before, after), shown.contradicts(before, after)) {
+                    (Change::Applied, _) => Shows::Requested,
+                    (Change::NotApplied, true) => Shows::Old,
+                    (Change::Undecidable, true) => Shows::Other,
+                    (Change::NotApplied | Change::Undecidable, false) => Shows::Nothing,
+                }
+            }
+            (Some(_), _) => Shows::Requested,
+        }
+    }
+
+    /// Whether a refused booking that shows this is the one that the change under way has left.
+    pub(crate) fn is_declined_change(&self, shown: &Shown) -> bool {
+        self.awaits_decision
+            && self.changed_to.is_some()
+            && matches!(self.compare(shown), Shows::Requested | Shows::Nothing)
     }
 
     /// Whether an operator has erased the guest's name, contact and metadata.

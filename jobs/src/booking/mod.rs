@@ -24,7 +24,7 @@ use entity::tables::reservation::Details;
 
 pub use client::{HttpSettings, SetUpError};
 pub use context::Context;
-pub(crate) use context::sample;
+pub(crate) use context::{Shows, sample};
 pub use refusal::{Reason, Refusal};
 pub use system::{BookingSystem, LookupResult, NoEffect, SendResult, Unknown};
 

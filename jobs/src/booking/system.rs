@@ -416,6 +416,8 @@ impl<T> Sent<T> {
         match self {
             Self::Done { status, result } => Sent::Done { status, result: convert(result) },
             Self::Refused(refusal) => Sent::Refused(refusal),
+            Self::Pending { status, booking } => Sent::Pending { status, booking },
+            Self::Declined => Sent::Declined,
             Self::Spent => Sent::Spent,
             Self::NoEffect(why) => Sent::NoEffect(why),
             Self::Unknown(why) => Sent::Unknown(why),
@@ -428,6 +430,7 @@ impl<T> From<Sent<T>> for SendResult<T> {
         match sent {
             Sent::Done { status, result } => Self::Done { status, result },
             Sent::Refused(refusal) => Self::Refused(refusal),
+            Sent::Pending { .. } | Sent::Declined => Self::Unknown(Unknown::Undecided),
             Sent::Spent => Self::Spent,
             Sent::NoEffect(why) => Self::NoEffect(why.into()),
             Sent::Unknown(why) => Self::Unknown(why.into()),
@@ -451,6 +454,7 @@ impl From<Lookup> for LookupResult {
     fn from(found: Lookup) -> Self {
         match found {
             Lookup::Found(booking) => Self::Found(booking),
+            Lookup::Pending(_) | Lookup::Declined => Self::Unknown(Unknown::Undecided),
             Lookup::Held => Self::Held,
             Lookup::HoldCancelled => Self::HoldCancelled,
             Lookup::Refused(refusal) => Self::Refused(refusal),

@@ -150,6 +150,18 @@ impl Settler {
     /// # Errors
     /// [`StoreError`]: the claim may be stored. Then the release job sends the cancellation.
     pub async fn cancel(&self, reservation: &Reservation) -> Result<Cancelled, StoreError> {
+        if self.may_wait()
+            && let Some(change) = self.keys().find_waiting(&reservation.id).await?
+        {
+            return self.cancel_waiting(&change).await;
+        }
+        self.cancel_confirmed(reservation).await
+    }
+
+    pub(super) async fn cancel_confirmed(
+        &self,
+        reservation: &Reservation,
+    ) -> Result<Cancelled, StoreError> {
         let Reservation { account, id, version, .. } = reservation;
         // As for a request, the turn comes before the claim. So no key waits without a send.
         let lane = Lane::of_cancellations(account, &reservation.details.item_code);

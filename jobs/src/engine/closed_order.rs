@@ -18,7 +18,7 @@ use crate::gate::{Kind, Lane};
 const AT_ONCE: usize = 32;
 
 /// A person is told of a cancellation that has not succeeded for this long, although it goes on.
-const PATIENCE_MS: i64 = 60_000;
+pub(super) const PATIENCE_MS: i64 = 60_000;
 
 /// What a closed order still has.
 #[derive(Debug)]
@@ -93,7 +93,7 @@ impl Settler {
             match progress {
                 Progress::Cancelled => {}
                 Progress::GoesOn => {
-                    standing_booking::note(db, check, id, false, PATIENCE_MS).await?
+                    standing_booking::note(db, Some(check), id, false, PATIENCE_MS).await?
                 }
                 Progress::Refused if standing_booking::was_refused(db, check, id).await? => {}
                 Progress::Refused => {
@@ -102,7 +102,7 @@ impl Settler {
                         "the booking system refused to cancel a closed order, so its booking \
                          stands; see `reservation-ctl attention list`"
                     );
-                    standing_booking::note(db, check, id, true, 0).await?;
+                    standing_booking::note(db, Some(check), id, true, 0).await?;
                 }
             }
         }

@@ -26,6 +26,7 @@ impl Settler {
         let (request, extras) = representation::stored_creation(record).ok().unzip();
         let extras = extras.unwrap_or_default();
         let context = Context::of(&reference, request.as_ref(), None).or_extras(&extras);
+        let context = Context { awaits_decision: true, ..context };
         let item_code = request.as_ref().map(|request| request.item_code.clone());
         let item = (record.account.clone(), item_code.unwrap_or_default());
         let lane = Lane::new(&item.0, &item.1, Kind::Lookup);
@@ -69,7 +70,8 @@ impl Settler {
         };
         self.metrics().final_check_ended(match &looked {
             Lookup::Found(_) => "booked",
-            Lookup::Held | Lookup::Unknown(_) => "inconclusive",
+            Lookup::Pending(_) => "waits for approval",
+            Lookup::Held | Lookup::Declined | Lookup::Unknown(_) => "inconclusive",
             Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
                 "not booked"
             }
@@ -101,7 +103,8 @@ impl Settler {
             Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
                 keys.confirm_absence(record, retention_ms).await.map(|_| None)
             }
-            Lookup::Held | Lookup::Unknown(_) => {
+            Lookup::Pending(_) => keys.reopen(record).await.map(|()| None),
+            Lookup::Held | Lookup::Declined | Lookup::Unknown(_) => {
                 tracing::warn!(
                     reference = %record.reference,
                     result = ?looked,

@@ -9,3 +9,4 @@ mod final_check;
 pub mod representation;
 pub(crate) mod retry;
 pub mod settle;
+mod withdrawal;

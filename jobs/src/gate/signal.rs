@@ -121,7 +121,11 @@ impl<T> CallResult for Sent<T> {
         match self {
             // The adapter refused by itself.
             Self::Refused(refusal) if refusal.status.is_none() => Signal::None,
-            Self::Done { .. } | Self::Refused(_) | Self::Spent => Signal::Answered(took),
+            Self::Done { .. }
+            | Self::Pending { .. }
+            | Self::Declined
+            | Self::Refused(_)
+            | Self::Spent => Signal::Answered(took),
             Self::NoEffect(Fault::Busy { retry_after_s }) => {
                 Signal::Busy(Duration::from_secs(*retry_after_s))
             }
@@ -135,7 +139,7 @@ impl<T> CallResult for Sent<T> {
     }
 
     fn has_booked(&self) -> bool {
-        matches!(self, Self::Done { .. })
+        matches!(self, Self::Done { .. } | Self::Pending { .. })
     }
 }
 

@@ -36,7 +36,7 @@ pub struct Attention {
 #[oai(rename = "AttentionEntry")]
 pub struct Entry {
     /// `not_cancelled` (the service has given up), `cancellation_failing` (the service goes on),
-    /// `broken_promise` or `outcome_unknown`. The first three can be dismissed.
+    /// `broken_promise`, `outcome_unknown` or `waiting`. The first three can be dismissed.
     pub kind: String,
     pub since: DateTime<Utc>,
     pub account: String,
@@ -96,6 +96,24 @@ impl Entry {
                 "booked_twice",
                 "the booking system has a second booking with this reference; cancel that one there",
             ),
+            (Some(Obstacle::Vanished), _) => Cause::new(
+                "waiting_booking_vanished",
+                "the booking waited for approval, and the search no longer shows it; staff may have \
+                 moved or deleted it",
+            ),
+            (Some(Obstacle::OtherValues), _) => Cause::new(
+                "approved_otherwise",
+                "the booking was approved with other times or another quantity than were asked for",
+            ),
+            (Some(Obstacle::NotWithdrawn), _) => Cause::new(
+                "not_withdrawn",
+                "the booking waits for approval, and its cancellation does not get through; the \
+                 service keeps trying",
+            ),
+            (None, _) if marks.is_waiting => Cause::new(
+                "waits_for_approval",
+                "the booking waits for approval, and its start is near or it has waited for a day",
+            ),
             (None, State::OutcomeUnknown { next_check_at_ms: None }) => {
                 Cause::new("cannot_find_out", "the service cannot find out what happened")
             }
@@ -105,7 +123,8 @@ impl Entry {
             ),
         };
         Self {
-            kind: "outcome_unknown".into(),
+            kind: if cause.code == "waits_for_approval" { "waiting" } else { "outcome_unknown" }
+                .into(),
             since: Timestamp::from_millis(key.created_at_ms).into(),
             account: key.account,
             reservation_id: key.reservation_id,

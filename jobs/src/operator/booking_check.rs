@@ -300,6 +300,8 @@ impl Check<'_> {
                 self.system.confirm(&new, &trial.context()).await
             }
             Sent::Refused(refusal) => Sent::Refused(refusal),
+            Sent::Pending { status, booking } => Sent::Pending { status, booking },
+            Sent::Declined => Sent::Declined,
             Sent::Spent => Sent::Spent,
             Sent::NoEffect(why) => Sent::NoEffect(why),
             Sent::Unknown(why) => Sent::Unknown(why),
@@ -511,6 +513,8 @@ fn said<T>(result: &Sent<T>) -> String {
             Some(text) => format!("a refusal: {text}"),
             None => "a refusal".into(),
         },
+        Sent::Pending { .. } => "a booking that waits for approval".into(),
+        Sent::Declined => "a refusal".into(),
         Sent::Spent => "an expired hold".into(),
         Sent::NoEffect(why @ Fault::NotAccepted { .. }) => format!("\"misconfigured\" ({why})"),
         Sent::NoEffect(Fault::Busy { .. }) => "\"busy\"".into(),

@@ -4,6 +4,7 @@
 use std::sync::Arc;
 
 use entity::database::StoreError;
+use entity::key::Record;
 use entity::tables::failed_cancellation::{Failure, REFUSED};
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
@@ -44,6 +45,24 @@ fn busy() -> Cause {
     Cause::new("reservation_busy", text)
 }
 
+/// What an operator may cancel.
+#[derive(Debug)]
+pub enum Cancellable {
+    Booked(Box<Reservation>),
+    /// The key of a booking or a change that waits for approval.
+    Waiting(Box<Record>),
+}
+
+impl Cancellable {
+    #[must_use]
+    pub fn id(&self) -> &str {
+        match self {
+            Self::Booked(reservation) => &reservation.id,
+            Self::Waiting(key) => &key.reservation_id,
+        }
+    }
+}
+
 impl Operator {
     /// Finds a reservation that has or had a booking.
     #[doc(hidden)]
@@ -68,8 +87,15 @@ impl Operator {
         id: &str,
         version: Option<i64>,
         here_only: bool,
-    ) -> Result<Reservation, NotDone> {
-        let seen = self.booked(id).await?;
+    ) -> Result<Cancellable, NotDone> {
+        let waiting = self.keys.find_waiting(&id_of(id)).await?;
+        let waiting = waiting.filter(|_| !here_only && self.booking.is_some()).map(Box::new);
+        let seen = match (self.booked(id).await, waiting.clone()) {
+            (Err(NotDone::Because(_)), Some(creation)) => {
+                return Ok(Cancellable::Waiting(creation));
+            }
+            (seen, _) => seen?,
+        };
         if seen.status == Status::Cancelled {
             let text = "the reservation is cancelled already";
             return Err(Cause::new("cancelled_already", text).into());
@@ -77,6 +103,9 @@ impl Operator {
         if version.is_some_and(|version| version != seen.version) {
             let text = "the reservation has changed since it was read";
             return Err(Cause::new("reservation_changed", text).into());
+        }
+        if let Some(change) = waiting {
+            return Ok(Cancellable::Waiting(change));
         }
         if seen.busy_for_ms.is_some() || self.keys.find_unsettled_change(&seen.id).await?.is_some()
         {
@@ -94,17 +123,18 @@ impl Operator {
                 return Err(NotDone::busy());
             }
         }
-        Ok(seen)
+        Ok(Cancellable::Booked(Box::new(seen)))
     }
 
     /// Cancels the reservation as it was `seen`, and sends nothing to the booking system.
     #[doc(hidden)]
     pub async fn cancel_here(
         &self,
-        seen: &Reservation,
+        seen: &Cancellable,
         reason: String,
         operator: String,
     ) -> Result<(), NotDone> {
+        let Cancellable::Booked(seen) = seen else { return Err(NotDone::busy()) };
         let action = OperatorAction { said: CANCELLED_HERE.into(), reason, operator };
         let is_stored = self.keys.follow_cancellation(seen, &action).await?;
         if is_stored { Ok(()) } else { Err(NotDone::busy()) }
@@ -133,13 +163,23 @@ async fn stands(booking: Arc<dyn BookingSystem>, seen: &Reservation) -> bool {
 /// must run to its end, like that of any worker.
 pub async fn cancel(
     settler: &Settler,
-    seen: &Reservation,
+    seen: &Cancellable,
     reason: String,
     operator: String,
 ) -> Result<bool, NotDone> {
     let action = OperatorAction { said: REQUESTED.into(), reason, operator };
-    operator_action::announce(settler.keys().db(), seen, &action).await?;
-    let end = settler.cancel(seen).await?;
+    let announce =
+        |account| operator_action::announce(settler.keys().db(), seen.id(), account, &action);
+    let end = match seen {
+        Cancellable::Booked(reservation) => {
+            announce(&reservation.account).await?;
+            settler.cancel(reservation).await?
+        }
+        Cancellable::Waiting(key) => {
+            announce(&key.account).await?;
+            settler.cancel_waiting(key).await?
+        }
+    };
     end.failure().map_or(Ok(end == Cancelled::Done), |failure| Err(cause_of(&failure).into()))
 }
 

@@ -207,6 +207,10 @@ impl Operator {
     ) -> Vec<(Record, Result<Finding, Cause>)> {
         let settle = |key: Record| async move {
             let settled = match evidence.finding(&key, self.settings.timing.settles_after_ms()) {
+                // Many lists leave out what is not approved yet.
+                Ok(Finding::NotBooked) if self.keys.is_waiting(&key).await.unwrap_or(true) => {
+                    Err(Cause::new("waits_for_approval", "its booking waits for approval"))
+                }
                 Ok(finding) => {
                     let done = self.follow(&key, &Decision::Settle(finding.clone()), by).await;
                     done.map(|_| finding).map_err(|error| error.cause())

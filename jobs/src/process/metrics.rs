@@ -176,6 +176,7 @@ struct Reading {
     disabled_webhooks: usize,
     standing_bookings: i64,
     open_broken_promises: i64,
+    waiting_keys: i64,
     /// How far the database's clock has moved against the steady clock of this process, since the
     /// first reading.
     clock_jump_ms: i64,
@@ -234,6 +235,7 @@ impl Exposition {
                 disabled_webhooks,
                 standing_bookings: standing_booking::count(keys.db()).await?,
                 open_broken_promises: broken_promise::count(keys.db()).await?,
+                waiting_keys: keys.count_waiting().await?,
                 clock_jump_ms: 0,
             })
         });
@@ -378,6 +380,7 @@ impl Exposition {
                 disabled_webhooks,
                 standing_bookings,
                 open_broken_promises,
+                waiting_keys,
                 clock_jump_ms,
             },
         )) = last
@@ -458,6 +461,11 @@ impl Exposition {
             "open_broken_promises",
             "Requests with a 202 that any process has given up, and that need a person",
             gauge(open_broken_promises),
+        );
+        registry.register(
+            "keys_waiting_for_approval",
+            "Bookings and changes about which the booking system still decides",
+            gauge(waiting_keys),
         );
         let ages = Family::<[(&'static str, String); 2], Gauge>::default();
         for run in runs {

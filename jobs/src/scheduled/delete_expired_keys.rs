@@ -57,6 +57,7 @@ impl DeleteExpiredKeys {
         let began = BootInstant::now();
         let (db, retention_ms, rows) = (self.keys.db(), millis(self.retention), self.batch * 10);
         broken_promise::delete_ended(db).await?;
+        self.keys.forget_decided().await?;
         let deleted =
             self.in_batches(self.batch, || self.keys.expire(self.batch), began, stop).await?;
         self.in_batches(

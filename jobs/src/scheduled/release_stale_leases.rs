@@ -1,5 +1,6 @@
 //! The release job: takes over lapsed keys, rechecks unknown ones, runs the final check of released
-//! ones, cancels what closed orders have booked, and sends the requests that only got their 202.
+//! ones, cancels what closed orders and withdrawn reservations have booked, sends the requests that
+//! only got their 202, and looks up those that wait for approval.
 //!
 //! Any number of processes may run it at once, because the statement that selects a batch also
 //! leases or postpones it. If a run dies, the leases lapse and the next run goes on. The job has no
@@ -11,13 +12,14 @@ use std::time::Duration;
 
 use entity::database::StoreError;
 use entity::lifecycle::{LeasedKey, Transition};
+use entity::tables::withdrawal;
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
 use crate::config::{self, Follower};
 use crate::engine::settle::policy::Trigger;
-use crate::engine::settle::{Outcome, Promise, Settler, Slots};
+use crate::engine::settle::{Ended, Outcome, Promise, Settler, Slots};
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
@@ -29,6 +31,9 @@ const COLLECT: Duration = Duration::from_millis(50);
 /// A closed order whose cancellation did not get through is checked again after this time, or after
 /// `LEASE` if that is shorter.
 const CHECK_ORDER_AGAIN_MS: i64 = 10_000;
+
+/// The keys that have waited for approval for long share one lookup in this time.
+const WAITING_TURN: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone)]
 pub struct ReleaseStaleLeases {
@@ -58,10 +63,16 @@ struct Shares {
     keys: Arc<Slots>,
     /// Half of the slots. The cancellations of an order may wait long for their turn.
     orders: Arc<Semaphore>,
+    /// One slot, for the keys that have waited for approval for long.
+    waiting: Arc<Semaphore>,
+    /// They may always be due, and must not make the run end out of time.
+    waiting_until: BootInstant,
 }
 
 enum Done {
-    Settled(Outcome),
+    Settled(Ended),
+    /// The slot of the waiting keys is free again.
+    Waited(Ended),
     FinalChecked(Option<Transition>),
     OrderChecked,
 }
@@ -79,6 +90,8 @@ impl ReleaseStaleLeases {
         let shares = Shares {
             keys: Arc::new(Slots::new(self.settler.gate().clone(), self.calls, self.time_limit)),
             orders: Arc::new(Semaphore::new((self.calls / 2).max(1))),
+            waiting: Arc::new(Semaphore::new(1)),
+            waiting_until: began.plus_ms(millis(self.time_limit) / 12 * 11),
         };
         // When the last batch was taken, and how long the next one may wait for calls to end.
         let (mut taken_at, mut pause) = (BootInstant::now(), Duration::ZERO);
@@ -99,7 +112,15 @@ impl ReleaseStaleLeases {
             tokio::select! {
                 done = running.join_next() => match done {
                     None => break,
-                    Some(Ok(Done::Settled(outcome))) => report.count(&outcome),
+                    Some(Ok(Done::Settled(Ended { is_waiting: true, .. }))) => {}
+                    Some(Ok(Done::Settled(ended))) => report.count(&ended.outcome),
+                    Some(Ok(Done::Waited(ended))) => {
+                        pause = Duration::ZERO;
+                        if !ended.is_waiting {
+                            report.rechecked += 1;
+                            report.count(&ended.outcome);
+                        }
+                    }
                     Some(Ok(Done::FinalChecked(found))) => {
                         report.completed += u64::from(found == Some(Transition::Applied));
                     }
@@ -153,6 +174,10 @@ impl ReleaseStaleLeases {
         let room = |running: &JoinSet<Done>| {
             Some(full.saturating_sub(running.len()) as u64).filter(|left| *left > 0)
         };
+        // A single slot is needed for everything else first.
+        if self.calls > 1 {
+            self.take_waiting(shares, running).await?;
+        }
         if let Some(left) = room(running) {
             let token = token();
             report.taken_over +=
@@ -172,19 +197,21 @@ impl ReleaseStaleLeases {
                 });
             }
         }
-        let for_orders = shares.orders.available_permits() as u64;
-        if let Some(left) = room(running).map(|left| left.min(for_orders)).filter(|left| *left > 0)
-        {
-            for check in keys.take_closed_orders(lease_ms.min(CHECK_ORDER_AGAIN_MS), left).await? {
+        let hold_ms = lease_ms.min(CHECK_ORDER_AGAIN_MS);
+        let room_to_cancel = |running: &JoinSet<Done>| {
+            let left = room(running)?.min(shares.orders.available_permits() as u64);
+            (left > 0).then_some(left)
+        };
+        if let Some(left) = room_to_cancel(running) {
+            for check in keys.take_closed_orders(hold_ms, left).await? {
                 let settler = self.settler.clone();
-                let slot = Arc::clone(&shares.orders).try_acquire_owned();
-                running.spawn(self.settler.tasks().track_future(async move {
-                    let _slot = slot;
-                    if let Err(error) = settler.cancel_order(&check).await {
-                        tracing::warn!(%error, "cannot cancel a closed order; it comes up again");
-                    }
-                    Done::OrderChecked
-                }));
+                self.cancel(async move { settler.cancel_order(&check).await }, shares, running);
+            }
+        }
+        if let Some(left) = room_to_cancel(running) {
+            for wish in withdrawal::take(keys.db(), hold_ms, left).await? {
+                let settler = self.settler.clone();
+                self.cancel(async move { settler.check_wish(&wish).await }, shares, running);
             }
         }
         if let Some(left) = room(running) {
@@ -192,7 +219,62 @@ impl ReleaseStaleLeases {
             let take = keys.take_over_unsent(&token, lease_ms, left, &paused);
             report.taken_over += self.settle(take, shares, running).await?;
         }
+        if running.is_empty() && self.calls == 1 {
+            self.take_waiting(shares, running).await?;
+        }
         Ok(())
+    }
+
+    /// Starts the check of a closed order or a withdrawal.
+    fn cancel(
+        &self,
+        check: impl Future<Output = Result<(), StoreError>> + Send + 'static,
+        shares: &Shares,
+        running: &mut JoinSet<Done>,
+    ) {
+        let slot = Arc::clone(&shares.orders).try_acquire_owned();
+        running.spawn(self.settler.tasks().track_future(async move {
+            let _slot = slot;
+            if let Err(error) = check.await {
+                tracing::warn!(%error, "cannot cancel a closed order; it comes up again");
+            }
+            Done::OrderChecked
+        }));
+    }
+
+    /// Starts the recheck of one key that has waited for approval for long, if their slot is free.
+    async fn take_waiting(
+        &self,
+        shares: &Shares,
+        running: &mut JoinSet<Done>,
+    ) -> Result<(), StoreError> {
+        let slot = Arc::clone(&shares.waiting).try_acquire_owned().ok();
+        let Some(slot) = slot.filter(|_| !shares.waiting_until.left().is_zero()) else {
+            return Ok(());
+        };
+        let (lease_ms, sent_at) = (millis(self.settler.settings().lease), BootInstant::now());
+        if let Some(leased) = self.settler.keys().take_waiting(&token(), lease_ms).await? {
+            let attempt = self.attempt(leased, sent_at, shares);
+            running.spawn(async move {
+                let _slot = slot;
+                Done::Waited(tokio::join!(attempt, tokio::time::sleep(WAITING_TURN)).0)
+            });
+        }
+        Ok(())
+    }
+
+    fn attempt(
+        &self,
+        leased: LeasedKey,
+        claim_sent_at: BootInstant,
+        shares: &Shares,
+    ) -> impl Future<Output = Ended> + use<> {
+        let trigger = Trigger::Recovery { rebook: self.settler.settings().rebook };
+        let promise = Promise::of_release_job(Arc::clone(&shares.keys));
+        let settler = self.settler.clone();
+        self.settler.tasks().track_future(async move {
+            settler.run_claim(leased, claim_sent_at, trigger, None, promise).await
+        })
     }
 
     /// Starts an attempt for each key that the statement takes, and returns their number.
@@ -202,17 +284,12 @@ impl ReleaseStaleLeases {
         shares: &Shares,
         running: &mut JoinSet<Done>,
     ) -> Result<u64, StoreError> {
-        let trigger = Trigger::Recovery { rebook: self.settler.settings().rebook };
         let claim_sent_at = BootInstant::now();
         let taken = take.await?;
         let count = taken.len() as u64;
         for leased in taken {
-            let promise = Promise::of_release_job(Arc::clone(&shares.keys));
-            let settler = self.settler.clone();
-            running.spawn(self.settler.tasks().track_future(async move {
-                let ended = settler.run_claim(leased, claim_sent_at, trigger, None, promise).await;
-                Done::Settled(ended.outcome)
-            }));
+            let attempt = self.attempt(leased, claim_sent_at, shares);
+            running.spawn(async move { Done::Settled(attempt.await) });
         }
         Ok(count)
     }

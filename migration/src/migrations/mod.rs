@@ -39,6 +39,7 @@ mod m20261226_000046_index_orders_to_review;
 mod m20261226_000048_add_earlier_versions;
 mod m20261228_000050_create_server_settings;
 mod m20261228_000051_create_broken_promise;
+mod m20261228_000052_create_waiting_key;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
 pub(crate) const LATE_INDEXES: &[LateIndex] = &[
@@ -85,5 +86,6 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261226_000048_add_earlier_versions::Migration),
         Box::new(m20261228_000050_create_server_settings::Migration),
         Box::new(m20261228_000051_create_broken_promise::Migration),
+        Box::new(m20261228_000052_create_waiting_key::Migration),
     ]
 }

@@ -15,6 +15,7 @@ pub mod pgbouncer;
 mod programs;
 pub mod real_systems;
 pub mod receiver;
+pub mod rooms;
 pub mod service;
 pub mod upstream;
 mod upstream_answers;

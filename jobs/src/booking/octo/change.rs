@@ -27,7 +27,7 @@ impl OctoBookingSystem {
         match state(&before) {
             Lookup::Found(_) => {}
             // The supplier still decides about an earlier change.
-            Lookup::Unknown(_) => {
+            Lookup::Pending(_) | Lookup::Unknown(_) => {
                 return Sent::NoEffect(Fault::EarlierChangeUndecided);
             }
             _ => return Sent::Refused(Refusal::with_status(200)),
@@ -86,7 +86,7 @@ impl OctoBookingSystem {
         if !lease_lasts() {
             return Sent::NoEffect(Fault::LeaseTooShort);
         }
-        let (mut status, mut after) = match self.send_change(reference, &body).await {
+        let (mut status, mut after) = match self.send_change(context, &body).await {
             Ok(changed) => changed,
             Err(result) => return result,
         };
@@ -112,7 +112,7 @@ impl OctoBookingSystem {
             if !lease_lasts() {
                 return Sent::Unknown(Fault::LeaseTooShort);
             }
-            (status, after) = match self.send_change(reference, &json!({"notes": null})).await {
+            (status, after) = match self.send_change(context, &json!({"notes": null})).await {
                 Ok(changed) => changed,
                 Err(result) => return result,
             };
@@ -134,14 +134,20 @@ impl OctoBookingSystem {
     }
 
     /// Returns the status of the response, and the booking after the change.
-    async fn send_change(&self, reference: &str, body: &Value) -> Result<(u16, Booking), Sent> {
+    async fn send_change(
+        &self,
+        context: &Context<'_>,
+        body: &Value,
+    ) -> Result<(u16, Booking), Sent> {
+        let reference = context.reference;
         let request = self.request(Method::PATCH, &["bookings", reference], reference).json(body);
         let reply = self.client.exchange("change", request).await.map_err(Sent::from)?;
         match Self::booking(&reply, reference) {
-            Some(Ok(after)) if matches!(state(&after), Lookup::Found(_)) => {
-                Ok((reply.status, after))
-            }
-            Some(Ok(_)) => Err(Sent::Unknown(Fault::Undecided)),
+            Some(Ok(after)) => match state(&after) {
+                Lookup::Found(_) => Ok((reply.status, after)),
+                Lookup::Pending(booking) => Err(Sent::pending(reply.status, booking, context)),
+                _ => Err(Sent::Unknown(Fault::Undecided)),
+            },
             Some(Err(why)) => Err(Sent::Unknown(why)),
             // The engine finds out by a lookup what became of it.
             None if is_gone(&reply) => Err(Sent::Refused(Refusal::with_status(reply.status))),

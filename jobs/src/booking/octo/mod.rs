@@ -200,14 +200,14 @@ impl Adapter for OctoBookingSystem {
             Err(failed) => return failed.into(),
         };
         if let Some(found) = Self::found(&reply, new.reference, &item.schedule) {
-            return created(reply.status, found);
+            return created(reply.status, found, context);
         }
         let result = class(&reply);
         // The reference was used before. If its hold is gone, it can never be used again.
         if result == Sent::Spent {
             return match self.look_up(&Context::new(new.reference)).await {
                 Lookup::NotFound => Sent::Spent,
-                found => created(reply.status, found),
+                found => created(reply.status, found, context),
             };
         }
         // Some suppliers say that with a 500. But after a 5xx this very request may still take
@@ -215,7 +215,7 @@ impl Adapter for OctoBookingSystem {
         if new.used_before && reply.status >= 500 {
             return match self.look_up(&Context::new(new.reference)).await {
                 Lookup::NotFound | Lookup::Spent | Lookup::Unknown(_) => result,
-                found => created(reply.status, found),
+                found => created(reply.status, found, context),
             };
         }
         result
@@ -249,8 +249,9 @@ impl Adapter for OctoBookingSystem {
         let schedule = item.map(|item| item.schedule.clone()).unwrap_or_default();
         match Self::found(&reply, held.reference, &schedule) {
             Some(Lookup::Found(result)) => Sent::Done { status: reply.status, result },
+            Some(Lookup::Pending(booking)) => Sent::pending(reply.status, booking, context),
             Some(Lookup::Spent) => Sent::Spent,
-            Some(Lookup::Refused(_) | Lookup::HoldCancelled) => {
+            Some(Lookup::Refused(_) | Lookup::Declined | Lookup::HoldCancelled) => {
                 Sent::Refused(Refusal::with_status(reply.status))
             }
             Some(Lookup::Held | Lookup::NotFound) => Sent::Unknown(Fault::Undecided),
@@ -288,7 +289,9 @@ impl Adapter for OctoBookingSystem {
             Err(failed) => return failed.into(),
         };
         match Self::found(&reply, reference, &Schedule::default()) {
-            Some(Lookup::Found(_) | Lookup::Held) => Sent::Unknown(Fault::Undecided),
+            Some(Lookup::Found(_) | Lookup::Pending(_) | Lookup::Held) => {
+                Sent::Unknown(Fault::Undecided)
+            }
             Some(Lookup::Unknown(why)) => Sent::Unknown(why),
             Some(_) => Sent::Done { status: reply.status, result: Applied::default() },
             // The engine finds out by a lookup what became of it.
@@ -300,6 +303,15 @@ impl Adapter for OctoBookingSystem {
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
         match self.find(context.reference).await {
             Ok(Some(booking)) => match self.state_of_item(&booking, context).await {
+                Ok(Lookup::Pending(_)) if !context.awaits_decision => {
+                    Lookup::Unknown(Fault::Undecided)
+                }
+                Ok(_)
+                    if booking.status == "REJECTED"
+                        && context.is_declined_change(&shown(&booking, &Schedule::default())) =>
+                {
+                    Lookup::Declined
+                }
                 Ok(state) => state,
                 // Only the outcome of a change depends on the times.
                 Err(why) if context.changed_to.is_some() => Lookup::Unknown(why),
@@ -312,7 +324,9 @@ impl Adapter for OctoBookingSystem {
 
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
         match self.find(context.reference).await? {
-            Some(booking) if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED") => {
+            Some(booking)
+                if matches!(booking.status.as_str(), "CANCELLED" | "EXPIRED" | "REJECTED") =>
+            {
                 Ok(Standing::Ended { booking_id: booking.id })
             }
             Some(booking) => self.state_of_item(&booking, context).await?.standing(),
@@ -348,7 +362,8 @@ impl Adapter for OctoBookingSystem {
     }
 
     fn habits(&self) -> Habits {
-        Habits { holds: true, asks_first: true, repeats_changes: true, ..Habits::default() }
+        let habits = Habits { holds: true, asks_first: true, ..Habits::default() };
+        Habits { repeats_changes: true, decides_later: true, ..habits }
     }
 }
 
@@ -359,14 +374,12 @@ fn state(booking: &messages::Booking) -> Lookup {
 
 /// What the status of a booking means.
 fn state_by(booking: &messages::Booking, schedule: &Schedule) -> Lookup {
+    let read = || Booking { booking_id: booking.id.clone(), shown: shown(booking, schedule) };
     match booking.status.as_str() {
         "ON_HOLD" => Lookup::Held,
         // A booking that the supplier has upgraded or moved to another one still has its guest.
-        "CONFIRMED" | "REDEEMED" | "NO_SHOW" | "UPGRADED" | "REBOOKED" => Lookup::Found(Booking {
-            booking_id: booking.id.clone(),
-            shown: shown(booking, schedule),
-        }),
-        "PENDING" => Lookup::Unknown(Fault::Undecided),
+        "CONFIRMED" | "REDEEMED" | "NO_SHOW" | "UPGRADED" | "REBOOKED" => Lookup::Found(read()),
+        "PENDING" => Lookup::Pending(read()),
         "EXPIRED" => Lookup::Spent,
         // A quote holds no place.
         "QUOTE" => Lookup::HoldCancelled,
@@ -376,13 +389,14 @@ fn state_by(booking: &messages::Booking, schedule: &Schedule) -> Lookup {
     }
 }
 
-fn created(status: u16, found: Lookup) -> Sent<Created> {
+fn created(status: u16, found: Lookup, context: &Context<'_>) -> Sent<Created> {
     match found {
         Lookup::Found(booking) => Sent::Done { status, result: Created::Booked(booking) },
         Lookup::Held => Sent::Done { status, result: Created::Held },
         Lookup::HoldCancelled | Lookup::Refused(_) => Sent::Refused(Refusal::with_status(status)),
         Lookup::Spent => Sent::Spent,
-        Lookup::NotFound => Sent::Unknown(Fault::Undecided),
+        Lookup::Pending(booking) => Sent::pending(status, booking, context),
+        Lookup::NotFound | Lookup::Declined => Sent::Unknown(Fault::Undecided),
         Lookup::Unknown(why) => Sent::Unknown(why),
     }
 }

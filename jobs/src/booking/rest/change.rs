@@ -7,11 +7,12 @@ use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
 use super::mapping::Call;
-use super::rows::{Owner, Row, SHOWN};
+use super::pending::change_waits;
+use super::rows::{Owner, Row, SHOWN, State};
 use super::rules::{Meaning, Response};
 use super::template::Scope;
 use super::{Purpose, RestBookingSystem, Unanswered};
-use crate::booking::adapter::{Adapter as _, Applied, Fault, Sent};
+use crate::booking::adapter::{Adapter as _, Applied, Fault, Lookup, Sent};
 use crate::booking::{Context, Reason, Refusal};
 
 impl RestBookingSystem {
@@ -68,6 +69,11 @@ impl RestBookingSystem {
         if call.sends.has("starts_at") {
             self.check_start(&sent, after)?;
         }
+        let is_pending = row.state == State::Pending;
+        let may_wait = change_waits(context, &row.booking.shown);
+        if may_wait && !context.was_sent && is_pending != context.was_pending {
+            return Err(Unanswered::NoEffect(Fault::PendingBefore(is_pending)));
+        }
         let scope = self.scope(context, Some(&sent));
         let response = self.send_to(&row, Purpose::Change, call, &scope, context, key).await?;
         let (status, reference) = (response.status, self.form_of(context.reference));
@@ -78,16 +84,29 @@ impl RestBookingSystem {
             to_restore.iter().any(|member| *member != "note" && differences.contains(member))
         };
         let read = |body| self.mapping.booking.owner(body, &reference, &scope, &SHOWN);
-        let changed = match response.body.map(read) {
-            Some(Ok(Owner::We(row)))
-                if row.booking.shown.contradicts(before, after) || still_differs(&row) =>
-            {
-                return Ok(Sent::Unknown(Fault::NotShown));
-            }
-            Some(Ok(Owner::We(row))) => Some(*row),
-            // The booking may have a new id. The change is made, whatever this lookup says.
-            _ => self.find(context, &[]).await.ok().flatten(),
+        let (changed, is_response) = match response.body.map(read) {
+            Some(Ok(Owner::We(row))) => (Some(*row), true),
+            // The booking may have a new id.
+            _ => (self.find(context, &[]).await.ok().flatten(), false),
         };
+        match changed.clone().map(|row| row.into_lookup(context)) {
+            Some(Lookup::Pending(booking)) => return Ok(Sent::Pending { status, booking }),
+            Some(Lookup::Declined) => return Ok(Sent::Declined),
+            _ => {}
+        }
+        let lacks_change =
+            |row: &Row| row.booking.shown.contradicts(before, after) || still_differs(row);
+        if is_response && changed.as_ref().is_some_and(lacks_change) {
+            return Ok(Sent::Unknown(Fault::NotShown));
+        }
+        // A response may show the cancelled predecessor, and a search may lag.
+        let is_accepted = changed.as_ref().is_some_and(|row| match is_response {
+            true => row.state != State::Refused,
+            false => row.stands() && !lacks_change(row),
+        });
+        if !is_accepted && may_wait && !is_pending && self.mapping.booking.may_be_pending {
+            return Ok(Sent::Pending { status, booking: row.booking });
+        }
         let booking_id = changed.filter(Row::stands).unwrap_or(row).booking.booking_id;
         Ok(Sent::Done { status, result: Applied::to(Some(booking_id)) })
     }

@@ -48,7 +48,8 @@ pub async fn check_continuity(
         (Some(_), Some(_)) => "with another [reference] in BOOKING_MAPPING",
     };
     let backlog = keys.backlog().await?;
-    if backlog.in_progress + backlog.outcome_unknown + backlog.released > 0 {
+    let waiting = keys.count_waiting().await?;
+    if backlog.in_progress + backlog.outcome_unknown + backlog.released + waiting > 0 {
         return Err(format!(
             "this database was used {was}, and has unsettled keys, which could book twice now. \
                  Use the earlier settings"

@@ -12,6 +12,7 @@ mod items;
 mod language;
 mod login;
 mod mapping;
+mod pending;
 mod reference;
 mod remarks;
 mod request;
@@ -328,12 +329,13 @@ impl RestBookingSystem {
     async fn book(
         &self,
         new: &NewBooking<'_>,
-        extras: &Extras,
+        &Context { extras, awaits_decision, .. }: &Context<'_>,
     ) -> Result<Sent<Created>, Unanswered> {
         self.accepts(new.details, Some(extras))?;
         let context = Context {
             details: Some(new.details),
             extras,
+            awaits_decision,
             lease_lasts: new.lease_lasts,
             ..Context::new(new.reference)
         };
@@ -354,8 +356,8 @@ impl RestBookingSystem {
                 &SHOWN,
             )? {
                 Row { state: State::Booked, booking, .. } => booking,
-                Row { state: State::Pending, .. } => {
-                    return Err(Unanswered::Unknown(Fault::Undecided));
+                Row { state: State::Pending, booking, .. } => {
+                    return Ok(Sent::pending(response.status, booking, &context));
                 }
                 Row { .. } => {
                     return Err(Unanswered::Refused(Refusal::with_status(response.status)));
@@ -400,7 +402,7 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
-        self.book(new, context.extras).await.unwrap_or_else(Into::into)
+        self.book(new, context).await.unwrap_or_else(Into::into)
     }
 
     async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
@@ -418,6 +420,8 @@ impl Adapter for RestBookingSystem {
         let is_cancellation = context.has_reservation && context.changed_to.is_none();
         let found = self.find(context, if is_cancellation { &[] } else { &SHOWN }).await;
         match found.map(|row| row.filter(|row| row.tells_of(context.booking_id))) {
+            // The engine concludes nothing from this.
+            Ok(None) if context.is_waiting => Lookup::NotFound,
             // The booking exists, and the search lags. After a refused cancellation, "not found"
             // would count as cancelled.
             Ok(None) if context.is_recent && context.booking_id.is_some() => {
@@ -425,17 +429,7 @@ impl Adapter for RestBookingSystem {
             }
             Ok(None) if self.must_show(context) => Lookup::Unknown(Fault::Missing),
             Ok(None) => Lookup::NotFound,
-            Ok(Some(row)) => match row.state {
-                State::Booked => Lookup::Found(row.booking),
-                // It was confirmed once, and it may stay pending for good, as an unpaid order does.
-                State::Pending if context.has_reservation && row.has_id(context.booking_id) => {
-                    Lookup::Found(row.booking)
-                }
-                State::Pending => Lookup::Unknown(Fault::Undecided),
-                State::Cancelled | State::Expired | State::Refused => {
-                    Lookup::Refused(Refusal::with_status(200))
-                }
-            },
+            Ok(Some(row)) => row.into_lookup(context),
             Err(why) => Lookup::Unknown(inconclusive(why)),
         }
     }
@@ -446,10 +440,11 @@ impl Adapter for RestBookingSystem {
         };
         Ok(match row.state {
             State::Booked => Standing::Booked(row.booking),
-            State::Cancelled | State::Expired => {
+            State::Refused if !row.has_id(context.booking_id) => Standing::Other,
+            State::Cancelled | State::Expired | State::Refused => {
                 Standing::Ended { booking_id: row.booking.booking_id }
             }
-            State::Pending | State::Refused => Standing::Other,
+            State::Pending => Standing::Other,
         })
     }
 
@@ -481,8 +476,9 @@ impl Adapter for RestBookingSystem {
     }
 
     fn habits(&self) -> Habits {
-        let lags_for = self.mapping.absent_after;
-        Habits { holds: false, asks_first: true, repeats_changes: true, lags_for }
+        let (lags_for, decides_later) =
+            (self.mapping.absent_after, self.mapping.booking.may_be_pending);
+        Habits { holds: false, asks_first: true, repeats_changes: true, lags_for, decides_later }
     }
 }
 

@@ -65,6 +65,8 @@ pub(super) struct RowReader {
     id: Template,
     state: Template,
     shown: Vec<(&'static str, Template)>,
+    /// `state` names `pending`, or passes on the system's own word.
+    pub(super) may_be_pending: bool,
 }
 
 impl RowReader {
@@ -86,11 +88,12 @@ impl RowReader {
         if !state.text()?.trim_start().starts_with('=') {
             state.choice(&STATES[..1])?;
         }
+        let may_be_pending = state.text()?.contains("pending") || !state.text()?.contains("booked");
         let state = Template::read(state, &NAMES, uses)?;
         let shown = SHOWN.into_iter().filter_map(|name| {
             Some(Template::read_computed(table.optional(name)?, &NAMES, uses).map(|t| (name, t)))
         });
-        Ok(Self { reference, id, state, shown: shown.collect::<Result<_, _>>()? })
+        Ok(Self { reference, id, state, shown: shown.collect::<Result<_, _>>()?, may_be_pending })
     }
 
     pub(super) fn shows(&self, member: &str) -> bool {

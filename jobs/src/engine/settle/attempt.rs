@@ -9,6 +9,7 @@ use entity::lifecycle::{Lease, LeasedKey, Origin};
 use entity::tables::attempt_journal::Entry;
 use entity::tables::reservation::Reservation;
 use entity::tables::reservation_past::Past;
+use entity::tables::waiting_key;
 use tokio::time::{Instant, timeout};
 
 use super::heartbeat::LiveLease;
@@ -58,6 +59,10 @@ pub(super) struct Attempt<'a> {
     pub(super) is_doubted: bool,
     /// As the attempt found them, or has written them since.
     pub(super) marks: Marks,
+    /// Once the booking system has shown the request as pending. On the heap, because most never are.
+    pub(super) waiting: Option<Box<waiting_key::Model>>,
+    /// The members that the `PATCH` of this key names.
+    pub(super) named: Vec<&'static str>,
     /// The least time until the release job tries a change again.
     pub(super) recheck_after_ms: i64,
     /// Why the call had no effect, once the attempt has tried to unclaim the key.
@@ -102,6 +107,8 @@ impl<'a> Attempt<'a> {
             has_new_reference: false,
             is_doubted: false,
             marks: Marks::default(),
+            waiting: None,
+            named: Vec::new(),
             recheck_after_ms: 0,
             unclaimed_for: None,
             pauses: 0,
@@ -114,6 +121,13 @@ impl<'a> Attempt<'a> {
             let Some(marks) = self.repeat(|| self.settler.keys().marks(&self.record)).await else {
                 return Outcome::Pending;
             };
+            if marks.is_waiting {
+                let Some(row) = self.repeat(|| self.settler.keys().waiting(&self.record)).await
+                else {
+                    return Outcome::Pending;
+                };
+                self.waiting = row.map(Box::new);
+            }
             self.marks = marks;
             self.inherit_promise();
         }
@@ -155,7 +169,12 @@ impl<'a> Attempt<'a> {
         let Record { operation, reference, attempt, .. } = &*self.record;
         let trigger = if self.trigger == Trigger::Request { "request" } else { "release_job" };
         self.settler.metrics().attempt_ended(*operation, outcome.name(), trigger);
-        self.settler.counts().ended(*operation, outcome, self.origin == Origin::Recheck);
+        let was_unknown = self.origin == Origin::Recheck && self.waiting.is_none();
+        self.settler.counts().ended(*operation, outcome, was_unknown);
+        // A decision may take days, and the lookup is in the journal.
+        if self.origin == Origin::Recheck && self.goes_on_waiting(outcome) {
+            return;
+        }
         self.settler.0.journal.note(Entry {
             request_id: REQUEST_ID.try_with(Clone::clone).ok(),
             unclaimed: matches!(outcome, Outcome::Unclaimed(_)).then_some(self.lease.digest),
@@ -175,6 +194,10 @@ impl<'a> Attempt<'a> {
                 self.settler.journal().note_order(&self.record.account, &self.record.request, end);
             }
         }
+    }
+
+    pub(super) fn goes_on_waiting(&self, outcome: &Outcome) -> bool {
+        self.waiting.is_some() && *outcome == Outcome::Pending
     }
 
     /// The caller may succeed with a retry. If all callers fail, an operator must learn why.
@@ -232,6 +255,11 @@ impl<'a> Attempt<'a> {
 
     pub(super) fn timing(&self) -> &'a Timing {
         &self.settings().timing
+    }
+
+    /// The database's clock, at most.
+    pub(super) fn now_ms(&self) -> i64 {
+        self.record.now_ms + self.started.elapsed_ms()
     }
 
     /// What is known at this moment. Ages are measured by the database's clock up to the claim, and
@@ -340,7 +368,9 @@ impl<'a> Attempt<'a> {
 
     /// Ends the attempt without an outcome.
     pub(super) async fn stop(&mut self) -> Outcome {
-        if let Some(outcome) = self.stop_unsent().await {
+        if self.waiting.is_none()
+            && let Some(outcome) = self.stop_unsent().await
+        {
             return outcome;
         }
         // An unknown key would wait far longer than this pause, and its caller would get an event.

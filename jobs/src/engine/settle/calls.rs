@@ -1,9 +1,8 @@
 //! The calls of an attempt to the booking system. Each needs a turn at the gate, and leaves an
 //! entry in the journal.
 
+use entity::key::Obstacle;
 use entity::tables::reservation::Details;
-use entity::tables::reservation_past::CHANGEABLE;
-use serde_json::Value;
 
 use super::attempt::Attempt;
 use super::journal::{CallEntry, lookup_entry, send_entry};
@@ -36,12 +35,12 @@ impl Attempt<'_> {
     }
 
     /// `request` is what the key asks for, unless it cancels.
-    fn context<'a>(
+    pub(super) fn context<'a>(
         &'a self,
         request: Option<&'a Details>,
         lease_lasts: LeaseLasts<'a>,
     ) -> Context<'a> {
-        let now_ms = self.record.now_ms + self.started.elapsed_ms();
+        let now_ms = self.now_ms();
         let age_ms = self.before.as_ref().map_or(0, |before| {
             let stored_at_ms = before.updated_at_ms.max(self.past.unwrap_or_default().stored_at_ms);
             now_ms - stored_at_ms
@@ -56,6 +55,11 @@ impl Attempt<'_> {
                 .map_or(context.was_changed, |past| past.was_changed_within(lag_ms, now_ms)),
             past: self.past.as_ref(),
             was_sent: !self.situation().may_unclaim(),
+            awaits_decision: self.awaits_decisions(),
+            is_waiting: self.waiting.is_some(),
+            was_pending: self.marks.was_pending,
+            booking_id: self.waiting.as_ref().map(|row| &*row.booking_id).or(context.booking_id),
+            named: &self.named,
             lease_lasts,
             ..context.or_extras(&self.extras)
         }
@@ -108,9 +112,7 @@ impl Attempt<'_> {
     pub(super) async fn send_change(&self, turn: Turn, details: &Details) -> Sent {
         let began = BootInstant::now();
         let lease_lasts = || self.lease_lasts();
-        let patch = serde_json::from_slice::<Value>(&self.record.request).unwrap_or_default();
-        let named = Vec::from_iter(CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()));
-        let context = Context { named: &named, ..self.context(Some(details), &lease_lasts) };
+        let context = self.context(Some(details), &lease_lasts);
         let result = turn
             .call(self.settler.booking().change(&context, &self.record.reference, details))
             .await;
@@ -119,24 +121,34 @@ impl Attempt<'_> {
     }
 
     pub(super) async fn send_cancellation(&self, turn: Turn) -> Sent {
-        let began = BootInstant::now();
-        let result = turn
-            .cancel(
-                self.settler
-                    .booking()
-                    .cancel(&self.context(None, &|| self.lease_lasts()), &self.record.reference),
-            )
-            .await;
+        self.cancel(turn, None, &self.record.reference).await
+    }
+
+    /// Cancels the booking about which this key's `request` waits. That request has used the key's
+    /// reference, and a stored refusal must not answer a later wish.
+    pub(super) async fn send_withdrawal(&self, turn: Turn, request: &Details) -> Sent {
+        self.cancel(turn, Some(request), &uuid::Uuid::now_v7().to_string()).await
+    }
+
+    async fn cancel(&self, turn: Turn, request: Option<&Details>, key: &str) -> Sent {
+        let (began, lease_lasts) = (BootInstant::now(), || self.lease_lasts());
+        let context = self.context(request, &lease_lasts);
+        let result = turn.cancel(self.settler.booking().cancel(&context, key)).await;
         self.call_ended("cancel", send_entry(&result), began);
         result
     }
 
     /// Lists the key for a person while calls show an obstacle. A call that fails otherwise shows
-    /// nothing.
+    /// nothing, and a waiting key has obstacles of its own.
     pub(super) async fn note_obstacle(&mut self, fault: Option<&Fault>) {
         let obstacle = fault.and_then(Fault::obstacle);
-        if obstacle != self.marks.obstacle && (obstacle.is_some() || fault.is_none()) {
-            self.marks.obstacle = obstacle;
+        if obstacle.is_some() || (fault.is_none() && self.waiting.is_none()) {
+            self.set_obstacle(obstacle).await;
+        }
+    }
+
+    pub(super) async fn set_obstacle(&mut self, obstacle: Option<Obstacle>) {
+        if std::mem::replace(&mut self.marks.obstacle, obstacle) != obstacle {
             self.repeat(|| self.settler.keys().note_obstacle(&self.record, obstacle)).await;
         }
     }

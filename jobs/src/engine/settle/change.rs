@@ -1,23 +1,27 @@
 //! Change or cancel a reservation.
 //!
 //! Repeating either has no further effect, so a worker simply sends an inconclusive request again
-//! under its key.
+//! under its key. But a system that decides later may begin anew with each change, so there a worker
+//! looks first.
 
 use std::sync::Arc;
 
 use entity::key::Operation;
-use entity::lifecycle::Effect;
+use entity::lifecycle::{Effect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
-use entity::tables::reservation_past;
+use entity::tables::reservation_past::{self, CHANGEABLE};
+use serde_json::Value;
 
-use super::Outcome;
 use super::attempt::Attempt;
+use super::waiting::Left;
+use super::waiting_policy::Seen;
+use super::{Outcome, store};
 use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
-use crate::booking::shown::Change;
-use crate::booking::{Refusal, is_same_id};
+use crate::booking::shown::{Change, Shown};
+use crate::booking::{Booking, Refusal, Shows, is_same_id};
 use crate::engine::representation;
-use crate::gate::{CallResult as _, Turn};
+use crate::gate::{CallResult as _, Kind, Turn};
 use crate::process::boot_clock::BootInstant;
 
 /// The values that a `PATCH` changes.
@@ -34,12 +38,23 @@ enum Round {
     Applied(Applied),
     Refused(Refusal),
     Ended(Outcome),
+    /// Nothing more can be done now.
+    Stop,
     /// It had no effect, and waits for another turn.
     LinedUp,
     /// Sending it again may tell.
     Inconclusive,
     /// No lookup can settle this key, so an operator may have to.
     Undecidable,
+}
+
+impl From<Left> for Round {
+    fn from(left: Left) -> Self {
+        match left {
+            Left::Ended(outcome) => Self::Ended(outcome),
+            Left::Held | Left::Waits => Self::Stop,
+        }
+    }
 }
 
 impl Attempt<'_> {
@@ -65,10 +80,26 @@ impl Attempt<'_> {
                 None => return self.stop().await,
             }
         }
+        let patch = serde_json::from_slice::<Value>(&self.record.request).unwrap_or_default();
+        self.named = CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()).collect();
         loop {
-            let Some(turn) = self.turn_to_send().await else { return self.stop().await };
-            match self.round(turn, change.as_ref()).await {
-                Round::Applied(applied) => return self.store_change(change, applied).await,
+            let round = match self.instead_of_send(change.as_ref()).await {
+                Some(round) => round,
+                None => match self.turn_to_send().await {
+                    Some(turn) => self.round(turn, change.as_ref()).await,
+                    None => Round::Stop,
+                },
+            };
+            match round {
+                Round::Applied(applied) => {
+                    return match change {
+                        Some(Update { before, details }) => {
+                            self.store_change(before, details, applied).await
+                        }
+                        None => self.store_cancellation(&applied).await,
+                    };
+                }
+                Round::Stop => return self.stop().await,
                 Round::Refused(refusal) => return self.store_refusal(refusal).await,
                 Round::Ended(outcome) => return outcome,
                 Round::Undecidable => {
@@ -84,6 +115,43 @@ impl Attempt<'_> {
         }
     }
 
+    /// Finds out what has become of an earlier send, if the system decides later. `None`: the change
+    /// may be sent.
+    async fn instead_of_send(&mut self, change: Option<&Update>) -> Option<Round> {
+        let Update { before, details } = change?;
+        if self.waiting.is_some() {
+            return Some(Box::pin(self.wait(details, None)).await.into());
+        }
+        let decides_later = self.settler.booking().habits().decides_later;
+        if !decides_later || !self.awaits_decisions() || self.situation().may_unclaim() {
+            return None;
+        }
+        let Some(turn) = self.turn(Kind::Lookup).await else { return Some(Round::Stop) };
+        let found = self.look_up(turn).await;
+        // The lookup of the adapter tells the cause of these, before it sends.
+        if matches!(found, Lookup::Unknown(Fault::Missing | Fault::NotListedYet)) {
+            return None;
+        }
+        match self.read(found, details) {
+            None => Some(Round::Inconclusive),
+            // A pending booking with the old values may have been pending all along.
+            Some((Seen::Pending, Some(booking))) if self.shows_change(&booking, details) => {
+                Some(Box::pin(self.wait(details, Some(booking))).await.into())
+            }
+            Some((Seen::Booked, Some(booking)))
+                if booking.shown.differences(details).is_empty() =>
+            {
+                Some(Round::Applied(Applied::to(Some(booking.booking_id))))
+            }
+            Some((Seen::Declined, _)) => Some(Round::Ended(self.lose_slot(before, false).await)),
+            Some(_) => None,
+        }
+    }
+
+    fn shows_change(&self, booking: &Booking, details: &Details) -> bool {
+        self.context(Some(details), &|| true).compare(&booking.shown) == Shows::Requested
+    }
+
     async fn round(&mut self, turn: Turn, change: Option<&Update>) -> Round {
         let (began, before) = (BootInstant::now(), self.situation());
         let result = match change {
@@ -93,8 +161,36 @@ impl Attempt<'_> {
         if let Some(fault) = result.fault() {
             self.note_obstacle(Some(fault)).await;
         }
+        let result = match (result, change) {
+            (Sent::Pending { booking, .. }, Some(Update { details, .. })) => {
+                let wait = self.wait_after_response(details, booking, (began, &before));
+                return Box::pin(wait).await.into();
+            }
+            (Sent::Declined, Some(Update { before, .. })) => {
+                return Round::Ended(self.lose_slot(before, false).await);
+            }
+            // No change is sent to a booking that is pending, so the supplier decides about ours.
+            (
+                Sent::NoEffect(Fault::EarlierChangeUndecided),
+                Some(Update { before: old, details }),
+            ) if self.awaits_decisions() && !before.may_unclaim() => {
+                let booking =
+                    Booking { booking_id: old.booking_id.clone(), shown: Shown::default() };
+                return Box::pin(self.wait(details, Some(booking))).await.into();
+            }
+            (result, _) => result,
+        };
         match result {
             Sent::Done { result, .. } => Round::Applied(result),
+            Sent::NoEffect(Fault::PendingBefore(is_pending)) => {
+                self.promise.sent_nothing();
+                self.marks.was_pending = is_pending;
+                let note = || self.settler.keys().note_was_pending(&self.lease, is_pending);
+                match self.repeat(note).await {
+                    Some(Transition::Applied) => Round::LinedUp,
+                    noted => Round::Ended(store::ended(noted, Outcome::Pending)),
+                }
+            }
             Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 self.refused_or_applied(change, refusal, before.may_unclaim(), began).await
             }
@@ -105,7 +201,11 @@ impl Attempt<'_> {
                 self.log_unknown("change", &why);
                 Round::Undecidable
             }
-            Sent::Refused(_) | Sent::Spent | Sent::NoEffect(_) => Round::Inconclusive,
+            Sent::Refused(_)
+            | Sent::Pending { .. }
+            | Sent::Declined
+            | Sent::Spent
+            | Sent::NoEffect(_) => Round::Inconclusive,
             // An earlier copy had its time. What a lookup shows now is what the booking will show.
             Sent::Unknown(Fault::NotShown)
                 if self.settings().capabilities.lookup
@@ -147,6 +247,16 @@ impl Attempt<'_> {
             return Round::Refused(refusal);
         }
         match (self.look_up_after_refusal().await, change) {
+            // A system may refuse a copy because it still decides about the first.
+            (Some(Lookup::Pending(booking)), Some(Update { details, .. }))
+                if self.shows_change(&booking, details) || (!first && refusal.status.is_some()) =>
+            {
+                self.last_sent = Some(sent);
+                return Box::pin(self.wait(details, Some(booking))).await.into();
+            }
+            (Some(Lookup::Declined), Some(Update { before, .. })) => {
+                return Round::Ended(self.lose_slot(before, false).await);
+            }
             (None, _) | (Some(Lookup::Found(_)), None) => return Round::Refused(refusal),
             (
                 Some(Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_)),
@@ -158,7 +268,7 @@ impl Attempt<'_> {
                     Round::Applied(Applied::default())
                 };
             }
-            (Some(Lookup::Found(booking)), Some(change)) => {
+            (Some(Lookup::Found(booking) | Lookup::Pending(booking)), Some(change)) => {
                 return match booking.shown.compare(&change.before.details, &change.details) {
                     Change::Applied => Round::Applied(Applied::to(Some(booking.booking_id))),
                     Change::NotApplied => Round::Refused(refusal),
@@ -167,7 +277,10 @@ impl Attempt<'_> {
                     Change::Undecidable => Round::Undecidable,
                 };
             }
-            (Some(Lookup::Unknown(_) | Lookup::Held), _) => {}
+            (
+                Some(Lookup::Unknown(_) | Lookup::Held | Lookup::Pending(_) | Lookup::Declined),
+                _,
+            ) => {}
         }
         if first {
             self.last_sent = Some(sent);
@@ -175,18 +288,26 @@ impl Attempt<'_> {
         Round::Inconclusive
     }
 
-    async fn store_change(&mut self, change: Option<Update>, applied: Applied) -> Outcome {
+    async fn store_cancellation(&mut self, applied: &Applied) -> Outcome {
+        // After a request of ours, a system that deletes its bookings shows none.
+        if applied.was_absent && self.situation().may_unclaim() && !self.note_absence().await {
+            return self.stop().await;
+        }
         let (id, at_ms) = (self.record.reservation_id.clone(), self.record.created_at_ms);
-        let Some(Update { before, details }) = change else {
-            // After a request of ours, a system that deletes its bookings shows none.
-            if applied.was_absent && self.situation().may_unclaim() && !self.note_absence().await {
-                return self.stop().await;
-            }
-            return self.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await;
-        };
+        self.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await
+    }
+
+    pub(super) async fn store_change(
+        &mut self,
+        before: Arc<Reservation>,
+        details: Details,
+        applied: Applied,
+    ) -> Outcome {
+        let (id, at_ms) = (self.record.reservation_id.clone(), self.record.created_at_ms);
         let busy_for_ms = self
             .situation()
-            .delays_next_change_ms(self.timing(), self.settler.booking().habits().repeats_changes);
+            .delays_next_change_ms(self.timing(), self.settler.booking().habits().repeats_changes)
+            .filter(|_| !self.is_answered());
         // An earlier release may have claimed the key, without the reference.
         let details =
             Details { client_reference: before.details.client_reference.clone(), ..details };

@@ -13,6 +13,7 @@ use super::Outcome;
 use super::attempt::Attempt;
 use super::policy::{Situation, Step};
 use super::promise_policy::Verdict;
+use super::waiting::Left;
 use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::{Booking, Created, Refusal};
 use crate::engine::representation;
@@ -30,10 +31,19 @@ impl Attempt<'_> {
         self.is_doubted = self.may_doubt()
             && self.marks.doubted_reference.as_deref() == Some(self.booking_reference());
         let mut step = self.situation().begin(self.origin, self.trigger);
-        if self.promise.is_looked_up {
+        if self.waiting.is_some() {
+            step = Step::LookUp;
+        } else if self.promise.is_looked_up {
             (step, self.absent) = (Step::Send, true);
         }
         loop {
+            // Whatever the other rules say, a key that waits is neither sent again nor released.
+            if self.waiting.is_some() && !matches!(step, Step::Confirm | Step::Stop) {
+                step = match Box::pin(self.wait(&details, None)).await.into() {
+                    Break(outcome) => return outcome,
+                    Continue(next) => next,
+                };
+            }
             let next = match (self.verdict(step, &details).await, step) {
                 (Verdict::Go, Step::LookUp) => self.look_up_booking(&details).await,
                 (Verdict::Go, Step::Send) => self.book(&details).await,
@@ -85,6 +95,7 @@ impl Attempt<'_> {
         self.promise.saw_effect();
         match found {
             Lookup::Found(booking) => Break(self.store_booking(details.clone(), booking).await),
+            Lookup::Pending(booking) => Box::pin(self.wait(details, Some(booking))).await.into(),
             Lookup::Held => Continue(Step::Confirm),
             Lookup::Spent => Continue(began.after_spent(self.trigger, self.timing())),
             // The supplier cancelled the hold, or one of our workers did after its confirmation was
@@ -98,7 +109,7 @@ impl Attempt<'_> {
             Lookup::HoldCancelled | Lookup::NotFound => {
                 Break(self.reject(&Refusal::default()).await)
             }
-            Lookup::Unknown(_) => Continue(Step::Stop),
+            Lookup::Unknown(_) | Lookup::Declined => Continue(Step::Stop),
         }
     }
 
@@ -134,6 +145,9 @@ impl Attempt<'_> {
                 Break(self.store_booking(details.clone(), booking).await)
             }
             Sent::Done { result: Created::Held, .. } => Continue(Step::Confirm),
+            Sent::Pending { booking, .. } => {
+                Box::pin(self.wait_after_response(details, booking, (began, &before))).await.into()
+            }
             Sent::Spent => Continue(before.after_spent(self.trigger, self.timing())),
             Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
                 tracing::info!(
@@ -152,7 +166,9 @@ impl Attempt<'_> {
                 Continue(if self.sends_again(&why) { Step::Send } else { Step::Stop })
             }
             // An earlier request may still arrive there, so this response proves nothing.
-            Sent::Refused(_) | Sent::NoEffect(_) => Continue(self.next_step().await),
+            Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => {
+                Continue(self.next_step().await)
+            }
             Sent::Unknown(why) => {
                 self.last_sent = Some(self.latest_send(began));
                 self.log_unknown("book", &why);
@@ -216,6 +232,9 @@ impl Attempt<'_> {
             Sent::Done { result: booking, .. } => {
                 Break(self.store_booking(details.clone(), booking).await)
             }
+            Sent::Pending { booking, .. } => {
+                Box::pin(self.wait_after_response(details, booking, (began, &before))).await.into()
+            }
             Sent::Unknown(why) => {
                 self.last_sent = Some(began);
                 self.log_unknown("confirm", &why);
@@ -243,7 +262,9 @@ impl Attempt<'_> {
                 }
                 Some(found) => self.conclude(found, details, &before).await,
             },
-            Sent::Refused(_) | Sent::NoEffect(_) => Continue(self.next_step().await),
+            Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => {
+                Continue(self.next_step().await)
+            }
         }
     }
 
@@ -289,7 +310,7 @@ impl Attempt<'_> {
         }
     }
 
-    async fn reject(&mut self, refusal: &Refusal) -> Outcome {
+    pub(super) async fn reject(&mut self, refusal: &Refusal) -> Outcome {
         let response =
             representation::refusal_of(&self.record, &self.settings().public_base, refusal);
         self.finalize(response, Effect::Refused).await
@@ -300,7 +321,7 @@ impl Attempt<'_> {
         if next == Step::Stop || self.pause().await { next } else { Step::Stop }
     }
 
-    async fn store_booking(&mut self, details: Details, booking: Booking) -> Outcome {
+    pub(super) async fn store_booking(&mut self, details: Details, booking: Booking) -> Outcome {
         let (response, effect) = booked(
             &self.settings().public_base,
             &self.record,
@@ -308,6 +329,16 @@ impl Attempt<'_> {
             booking,
         );
         self.finalize(response, effect).await
+    }
+}
+
+impl From<Left> for ControlFlow<Outcome, Step> {
+    fn from(left: Left) -> Self {
+        match left {
+            Left::Ended(outcome) => Break(outcome),
+            Left::Held => Continue(Step::Confirm),
+            Left::Waits => Continue(Step::Stop),
+        }
     }
 }
 

@@ -154,6 +154,7 @@ fn without_plain_calls(entries: Vec<Entry>) -> Vec<Entry> {
 
 /// The result of a call that had its effect.
 const DONE: &str = "done";
+const WAITS: &str = "waits for approval";
 
 /// The result of a call, as the journal and the metrics show it.
 #[derive(Debug)]
@@ -192,6 +193,7 @@ impl CallEntry {
             Fault::NoConnection(_) => Self::new(class, None),
             Fault::NotAccepted { status } => Self::new(class, Some(*status)),
             Fault::Busy { .. } => Self::new(class, Some(429)),
+            Fault::PendingBefore(_) => Self::new("asked first", None),
             _ => Self { class, result: format!("not sent: {why}"), status: None },
         }
     }
@@ -201,6 +203,8 @@ pub(super) fn send_entry<T>(result: &Sent<T>) -> CallEntry {
     match result {
         Sent::Done { status, .. } => CallEntry::new(DONE, Some(*status)),
         Sent::Refused(refusal) => CallEntry::new("refused", refusal.status),
+        Sent::Pending { status, .. } => CallEntry::new(WAITS, Some(*status)),
+        Sent::Declined => CallEntry::new("refused", None),
         Sent::Spent => CallEntry::new("hold expired", None),
         Sent::NoEffect(why) => CallEntry::no_effect(why),
         Sent::Unknown(why) => CallEntry::unknown(why),
@@ -213,7 +217,8 @@ pub(super) fn lookup_entry(result: &Lookup) -> CallEntry {
         Lookup::Held => CallEntry::new("on hold", None),
         Lookup::HoldCancelled => CallEntry::new("hold cancelled", None),
         Lookup::Spent => CallEntry::new("hold expired", None),
-        Lookup::Refused(_) => CallEntry::new("refused", None),
+        Lookup::Pending(_) => CallEntry::new(WAITS, None),
+        Lookup::Refused(_) | Lookup::Declined => CallEntry::new("refused", None),
         Lookup::NotFound => CallEntry::new("not found", Some(404)),
         Lookup::Unknown(why) => CallEntry::unknown(why),
     }

@@ -24,6 +24,9 @@ mod promise;
 pub mod promise_policy;
 mod slots;
 mod store;
+mod waiting;
+#[doc(hidden)]
+pub mod waiting_policy;
 mod wanted;
 
 use std::sync::Arc;
@@ -103,6 +106,8 @@ pub enum Outcome {
 pub struct Ended {
     pub outcome: Outcome,
     pub unclaimed_for: Option<Fault>,
+    /// The outcome is pending only because the booking system still decides.
+    pub is_waiting: bool,
 }
 
 /// Settles keys. Clones share everything.
@@ -208,7 +213,8 @@ impl Settler {
         let outcome = work.instrument(span.clone()).await;
         span.record("outcome", outcome.name());
         attempt.end(&outcome);
-        let ended = Ended { outcome, unclaimed_for: attempt.unclaimed_for.take() };
+        let is_waiting = attempt.goes_on_waiting(&outcome);
+        let ended = Ended { outcome, unclaimed_for: attempt.unclaimed_for.take(), is_waiting };
         if attempt.record.operation == Operation::Cancel {
             // On the heap, so that the future of a booking does not grow by it.
             Box::pin(self.noted(&attempt.record.reservation_id, Cancelled::of(&ended))).await;

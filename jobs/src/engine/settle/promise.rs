@@ -178,6 +178,16 @@ impl PromiseState {
         self.effects = Effects::Any;
     }
 
+    /// The booking system has the request, and the database knows that.
+    pub(super) const fn has_arrived(&mut self) {
+        (self.effects, self.may_be_marked) = (Effects::Any, false);
+    }
+
+    /// The adapter has returned before its request.
+    pub(super) const fn sent_nothing(&mut self) {
+        self.effects = self.effects.without_last_send();
+    }
+
     /// A booking system that has the request and still decides about it has not failed.
     fn is_failing(&self) -> bool {
         self.acceptance.is_accepted() && self.last_fault != Some(Fault::Undecided)
@@ -321,7 +331,7 @@ impl Attempt<'_> {
     /// of the attempt, or `None` if it has lined up again.
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
         self.call_failed(&why);
-        self.promise.effects = self.promise.effects.without_last_send();
+        self.promise.sent_nothing();
         match self.decide_facts().after_no_effect(&why) {
             AfterNoEffect::Unclaim => return Some(self.unclaim_or_leave_to_job(why).await),
             AfterNoEffect::Stop => return Some(self.stop().await),

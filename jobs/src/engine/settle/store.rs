@@ -8,6 +8,7 @@ use backon::{ExponentialBuilder, Retryable};
 use entity::database::StoreError;
 use entity::key::{Operation, StoredResponse};
 use entity::lifecycle::{Effect, Origin, Transition};
+use entity::tables::reservation::Reservation;
 
 use super::Outcome;
 use super::attempt::Attempt;
@@ -31,6 +32,33 @@ impl Attempt<'_> {
         let stored = self
             .store(|| self.settler.keys().finalize(&self.lease, &response, &effect, retention_ms))
             .await;
+        ended(stored, Outcome::Completed(response))
+    }
+
+    /// Stores the refusal of a change whose booking is gone, and cancels the reservation with it.
+    pub(super) async fn lose_slot(&mut self, lost: &Reservation, was_withdrawn: bool) -> Outcome {
+        let (detail, operation) = match was_withdrawn {
+            true => (
+                "The reservation was cancelled while this change waited for approval.",
+                Operation::Cancel.as_str(),
+            ),
+            // Receivers take this operation for a booking that the booking system has ended.
+            false => (
+                "The booking system declined this change, and has given up the old booking with it. \
+                 The reservation is cancelled.",
+                "refreshReservation",
+            ),
+        };
+        let refusal = Refusal { detail: Some(detail.into()), ..Refusal::default() };
+        let response = representation::rejected(&self.settings().public_base, &lost.id, &refusal);
+        let (keys, retention_ms) = (self.settler.keys(), millis(self.settings().retention));
+        let lost = (lost, self.now_ms());
+        let finalize =
+            || keys.finalize_and_cancel(&self.lease, &response, lost, operation, retention_ms);
+        let stored = self.store(finalize).await;
+        if was_withdrawn && stored == Some(Transition::Applied) {
+            self.settler.counts().add(counts::CANCELLATIONS);
+        }
         ended(stored, Outcome::Completed(response))
     }
 
@@ -86,11 +114,12 @@ impl Attempt<'_> {
                 Some(policy::backoff_ms(self.record.recheck_count).max(self.recheck_after_ms))
             }
         };
-        let next_check = next_check.map(add_jitter_ms);
+        let next_check = self.next_look_in_ms().or(next_check).map(add_jitter_ms);
         let sent = self.last_sent_ms_ago();
         let stored =
             self.store(|| self.settler.keys().mark_unknown(&self.lease, sent, next_check)).await;
-        if stored == Some(Transition::Applied) && self.origin != Origin::Recheck {
+        let is_new = self.origin != Origin::Recheck && self.waiting.is_none();
+        if stored == Some(Transition::Applied) && is_new {
             self.settler.counts().add(counts::UNKNOWN);
         }
         ended(stored, Outcome::Pending)

@@ -3,6 +3,7 @@
 
 use entity::lifecycle::OrderId;
 use entity::tables::reservation::{self, Details};
+use entity::tables::withdrawal;
 
 use super::attempt::Attempt;
 use super::policy::{Step, Trigger};
@@ -32,14 +33,32 @@ impl Attempt<'_> {
         let (keys, order) =
             (self.settler.keys(), OrderId { account: self.record.account.clone(), number });
         let is_key_of_order = order.digest() == self.record.digest;
-        demand.is_closed = self.repeat(|| keys.closed_order(&order)).await?.is_some_and(|closed| {
-            let last_closed_at_ms = closed.last_closed_at_ms.unwrap_or(closed.closed_at_ms);
-            is_key_of_order || last_closed_at_ms >= self.record.created_at_ms
-        });
+        demand.is_closed = self.closed_at_ms(&order).await?.is_some();
         if is_key_of_order {
             let find = || reservation::of_order(keys.db(), &order.account, &order.number);
             demand.is_outranked = self.repeat(find).await?.is_some();
         }
         Some(demand)
+    }
+
+    /// The latest closing of the order, if it counts for this key.
+    async fn closed_at_ms(&self, order: &OrderId) -> Option<Option<i64>> {
+        let closed = self.repeat(|| self.settler.keys().closed_order(order)).await?;
+        let at_ms = closed.map(|closed| closed.last_closed_at_ms.unwrap_or(closed.closed_at_ms));
+        let is_key_of_order = order.digest() == self.record.digest;
+        Some(at_ms.filter(|at_ms| is_key_of_order || *at_ms >= self.record.created_at_ms))
+    }
+
+    /// The latest wish to withdraw this waiting key. The check of a closed order makes one for a
+    /// change, and for a creation the closing is one by itself.
+    pub(super) async fn wished_at_ms(&self, details: &Details) -> Option<Option<i64>> {
+        let find = || withdrawal::find(self.settler.keys().db(), &self.record.reservation_id);
+        let wished_at_ms = self.repeat(find).await?.map(|wish| wish.wished_at_ms);
+        let Some(number) = details.client_reference.clone().filter(|_| self.before.is_none())
+        else {
+            return Some(wished_at_ms);
+        };
+        let order = OrderId { account: self.record.account.clone(), number };
+        Some(wished_at_ms.max(self.closed_at_ms(&order).await?))
     }
 }

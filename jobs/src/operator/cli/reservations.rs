@@ -138,7 +138,7 @@ pub(super) async fn run(
             }
             let only = if *here_only { " here only" } else { "" };
             let done = action.would(&format!("is cancelled{only}"));
-            Ok(format!("the reservation {} {done}\n", seen.id))
+            Ok(format!("the reservation {} {done}\n", seen.id()))
         }
     }
 }

@@ -1,0 +1,105 @@
+//! Requests that meet a booking or a change which waits for approval (contract, section 5, "A booking
+//! that waits for approval").
+
+use std::sync::Arc;
+
+use entity::database::StoreError;
+use entity::tables::withdrawal;
+use jobs::engine::cancel::Cancelled;
+use jobs::engine::representation;
+
+use super::flow;
+use super::keyed::KeyedRequest;
+use super::prefer::Preference;
+use super::problems::{outcome_pending_soon, refused};
+use super::response::{Content, KeyedResponse};
+use crate::problem::{Code, Problem};
+use crate::state::Service;
+
+const WAITS: &str = "The booking system has the request, and it waits for approval there.";
+
+/// Lets the problem say that the request waits, if it does. Its code stays.
+pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Problem) -> Problem {
+    match (problem.code(), request.intent.path_id()) {
+        _ if !service.settler.may_wait() => problem,
+        (Code::OutcomeUnknown | Code::OutcomePending | Code::KeyInProgress, _) => {
+            let (keys, digest) = (service.keys.clone(), request.digest);
+            let is_waiting = service.storage(async move {
+                let Some(key) = keys.find(&digest).await? else { return Ok(false) };
+                keys.is_waiting(&key).await
+            });
+            match is_waiting.await {
+                Ok(true) => problem.detail_is(format!(
+                    "{WAITS} Send the same request again to learn the decision; another one could \
+                     book twice."
+                )),
+                Ok(false) | Err(_) => problem,
+            }
+        }
+        (Code::ReservationBusy, Some(id)) => tell_busy(service, id, problem).await,
+        _ => problem,
+    }
+}
+
+/// As [`tell`], for `reservation-busy` about a reservation of the caller.
+pub(crate) async fn tell_busy(service: &Service, id: &str, busy: Problem) -> Problem {
+    let (keys, id) = (service.keys.clone(), id.to_owned());
+    match service.storage(async move { keys.find_waiting(&id).await }).await {
+        Ok(Some(_)) => busy.detail_is(
+            "This reservation, or another change of it, waits for approval in the booking system. \
+             Nothing was done.",
+        ),
+        Ok(None) | Err(_) => busy,
+    }
+}
+
+/// Answers a `DELETE`. If its reservation is busy because it waits for approval, it is withdrawn.
+pub(crate) async fn cancel(
+    service: &Arc<Service>,
+    request: &KeyedRequest,
+) -> Result<KeyedResponse, Problem> {
+    let answer = flow::answer(service, request, Preference::default()).await;
+    // Only a reservation of the caller's account gives these problems.
+    let (problem, id) = match (answer, request.intent.path_id()) {
+        (Err(problem), Some(id))
+            if service.settler.may_wait()
+                && matches!(problem.code(), Code::ReservationBusy | Code::VersionStale) =>
+        {
+            (problem, id)
+        }
+        (answer, _) => return answer,
+    };
+    let (keys, owned) = (service.keys.clone(), id.to_owned());
+    let read = async move {
+        Ok((keys.find_waiting(&owned).await?, withdrawal::find(keys.db(), &owned).await?))
+    };
+    let key = match service.storage(read).await? {
+        (Some(key), _) if problem.code() == Code::ReservationBusy => key,
+        // An earlier request has made its wish, so "nothing was done" would soon be untrue.
+        (_, Some(_)) => return Err(outcome_pending_soon()),
+        (_, None) => return Err(problem),
+    };
+    if !request.is_admitted {
+        service.admit(&request.account, request.digest)?;
+    }
+    let settler = service.settler.clone();
+    match in_time(service, async move { settler.cancel_waiting(&key).await }).await {
+        Some(Cancelled::Done) => {
+            Ok(Content::new(&representation::cancelled(), &service.public_base).into())
+        }
+        Some(Cancelled::Refused(refusal)) => Err(refused(service, id, refusal)),
+        Some(Cancelled::Busy) => Err(problem),
+        Some(Cancelled::NotSent(_) | Cancelled::Pending) | None => Err(outcome_pending_soon()),
+    }
+}
+
+/// Runs the work in a task of its own, and waits for `ANSWER_WITHIN`. `None`: it goes on, or the
+/// release job does.
+pub(super) async fn in_time<T: Send + 'static>(
+    service: &Service,
+    work: impl Future<Output = Result<T, StoreError>> + Send + 'static,
+) -> Option<T> {
+    let work = service.settler.tasks().spawn(work);
+    let ended = tokio::time::timeout(service.answer_within, work).await.ok()?.ok()?;
+    ended.inspect_err(|error| tracing::warn!(%error, "cannot withdraw a booking")).ok()
+}

@@ -1,0 +1,119 @@
+//! Booking systems that take a request first and decide afterwards.
+//!
+//! The wait after a send lasts ten minutes here, and the tests run the release job themselves. So
+//! whatever ends without [`Office::let_the_wait_pass`] has ended at once.
+
+mod bookings;
+mod moves;
+mod withdrawals;
+
+use crate::support::client::Request;
+use crate::support::prelude::*;
+use crate::support::rooms::{Rooms, Then};
+
+const HOUR: [&str; 3] = ["2099-01-05T10:00:00Z", "2099-01-05T11:00:00Z", "2099-01-05T12:00:00Z"];
+
+fn room() -> Value {
+    json!({
+        "item_code": "ROOM", "quantity": 1, "reserved_by": "hanako", "client_reference": "17",
+        "starts_at": HOUR[0], "ends_at": HOUR[1]
+    })
+}
+
+fn later() -> Value {
+    json!({"starts_at": HOUR[1], "ends_at": HOUR[2]})
+}
+
+struct Office<'a> {
+    case: &'a Case,
+    rooms: Rooms,
+    service: Service,
+    /// Of the request under test.
+    key: String,
+}
+
+impl<'a> Office<'a> {
+    async fn open(case: &'a Case) -> Self {
+        let rooms = Rooms::start().await;
+        let setup = rooms.program(case, "api").set("SCHEDULER", "off");
+        let service = setup.set("ANSWER_WITHIN", "2s").start().await;
+        Self { case, rooms, service, key: case.key() }
+    }
+
+    fn book(&self) -> Request {
+        self.service.post(&self.key, &room())
+    }
+
+    fn change(&self, id: &str, change: &Value) -> Request {
+        self.service.patch(id, &self.key, "*", change)
+    }
+
+    /// Repeats the request until it is told that it waits, and returns its reservation's id.
+    async fn until_it_waits(&self, request: impl Fn() -> Request) -> String {
+        eventually("the request waits", async || {
+            let reply = request().await;
+            assert!(!reply.is_final(), "{reply:?}");
+            reply.json()["detail"].as_str()?.contains("waits for approval").then_some(())
+        })
+        .await;
+        self.until_idle().await;
+        let newest = "SELECT reservation_id AS name FROM idempotency_key ORDER BY reference DESC";
+        self.case.database.texts(newest).await.remove(0)
+    }
+
+    async fn waiting(&self) -> String {
+        self.until_it_waits(|| self.book()).await
+    }
+
+    /// A reservation that the room has accepted at once.
+    async fn confirmed(&self) -> String {
+        self.rooms.on("POST", Then::Set(json!({"state": "booked"})));
+        let made = self.service.post(&self.case.key(), &room()).until_final().await;
+        made.expect_reserved().id()
+    }
+
+    async fn until_idle(&self) {
+        let leased = "SELECT count(*) AS n FROM idempotency_key \
+             WHERE lease_until_ms IS NOT NULL AND lease_ended_at_ms IS NULL";
+        eventually("no worker has a key", async || {
+            (self.case.database.number(leased).await == 0).then_some(())
+        })
+        .await;
+    }
+
+    async fn ctl(&self, words: &str) -> String {
+        let setup = self.rooms.program(self.case, "jobs").set("ON_ABSENT", "rebook");
+        let exit = setup.arguments(words.split(' ')).run().await;
+        assert!(!exit.expect_success().stderr.contains("WARN"), "{}", exit.stderr);
+        exit.stdout
+    }
+
+    /// One run of the release job, for which everything is due. It must not warn.
+    async fn look(&self) {
+        self.until_idle().await;
+        let due =
+            "UPDATE idempotency_key SET next_look_at_ms = 1 WHERE next_look_at_ms IS NOT NULL";
+        self.case.database.execute(due).await;
+        self.ctl("--once").await;
+    }
+
+    async fn let_the_wait_pass(&self) {
+        self.until_idle().await;
+        let sends = "UPDATE idempotency_key SET maybe_sent_until_ms = 1 WHERE state <> 'completed'";
+        self.case.database.execute(sends).await;
+        let rows = "UPDATE waiting_key SET absent_since_ms = absent_since_ms - 3600000, \
+             withdrawn_at_ms = withdrawn_at_ms - 3600000";
+        self.case.database.execute(rows).await;
+    }
+
+    async fn status(&self, id: &str) -> String {
+        self.service.reservation(id).await.json()["status"].as_str().unwrap().to_owned()
+    }
+
+    /// The causes on the list for a person.
+    async fn listed(&self) -> Vec<String> {
+        let list = self.service.get("/operator/attention").unchecked().await.json();
+        let items = list["items"].as_array().unwrap().iter();
+        items.map(|item| item["cause"]["code"].as_str().unwrap().to_owned()).collect()
+    }
+}

@@ -1,0 +1,202 @@
+//! A change is done when the room has accepted it.
+
+use super::{HOUR, Office, later};
+use crate::support::prelude::*;
+use crate::support::rooms::Then;
+
+tests!(
+    both [
+        a_move_waits_for_the_room_and_does_not_delay_the_next,
+        a_declined_move_ends_the_reservation,
+        a_reservation_is_cancelled_while_its_move_waits,
+    ]
+    sqlite [
+        a_quantity_waits_while_the_pending_booking_shows_the_old_one,
+        a_change_that_nobody_decides_about_does_not_wait,
+        a_move_whose_response_is_lost_is_not_sent_again,
+        a_search_that_lags_behind_a_move_decides_nothing,
+        no_other_end_of_a_move_ends_its_reservation,
+    ]
+);
+
+impl Office<'_> {
+    async fn moving(&self) -> String {
+        let id = self.confirmed().await;
+        self.until_it_waits(|| self.change(&id, &later())).await
+    }
+
+    async fn starts_at(&self, id: &str) -> Value {
+        self.service.reservation(id).await.json()["starts_at"].take()
+    }
+
+    /// The type and the operation of the last two events.
+    async fn last_events(&self) -> Vec<String> {
+        let last = "SELECT event_type || ' ' || operation AS name FROM webhook_event \
+             ORDER BY id DESC LIMIT 2";
+        self.case.database.texts(last).await.into_iter().rev().collect()
+    }
+
+    async fn add_webhook(&self) {
+        let url = format!("http://127.0.0.1:{}", free_port());
+        self.ctl(&format!("webhook create --account local --allow-private {url}")).await;
+    }
+}
+
+async fn a_move_waits_for_the_room_and_does_not_delay_the_next(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.moving().await;
+    office.look().await;
+    assert_eq!(office.starts_at(&id).await, HOUR[0]);
+    let note = || office.service.patch(&id, &case.key(), "*", &json!({"note": "n"}));
+    let busy = note().await;
+    assert!(busy.expect_problem(409, "reservation-busy").text().contains("waits for approval"));
+    case.database.execute("UPDATE waiting_key SET list_at_ms = 1").await;
+    assert_eq!(office.listed().await, ["waits_for_approval"]);
+
+    office.rooms.decide(0, "booked");
+    office.look().await;
+    assert_eq!(office.change(&id, &later()).await.json()["starts_at"], HOUR[1]);
+    assert_eq!(office.rooms.calls("PATCH"), 1);
+    assert_eq!(note().until_final().await.status, 200);
+}
+
+async fn a_declined_move_ends_the_reservation(case: &Case) {
+    let mut office = Office::open(case).await;
+    office.add_webhook().await;
+    for (row, when) in ["in the response", "later", "after a lost response"].into_iter().enumerate()
+    {
+        office.key = case.key();
+        let id = office.confirmed().await;
+        match when {
+            "in the response" => office.rooms.on("PATCH", Then::Set(json!({"state": "refused"}))),
+            "later" => _ = office.until_it_waits(|| office.change(&id, &later())).await,
+            _ => {
+                office.rooms.on("PATCH", Then::Set(json!({"state": "refused", "reference": 0})));
+                office.rooms.lag();
+                assert_eq!(office.change(&id, &later()).prefer("respond-async").await.status, 202);
+                office.until_idle().await;
+                office.rooms.set(row, json!({"reference": id}));
+                office.rooms.state().search = None;
+                case.database.execute("DELETE FROM waiting_key").await;
+            }
+        }
+        if row > 0 {
+            office.rooms.decide(row, "refused");
+        }
+        let refusal = office.change(&id, &later()).until_final().await;
+        let detail = refusal.expect_problem(422, "booking-rejected").text();
+        assert!(detail.contains("The reservation is cancelled"), "{when}: {detail}");
+        assert_eq!(office.status(&id).await, "cancelled");
+        assert_eq!(
+            office.last_events().await,
+            ["reservation.rejected changeReservation", "reservation.cancelled refreshReservation"]
+        );
+    }
+    assert_eq!((office.rooms.calls("PATCH"), office.rooms.calls("DELETE")), (3, 0));
+}
+
+async fn a_reservation_is_cancelled_while_its_move_waits(case: &Case) {
+    let office = Office::open(case).await;
+    office.add_webhook().await;
+    let id = office.moving().await;
+    office
+        .service
+        .delete(&id)
+        .header("If-Match", "\"v9\"")
+        .await
+        .expect_problem(412, "version-stale");
+    (0..20).for_each(|_| office.rooms.on("DELETE", Then::Fail(409)));
+    let refused = async || Some(office.service.delete(&id).await).filter(|it| it.status != 503);
+    eventually("it is refused", refused).await.expect_problem(409, "reservation-busy");
+    assert!(!office.change(&id, &later()).await.is_final());
+
+    office.rooms.forget_script();
+    let order = json!({"client_reference": "17"});
+    let cancel = office.service.request("POST", "/reservations/cancel").json(&order);
+    cancel.until_final().await.expect_no_content();
+    assert_eq!(
+        (office.status(&id).await, office.rooms.states().remove(0)),
+        ("cancelled".into(), "cancelled".into())
+    );
+    office.change(&id, &later()).await.expect_problem(422, "booking-rejected");
+    assert_eq!(
+        office.last_events().await,
+        ["reservation.rejected changeReservation", "reservation.cancelled cancelReservation"]
+    );
+}
+
+async fn a_quantity_waits_while_the_pending_booking_shows_the_old_one(case: &Case) {
+    let office = Office::open(case).await;
+    let (id, two) = (office.confirmed().await, json!({"quantity": 2}));
+    office.rooms.on("PATCH", Then::Set(json!({"people": 1})));
+    office.until_it_waits(|| office.change(&id, &two)).await;
+    office.let_the_wait_pass().await;
+    office.look().await;
+    office.change(&id, &two).await.expect_problem(409, "outcome-unknown");
+    office.rooms.set(0, json!({"people": 2, "state": "booked"}));
+    office.look().await;
+    assert_eq!(office.change(&id, &two).await.json()["quantity"], 2);
+    assert_eq!(office.rooms.calls("PATCH"), 1);
+}
+
+/// `pending` may mean unpaid.
+async fn a_change_that_nobody_decides_about_does_not_wait(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    let change = async |body: Value| {
+        let reply = office.service.patch(&id, &case.key(), "*", &body).until_final().await;
+        assert_eq!((reply.status, office.rooms.states().remove(0)), (200, "pending".into()));
+    };
+    office.rooms.on("PATCH", Then::Set(json!({"state": "pending"})));
+    change(json!({"note": "n"})).await;
+    office.rooms.decide(0, "booked");
+    change(json!({"quantity": 2})).await;
+    // The second try cannot see that the booking was pending before.
+    office.rooms.on("PATCH", Then::Empty(504));
+    change(later()).await;
+}
+
+async fn a_move_whose_response_is_lost_is_not_sent_again(case: &Case) {
+    let office = Office::open(case).await;
+    office.rooms.on("PATCH", Then::Empty(504));
+    let id = office.moving().await;
+    office.rooms.decide(0, "booked");
+    office.look().await;
+    assert_eq!((office.starts_at(&id).await, office.rooms.calls("PATCH")), (HOUR[1].into(), 1));
+    let next = office.service.patch(&id, &case.key(), "*", &json!({"note": "n"})).await;
+    next.expect_problem(409, "reservation-busy");
+}
+
+async fn a_search_that_lags_behind_a_move_decides_nothing(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.lag();
+    office.rooms.on("PATCH", Then::Empty(204));
+    office.until_it_waits(|| office.change(&id, &later())).await;
+    office.look().await;
+    office.change(&id, &later()).await.expect_problem(409, "outcome-unknown");
+    // The room has put the old hour back.
+    office.let_the_wait_pass().await;
+    office.look().await;
+    office.change(&id, &later()).await.expect_problem(422, "booking-rejected");
+    assert_eq!((office.status(&id).await, office.rooms.calls("PATCH")), ("confirmed".into(), 1));
+}
+
+async fn no_other_end_of_a_move_ends_its_reservation(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.moving().await;
+    for (row, cause) in [
+        (json!({"state": "deleted"}), "waiting_booking_vanished"),
+        (json!({"state": "booked", "until": "2099-01-05T13:00:00Z"}), "approved_otherwise"),
+    ] {
+        office.rooms.set(0, row);
+        office.look().await;
+        office.let_the_wait_pass().await;
+        office.look().await;
+        assert_eq!(office.listed().await, [cause]);
+    }
+    office.rooms.set(0, json!({"state": "refused", "from": HOUR[0], "until": HOUR[1]}));
+    office.look().await;
+    office.change(&id, &later()).await.expect_problem(422, "booking-rejected");
+    assert_eq!(office.status(&id).await, "confirmed");
+}

@@ -1,0 +1,177 @@
+//! Keys whose request the booking system has, and about which it still decides. Their states stay
+//! `in_progress` and `outcome_unknown`, so every release knows them.
+
+use std::sync::Arc;
+
+use sea_orm::sea_query::OnConflict;
+use sea_orm::{
+    ColumnTrait as _, EntityTrait as _, IntoActiveModel as _, Iterable as _, QueryFilter as _,
+    QueryTrait as _,
+};
+
+use super::fragments::{ITS_WAIT, SAME_ATTEMPT, later_of, new_attempt};
+use super::{Keys, Lease, LeasedKey, Origin, Transition};
+use crate::database::StoreError;
+use crate::database::sql::{Sql, statement};
+use crate::key::{COLUMNS, KeyState, Record};
+use crate::tables::waiting_key::{Column, Entity, Model};
+
+const UNSETTLED: &str = "state IN ('in_progress', 'outcome_unknown')";
+
+// The request has arrived, so it is neither "not sent" nor a promise at risk.
+statement!(
+    NOTE_SEND = "note waiting",
+    "UPDATE idempotency_key SET maybe_sent_until_ms = {}, unsent_attempt = NULL, \
+     unsent_failed_at_ms = NULL WHERE digest = $1 AND lease_token = $2 AND {UNSETTLED} \
+     RETURNING maybe_sent_until_ms",
+    later_of("maybe_sent_until_ms", "$3")
+);
+
+statement!(
+    NOTE_WAS_PENDING = "note pending before",
+    "UPDATE idempotency_key SET was_pending = $3 WHERE digest = $1 AND lease_token = $2"
+);
+
+// A takeover or a recheck, before its time.
+statement!(
+    TAKE_NOW = "take waiting",
+    "UPDATE idempotency_key SET {}, lease_token = $3, lease_until_ms = {{now}} + $4 \
+     WHERE {SAME_ATTEMPT} AND {UNSETTLED} AND parked_at_ms IS NULL \
+     AND (lease_until_ms IS NULL OR lease_until_ms <= {{now}}) RETURNING {}",
+    new_attempt(),
+    *COLUMNS
+);
+
+// As for parking, this is a claim and "mark unknown" in one statement.
+statement!(
+    REOPEN = "reopen",
+    "UPDATE idempotency_key SET state = 'outcome_unknown', attempt = attempt + 1, \
+     lease_token = NULL, accepted_at_ms = NULL, next_look_at_ms = {{now}} WHERE {SAME_ATTEMPT} \
+     AND state = 'released' AND expires_at_ms IS NULL"
+);
+
+statement!(
+    COUNT = "count waiting keys",
+    "SELECT count(*) FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {ITS_WAIT} \
+     AND {UNSETTLED} AND obstacle IS NULL AND parked_at_ms IS NULL) = 1"
+);
+
+// A key that an earlier release has released keeps its row, so that no retry sends it.
+statement!(
+    DELETE_ENDED = "delete waiting keys",
+    "DELETE FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {ITS_WAIT} \
+     AND state <> 'completed') IS NULL"
+);
+
+statement!(
+    pub(super) FORGET = "forget waiting key",
+    "DELETE FROM waiting_key WHERE digest = $1"
+);
+
+#[doc(hidden)]
+impl Keys {
+    /// Stores that the key waits, in one commit with the time of its last send. With `is_answer`,
+    /// the response to every send has named the booking. Returns the stored row and the key's
+    /// `maybe_sent_until_ms`, or `None` if the lease is lost.
+    ///
+    /// # Errors
+    /// [`StoreError`]: noting it again is harmless.
+    pub async fn note_waiting(
+        &self,
+        lease: &Lease,
+        mut row: Model,
+        last_sent_ms_ago: Option<i64>,
+        is_answer: bool,
+    ) -> Result<Option<(Model, Option<i64>)>, StoreError> {
+        let tx = self.db.begin().await?;
+        let values = vec![lease.digest.into(), lease.token.clone().into(), last_sent_ms_ago.into()];
+        let Some(key) = tx.query(&NOTE_SEND, values).await?.pop() else {
+            return tx.rollback().await.map(|()| None);
+        };
+        let maybe_sent_until_ms = key.try_get_by_index(0)?;
+        if is_answer {
+            row.answered_until_ms = maybe_sent_until_ms;
+        }
+        let replace =
+            OnConflict::column(Column::Digest).update_columns(Column::iter().skip(1)).to_owned();
+        let upsert = Entity::insert(row.clone().into_active_model()).on_conflict(replace);
+        tx.execute_built("write waiting key", &upsert.into_query()).await?;
+        tx.commit().await?;
+        Ok(Some((row, maybe_sent_until_ms)))
+    }
+
+    /// Stores whether the booking is pending before the first send of this change.
+    pub async fn note_was_pending(
+        &self,
+        lease: &Lease,
+        was_pending: bool,
+    ) -> Result<Transition, StoreError> {
+        let values =
+            vec![lease.digest.into(), lease.token.clone().into(), i64::from(was_pending).into()];
+        Ok(Transition::from_rows(self.db.execute(&NOTE_WAS_PENDING, values).await?))
+    }
+
+    /// The row of this key, whatever its state.
+    pub async fn waiting(&self, key: &Record) -> Result<Option<Model>, StoreError> {
+        let query = Entity::find_by_id(key.digest.as_bytes().to_vec())
+            .filter(Column::Reference.eq(&key.reference));
+        Ok(self.db.all("find waiting key", &query.into_query()).await?.pop())
+    }
+
+    /// The creation or the change of this reservation that waits, unless it is parked.
+    pub async fn find_waiting(&self, reservation_id: &str) -> Result<Option<Record>, StoreError> {
+        let key = match self.find_unsettled_change(reservation_id).await? {
+            Some(change) => Some(change),
+            None => self.find_by_reference(reservation_id).await?,
+        };
+        match key.filter(|key| key.reservation_id == reservation_id) {
+            Some(key) if self.is_waiting(&key).await? => Ok(Some(key)),
+            Some(_) | None => Ok(None),
+        }
+    }
+
+    /// Whether the key is unsettled, waits, and is not parked. A later attempt does not change that.
+    pub async fn is_waiting(&self, key: &Record) -> Result<bool, StoreError> {
+        Ok(matches!(key.key_state(), KeyState::InProgress | KeyState::OutcomeUnknown)
+            && self.waiting(key).await?.is_some()
+            && !self.marks(key).await?.is_parked)
+    }
+
+    /// Leases an unsettled key as it was `seen`, unless a worker has it.
+    pub async fn take_now(
+        &self,
+        seen: &Record,
+        token: String,
+        lease_ms: i64,
+    ) -> Result<Option<LeasedKey>, StoreError> {
+        let (reference, attempt) = (seen.reference.clone().into(), seen.attempt.into());
+        let values = vec![reference, attempt, token.clone().into(), lease_ms.into()];
+        let Some(row) = self.db.write(&TAKE_NOW, values).await?.pop() else { return Ok(None) };
+        let record = Arc::new(Record::read(&row)?);
+        let origin = match record.key_state() {
+            KeyState::OutcomeUnknown => Origin::Recheck,
+            _ => Origin::TakeOver,
+        };
+        let lease = Lease { digest: record.digest, token };
+        Ok(Some(LeasedKey { lease, origin, record, before: None }))
+    }
+
+    /// The final check has found a pending booking, so the release was too early. A recheck follows
+    /// at once. A key that has moved since it was `seen` stays as it is.
+    pub async fn reopen(&self, seen: &Record) -> Result<(), StoreError> {
+        let values = vec![seen.reference.clone().into(), seen.attempt.into()];
+        self.db.execute(&REOPEN, values).await.map(drop)
+    }
+
+    /// The keys that wait for nothing but the decision. [`Keys::backlog`] does not count them as
+    /// unknown.
+    pub async fn count_waiting(&self) -> Result<i64, StoreError> {
+        let row = self.db.read(&COUNT, Vec::new()).await?.pop();
+        Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())
+    }
+
+    /// Deletes the rows of keys that are completed or gone.
+    pub async fn forget_decided(&self) -> Result<(), StoreError> {
+        self.db.execute(&DELETE_ENDED, Vec::new()).await.map(drop)
+    }
+}

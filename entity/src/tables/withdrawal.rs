@@ -1,0 +1,79 @@
+//! The table `withdrawal`: the wishes to cancel a reservation whose booking or change waits for a
+//! decision.
+//!
+//! The worker of the waiting key carries a wish out. The row outlives the key, because the booking
+//! may be confirmed first, also by a release that knows no wishes. Then the release job cancels it.
+
+use sea_orm::entity::prelude::*;
+use sea_orm::{FromQueryResult as _, QueryTrait as _};
+
+use crate::database::sql::{Sql, statement};
+use crate::database::{Database, StoreError};
+use crate::key::Record;
+
+/// Times are milliseconds since the Unix epoch.
+#[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
+#[sea_orm(table_name = "withdrawal")]
+pub struct Model {
+    #[sea_orm(primary_key, auto_increment = false)]
+    pub reservation_id: String,
+    pub account: String,
+    /// Of the latest wish.
+    pub wished_at_ms: i64,
+    pub next_check_at_ms: i64,
+}
+
+#[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]
+pub enum Relation {}
+
+impl ActiveModelBehavior for ActiveModel {}
+
+statement!(
+    WISH = "wish withdrawal",
+    "INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) \
+     VALUES ($1, $2, {{now}}, {{now}} + $3) ON CONFLICT (reservation_id) \
+     DO UPDATE SET wished_at_ms = excluded.wished_at_ms RETURNING *"
+);
+
+// MATERIALIZED: as in `lifecycle/lease.rs`.
+statement!(
+    TAKE = "take withdrawals",
+    "WITH due AS MATERIALIZED (SELECT reservation_id FROM withdrawal \
+     WHERE next_check_at_ms <= {{now}} ORDER BY next_check_at_ms LIMIT $2 {{skip_locked}}) \
+     UPDATE withdrawal SET next_check_at_ms = {{now}} + $1 + CASE \
+     WHEN wished_at_ms < {{now}} - 600000 THEN 60000 ELSE ({{now}} - wished_at_ms) / 10 END \
+     WHERE reservation_id IN (SELECT reservation_id FROM due) RETURNING *"
+);
+
+statement!(
+    END = "end withdrawal",
+    "DELETE FROM withdrawal WHERE reservation_id = $1 AND wished_at_ms = $2"
+);
+
+/// Stores the wish to cancel the reservation of this key. The release job checks it in
+/// `check_in_ms`, and again until [`end`].
+pub async fn wish(db: &Database, key: &Record, check_in_ms: i64) -> Result<Model, StoreError> {
+    let values =
+        vec![key.reservation_id.clone().into(), key.account.clone().into(), check_in_ms.into()];
+    let row = db.write(&WISH, values).await?.pop().ok_or(DbErr::RecordNotInserted)?;
+    Ok(Model::from_query_result(&row, "")?)
+}
+
+pub async fn find(db: &Database, reservation_id: &str) -> Result<Option<Model>, StoreError> {
+    Ok(db.all("find withdrawal", &Entity::find_by_id(reservation_id).into_query()).await?.pop())
+}
+
+/// Returns at most `limit` wishes whose check is due. Each is postponed by `hold_ms`, so that no
+/// other process checks it meanwhile, and by a tenth of its age, up to a minute.
+pub async fn take(db: &Database, hold_ms: i64, limit: u64) -> Result<Vec<Model>, StoreError> {
+    let limit = i64::try_from(limit).unwrap_or(i64::MAX);
+    let rows = db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?;
+    rows.iter().map(|row| Ok(Model::from_query_result(row, "")?)).collect()
+}
+
+/// Deletes the wish, unless somebody has renewed it since it was read.
+pub async fn end(db: &Database, wish: &Model) -> Result<(), StoreError> {
+    db.execute(&END, vec![wish.reservation_id.clone().into(), wish.wished_at_ms.into()])
+        .await
+        .map(drop)
+}

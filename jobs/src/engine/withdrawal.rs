@@ -1,0 +1,117 @@
+//! Cancels a reservation whose booking or change waits for approval.
+//!
+//! Only the holder of the waiting key's lease may cancel its booking. So the wish is committed
+//! first, and whoever holds the lease carries it out. If the booking is confirmed before, the wish
+//! becomes an ordinary cancellation.
+
+use std::time::Duration;
+
+use entity::database::StoreError;
+use entity::key::Record;
+use entity::lifecycle::OrderId;
+use entity::tables::reservation::{self, Status};
+use entity::tables::{standing_booking, withdrawal};
+use futures_util::future::join_all;
+use uuid::Uuid;
+
+use super::cancel::Cancelled;
+use super::closed_order::PATIENCE_MS;
+use super::settle::Settler;
+use super::settle::policy::{Trigger, pause_ms};
+use crate::process::boot_clock::{BootInstant, millis};
+
+#[doc(hidden)]
+impl Settler {
+    /// Whether the booking system may decide later. If not, no key waits.
+    #[must_use]
+    pub fn may_wait(&self) -> bool {
+        self.booking().habits().decides_later
+    }
+
+    /// Cancels the reservation of this waiting key, and tries for `ANSWER_WITHIN`. `Busy`: the booking
+    /// system refuses that while it decides, and the wish is gone. Run it in a task of its own, as
+    /// [`Settler::run`].
+    ///
+    /// # Errors
+    /// [`StoreError`]: the wish may be stored. Then the release job carries it out.
+    pub async fn cancel_waiting(&self, key: &Record) -> Result<Cancelled, StoreError> {
+        let (keys, settings) = (self.keys(), self.settings());
+        let (within_ms, lease_ms) = (millis(settings.answer_within), millis(settings.lease));
+        let (wish, began) =
+            (withdrawal::wish(keys.db(), key, within_ms).await?, BootInstant::now());
+        let mut pauses = 0;
+        while let Some(key) = keys.find_waiting(&wish.reservation_id).await? {
+            let refused_ms = keys.waiting(&key).await?.and_then(|row| row.refused_wish_ms);
+            if refused_ms >= Some(wish.wished_at_ms) {
+                withdrawal::end(keys.db(), &wish).await?;
+                return Ok(Cancelled::Busy);
+            }
+            if pauses > 0 {
+                let pause = Duration::from_millis(pause_ms(1, pauses));
+                if began.elapsed() + pause >= settings.answer_within {
+                    return Ok(Cancelled::Pending);
+                }
+                tokio::time::sleep(pause).await;
+            }
+            pauses += 1;
+            let (token, sent_at) = (Uuid::new_v4().to_string(), BootInstant::now());
+            if let Some(leased) = keys.take_now(&key, token, lease_ms).await? {
+                Box::pin(self.run(leased, sent_at, Trigger::Recovery { rebook: false })).await;
+            }
+        }
+        Ok(match self.carry_out(&wish).await? {
+            Cancelled::Busy | Cancelled::NotSent(_) => Cancelled::Pending,
+            end => end,
+        })
+    }
+
+    /// Withdraws the waiting creations of a closed order at once. Their workers would do that at
+    /// their next lookup.
+    pub async fn withdraw_order(&self, order: &OrderId) -> Result<(), StoreError> {
+        let withdraw = async |key: Record| {
+            if self.keys().is_waiting(&key).await? {
+                self.cancel_waiting(&key).await?;
+            }
+            Ok(())
+        };
+        let keys = self.keys().unsettled_of_order(order).await?;
+        join_all(keys.into_iter().map(withdraw)).await.into_iter().collect()
+    }
+
+    /// The release job's check of a wish. While the key waits, its worker carries the wish out.
+    pub(crate) async fn check_wish(&self, wish: &withdrawal::Model) -> Result<(), StoreError> {
+        if self.keys().find_waiting(&wish.reservation_id).await?.is_none() {
+            self.carry_out(wish).await?;
+        }
+        Ok(())
+    }
+
+    /// Cancels what the key has left. The wish ends when nothing stands, or the booking system
+    /// refuses. A booking that stands goes on the list first, so no wish ends without a trace.
+    async fn carry_out(&self, wish: &withdrawal::Model) -> Result<Cancelled, StoreError> {
+        let (db, id) = (self.keys().db(), &wish.reservation_id);
+        // The key is read first. One that books before the next read still counts as open.
+        let may_book = match self.keys().find_creation(&wish.account, id).await? {
+            Some(creation) => !self.withdraw(&creation).await?,
+            None => false,
+        };
+        let end = match reservation::find(db, &wish.account, id).await? {
+            Some(booked) if booked.status == Status::Confirmed => {
+                self.cancel_confirmed(&booked).await?
+            }
+            None if may_book => return Ok(Cancelled::Pending),
+            Some(_) | None => Cancelled::Done,
+        };
+        match end {
+            Cancelled::Done => withdrawal::end(db, wish).await?,
+            Cancelled::Refused(_) => {
+                standing_booking::note(db, None, id, true, 0).await?;
+                withdrawal::end(db, wish).await?;
+            }
+            Cancelled::NotSent(_) | Cancelled::Busy | Cancelled::Pending => {
+                standing_booking::note(db, None, id, false, PATIENCE_MS).await?;
+            }
+        }
+        Ok(end)
+    }
+}
