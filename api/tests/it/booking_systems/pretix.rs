@@ -39,10 +39,10 @@ fn request(quantity: u32) -> Value {
 #[ignore = "needs pretix: run `make test-pretix`"]
 fn it_passes_the_conformance_suite() {
     let pretix = async || Pretix::with_product("0.00", 1000).await;
-    run(Engine::Sqlite, "faults", async |case| {
+    run(Engine::Sqlite, "faults", async move |case| {
         adapters::books_once_whatever_breaks(case, &pretix().await).await
     });
-    run(Engine::Sqlite, "crashes", async |case| {
+    run(Engine::Sqlite, "crashes", async move |case| {
         adapters::books_once_after_a_crash(case, &pretix().await).await
     });
     for storm in adapters::storms() {
@@ -412,7 +412,7 @@ fn a_cancelled_order_keeps_its_payment_unless_its_price_is_zero() {
     let file = include_str!("../../../../mappings/pretix.toml");
     let line = |start| file.lines().find(|line| line.starts_with(start)).unwrap();
     let free = (line("json.positions"), line("#   json.positions").trim_start_matches(['#', ' ']));
-    run(Engine::Sqlite, "payments", async |case| {
+    run(Engine::Sqlite, "payments", async move |case| {
         let pretix = Pretix::with_product("23.00", 10).await;
         pretix.call("PATCH", "settings/", &json!({"invoice_generate": "paid"})).await;
         for (edits, paid) in [(&[][..], "46.00"), (&[free], "0.00")] {
