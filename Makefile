@@ -57,6 +57,7 @@ test-docs: build tools ## run the commands, cron lines and nginx.conf of the pag
 	BOOKING_PROTOCOL=octo .ci/readme docs/octo.md
 	.ci/needs 'command -v sqlite3' sqlite3 -- 'ls /usr/sbin/nginx || command -v nginx' nginx-light -- 'openssl version' openssl
 	.ci/nginx
+	bash -c 'source .ci/python && .ci/credentials'
 	.ci/with-postgres bash -c '.ci/readme docs/idempotency.md && .ci/readme docs/idempotency.ja.md'
 	.ci/with-postgres .ci/recipes
 	promtool check rules docs/monitoring/alerts.yaml

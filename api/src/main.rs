@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use api::config::{Arguments, Command};
 use api::{openapi, serve};
 use clap::{CommandFactory as _, Parser};
-use jobs::config::AcceptedArgs;
+use jobs::config::{AcceptedArgs, CertificateArgs};
 use jobs::operator::cli;
 use mimalloc::MiMalloc;
 use program::arguments::{parse_as, show_used_settings};
@@ -23,6 +23,8 @@ static ALLOCATOR: MiMalloc = MiMalloc;
 struct AllArguments {
     #[command(flatten)]
     accepted: AcceptedArgs,
+    #[command(flatten)]
+    certificate: CertificateArgs,
     #[command(flatten)]
     arguments: Arguments,
 }
@@ -61,7 +63,9 @@ fn uses_setting(command: &[&str], setting: &str) -> bool {
     }
 }
 
-async fn run(AllArguments { accepted, arguments }: AllArguments) -> Result<(), Box<dyn Error>> {
+async fn run(all: AllArguments) -> Result<(), Box<dyn Error>> {
+    let AllArguments { accepted, certificate, arguments } = all;
+    certificate.use_certificate();
     let Arguments { command, settings } = arguments;
     settings.booking.use_proxies();
     let command = match command {

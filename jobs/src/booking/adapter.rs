@@ -233,6 +233,12 @@ pub enum Fault {
     /// Our token, our address or the password of our proxy is wrong.
     #[error("status {status}")]
     NotAccepted { status: u16 },
+    /// `[login]` got this status. `code` is the provider's `error` (RFC 6749, section 5.2).
+    #[error("the login failed with status {status}{}", after_colon(.code.as_deref()))]
+    LoginRefused { status: u16, code: Option<String> },
+    /// The booking may have been made since a cache stored the response.
+    #[error("a cache has answered with an old \"absent\"; let it pass lookups on")]
+    Cached,
     /// A status that says nothing about the booking, such as 503, with its `Retry-After`.
     #[error("status {status}")]
     Status { status: u16, retry_after: Option<Duration> },
@@ -308,6 +314,11 @@ impl Fault {
         matches!(self, Self::Busy { .. } | Self::Status { status: 429, .. })
     }
 
+    /// Whether the other side has turned our credentials or our address down.
+    pub(crate) const fn is_not_accepted(&self) -> bool {
+        matches!(self, Self::NotAccepted { .. } | Self::LoginRefused { .. })
+    }
+
     /// What only a person can put right.
     pub(crate) fn obstacle(&self) -> Option<Obstacle> {
         (*self == Self::SEVERAL || *self == Self::OtherBooking).then_some(Obstacle::SeveralBookings)
@@ -321,9 +332,11 @@ impl Fault {
                 FaultClass::Busy { retry_after_s }
             }
             Self::EarlierChangeUndecided => FaultClass::Busy { retry_after_s: 1 },
-            Self::NotAccepted { .. } | Self::NotInCatalogue | Self::Missing | Self::Expression => {
-                FaultClass::Misconfigured
-            }
+            Self::NotAccepted { .. }
+            | Self::LoginRefused { .. }
+            | Self::NotInCatalogue
+            | Self::Missing
+            | Self::Expression => FaultClass::Misconfigured,
             Self::NoConnection(_)
             | Self::TimedOut
             | Self::Disconnected
@@ -336,6 +349,7 @@ impl Fault {
             | Self::PendingBefore(_)
             | Self::NotShown
             | Self::NotListedYet
+            | Self::Cached
             | Self::ListIncomplete
             | Self::NotBuilt
             | Self::LeaseTooShort => FaultClass::Unavailable,
@@ -351,7 +365,7 @@ impl Fault {
                 "The request did not reach the booking system.".into()
             }
             Self::Busy { .. } | Self::NoTurn { .. } => "The booking system is too busy.".into(),
-            Self::NotAccepted { .. } => {
+            Self::NotAccepted { .. } | Self::LoginRefused { .. } => {
                 "The booking system does not accept this service's calls.".into()
             }
             Self::Expression => "This service's mapping cannot build the request.".into(),

@@ -6,11 +6,11 @@ use std::time::{Duration, SystemTime};
 
 use entity::crash_point::{self, Moment};
 use reqwest::header::{self, HeaderMap};
-use reqwest::{Method, RequestBuilder, Response, Url, redirect};
+use reqwest::{Identity, Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
 use crate::booking::adapter::{Fault, Sent};
-use crate::booking::{charset, content_coding, proxy, traffic, transcript};
+use crate::booking::{certificate, charset, content_coding, proxy, traffic, transcript};
 use crate::process::telemetry::{self, TRACE};
 
 /// A longer response is unreadable, both before and after decoding.
@@ -18,6 +18,8 @@ const RESPONSE_LIMIT_BYTES: usize = 1 << 20;
 /// The other side may close an older idle connection at any moment, and the network may forget it.
 /// A request sent just then would be inconclusive without need.
 const POOL_IDLE: Duration = Duration::from_secs(5);
+/// The name of a lookup in [`Client::exchange`].
+pub(super) const LOOK_UP: &str = "look up";
 
 #[derive(Debug, Clone)]
 pub struct HttpSettings {
@@ -59,6 +61,17 @@ impl Client {
     /// # Errors
     /// [`SetUpError`].
     pub(super) fn new(settings: &HttpSettings) -> Result<Self, SetUpError> {
+        Self::with(settings, certificate::identity(&settings.url).map_err(SetUpError::Tls)?)
+    }
+
+    /// A client for the login at `url`. Another host than the booking system's gets no certificate.
+    pub(super) fn for_login(settings: &HttpSettings, url: Url) -> Result<Self, SetUpError> {
+        let is_booking_system = url.origin() == settings.url.origin();
+        let settings = HttpSettings { url, ..settings.clone() };
+        if is_booking_system { Self::new(&settings) } else { Self::with(&settings, None) }
+    }
+
+    fn with(settings: &HttpSettings, identity: Option<Identity>) -> Result<Self, SetUpError> {
         let mut base = settings.url.clone();
         if !matches!(base.scheme(), "http" | "https")
             || base.host_str().is_none()
@@ -68,13 +81,17 @@ impl Client {
         }
         base.set_query(None);
         base.set_fragment(None);
-        let builder = builder(&base, settings.timeout, proxy::BOOKING.get())
+        let mut builder = builder(&base, settings.timeout, proxy::BOOKING.get())
             .map_err(|_| SetUpError::Address)?
             .connect_timeout(settings.connect_timeout)
             .pool_max_idle_per_host(if settings.keep_connections { usize::MAX } else { 0 });
-        let client = builder
-            .build()
-            .map_err(|error| SetUpError::Tls(error.source().unwrap_or(&error).to_string()))?;
+        if let Some(identity) = identity {
+            builder = builder.identity(identity);
+        }
+        let client = builder.build().map_err(|error| {
+            let cause = || error.source().unwrap_or(&error).to_string();
+            SetUpError::Tls(unreadable_ca_file().unwrap_or_else(cause))
+        })?;
         Ok(Self { client, base, token: settings.token.clone() })
     }
 
@@ -107,6 +124,7 @@ impl Client {
         name: &str,
         request: RequestBuilder,
     ) -> Result<Reply, Failed> {
+        let request = if name == LOOK_UP { past_caches(request)? } else { request };
         crash_point::reach(name, Moment::Before);
         let span = tracing::debug_span!(
             target: TRACE,
@@ -154,7 +172,16 @@ impl Client {
     }
 }
 
-/// What all our clients have in common.
+/// Asks caches to pass the request on, unless a mapping has set that header.
+fn past_caches(request: RequestBuilder) -> Result<RequestBuilder, Failed> {
+    let (client, request) = request.build_split();
+    let mut request = request.map_err(|error| failure(&error))?;
+    let no_cache = header::HeaderValue::from_static("no-cache");
+    request.headers_mut().entry(header::CACHE_CONTROL).or_insert(no_cache);
+    Ok(RequestBuilder::from_parts(client, request))
+}
+
+/// What all our clients have in common. It must add no credentials, because webhooks use it too.
 pub(crate) fn builder(
     url: &Url,
     timeout: Duration,
@@ -227,6 +254,14 @@ impl Reply {
         self.headers.contains_key(header::RETRY_AFTER)
     }
 
+    /// How long a cache has kept the response.
+    pub(super) fn age(&self) -> Age {
+        let lines = self.headers.get_all(header::AGE).iter().filter_map(|line| line.to_str().ok());
+        let values = lines.flat_map(|line| line.split(',')).map(str::trim);
+        let numbers = values.filter(|v| !v.is_empty() && v.bytes().all(|b| b.is_ascii_digit()));
+        Age(numbers.map(|number| number.parse().unwrap_or(i64::MAX)).max().unwrap_or(0))
+    }
+
     /// The status says nothing about the booking.
     pub(super) fn inconclusive(&self) -> Fault {
         self.inconclusive_as(self.status)
@@ -236,6 +271,43 @@ impl Reply {
     pub(super) fn inconclusive_as(&self, status: u16) -> Fault {
         let retry_after = Duration::from_secs(self.retry_after_s);
         Fault::Status { status, retry_after: self.asks_to_come_again().then_some(retry_after) }
+    }
+}
+
+/// The header `Age` (RFC 9111, section 5.1), in seconds.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Age(i64);
+
+impl Age {
+    /// Call it before a response counts as "absent": the booking may have been made since a cache
+    /// stored it. For `quiet_for_ms` see [`super::Context::quiet_for_ms`].
+    pub(super) const fn proves_absence(self, quiet_for_ms: i64) -> Result<(), Fault> {
+        // Caches round down.
+        if self.0 == 0 || self.0 < quiet_for_ms / 1000 { Ok(()) } else { Err(Fault::Cached) }
+    }
+}
+
+/// The library skips such a file without an error.
+fn unreadable_ca_file() -> Option<String> {
+    let error = std::fs::File::open(std::env::var_os("SSL_CERT_FILE")?).err()?;
+    Some(format!("SSL_CERT_FILE cannot be read: {error}"))
+}
+
+/// What to do about a failed connection. The libraries keep the types of these errors private, or
+/// wrap them, so only the text tells them apart.
+fn advice(cause: &str) -> String {
+    if cause.contains("UnknownIssuer") {
+        unreadable_ca_file().unwrap_or_else(|| {
+            "no trusted CA has signed the certificate; name your CA's file in SSL_CERT_FILE".into()
+        })
+    } else if cause.contains("invalid peer certificate") {
+        "check the server's certificate, the host name and this machine's clock".into()
+    } else if cause.contains("proxy authorization required") {
+        "the proxy answers 407; check the user and the password in BOOKING_PROXY".into()
+    } else if proxy::BOOKING.get().is_some() {
+        "check BOOKING_PROXY, and that it allows this address".into()
+    } else {
+        "check the scheme, the host and the port".into()
     }
 }
 
@@ -249,7 +321,7 @@ fn failure(error: &reqwest::Error) -> Failed {
         let origin = error.url().map(|url| url.origin().ascii_serialization()).unwrap_or_default();
         let causes = std::iter::successors(error.source(), |&cause| cause.source());
         let cause = causes.last().map(ToString::to_string).unwrap_or_default();
-        Failed::NotSent(Fault::NoConnection(Some(format!("{origin}: {cause}"))))
+        Failed::NotSent(Fault::NoConnection(Some(format!("{origin}: {cause}; {}", advice(&cause)))))
     } else if error.is_timeout() {
         Failed::Unknown(Fault::TimedOut)
     } else {
@@ -287,8 +359,8 @@ pub(crate) fn retry_after_s(headers: &HeaderMap) -> u64 {
     seconds.unwrap_or(1).clamp(1, 86_400)
 }
 
-#[expect(clippy::disallowed_methods, reason = "the header contains a date of the wall clock")]
-fn wall_clock() -> SystemTime {
+#[expect(clippy::disallowed_methods, reason = "headers and JWTs have dates of the wall clock")]
+pub(super) fn wall_clock() -> SystemTime {
     SystemTime::now()
 }
 

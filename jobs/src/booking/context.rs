@@ -44,6 +44,9 @@ pub struct Context<'a> {
     pub(crate) past: Option<&'a Past>,
     /// The members that the `PATCH` under way names. All of them if that is not known.
     pub(crate) named: &'a [&'static str],
+    /// For this long, no request can have made the booking. An absence that a cache has kept for a
+    /// shorter time still holds.
+    pub(crate) quiet_for_ms: i64,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -80,6 +83,7 @@ impl<'a> Context<'a> {
             was_changed: false,
             past: None,
             named: &CHANGEABLE,
+            quiet_for_ms: 0,
             lease_lasts: &|| true,
         }
     }

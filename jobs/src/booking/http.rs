@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::booking::adapter::{Adapter, Applied, BookingState, Fault, Inspected, Lookup, Sent};
-use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
+use crate::booking::client::{Client, HttpSettings, LOOK_UP, Reply, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::{
     Booking, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
@@ -53,11 +53,14 @@ impl HttpBookingSystem {
         self.0.request(method, segments, key).header("Idempotency-Key", format!("\"{key}\""))
     }
 
-    async fn get(&self, reference: &str) -> Result<Reply, Fault> {
-        Ok(self
-            .0
-            .exchange("look up", self.0.request(Method::GET, &["bookings", reference], reference))
-            .await?)
+    async fn get(&self, context: &Context<'_>) -> Result<Reply, Fault> {
+        let reference = context.reference;
+        let request = self.0.request(Method::GET, &["bookings", reference], reference);
+        let reply = self.0.exchange(LOOK_UP, request).await?;
+        if reply.status == 404 && reply.json {
+            reply.age().proves_absence(context.quiet_for_ms)?;
+        }
+        Ok(reply)
     }
 }
 
@@ -134,11 +137,11 @@ impl Adapter for HttpBookingSystem {
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
         let reference = context.reference;
-        self.get(reference).await.map_or_else(Lookup::Unknown, |reply| found(&reply, reference))
+        self.get(context).await.map_or_else(Lookup::Unknown, |reply| found(&reply, reference))
     }
 
     async fn standing(&self, context: &Context<'_>) -> Result<Standing, Fault> {
-        match self.get(context.reference).await? {
+        match self.get(context).await? {
             Reply { status: 200 | 404, body, .. } if has_ended(&body) => {
                 let Booking { booking_id, .. } = booking(&body, context.reference, true)?;
                 Ok(Standing::Ended { booking_id })
@@ -148,7 +151,7 @@ impl Adapter for HttpBookingSystem {
     }
 
     async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
-        let reply = self.get(context.reference).await?;
+        let reply = self.get(context).await?;
         if let Some(end) = end_of(&reply.body).filter(|_| matches!(reply.status, 200 | 404)) {
             return Ok(Some(Inspected::new(booking(&reply.body, context.reference, true)?, end)));
         }
@@ -165,7 +168,7 @@ impl Adapter for HttpBookingSystem {
     }
 
     async fn describe(&self, reference: &str) -> Option<Details> {
-        let reply = self.get(reference).await.ok()?;
+        let reply = self.get(&Context::new(reference)).await.ok()?;
         booking(&reply.body, reference, true).ok().filter(|_| reply.status == 200)?;
         serde_json::from_slice(&reply.body).ok()
     }

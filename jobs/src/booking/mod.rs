@@ -3,6 +3,7 @@
 
 #[doc(hidden)]
 pub mod adapter;
+pub(crate) mod certificate;
 mod charset;
 pub(crate) mod client;
 mod content_coding;

@@ -355,9 +355,10 @@ impl From<Fault> for NoEffect {
         match (fault.class(), fault) {
             (FaultClass::Unavailable, _) => Self::NoConnection,
             (FaultClass::Busy { retry_after_s }, _) => Self::Busy { retry_after_s },
-            (FaultClass::Misconfigured, Fault::NotAccepted { status }) => {
-                Self::Misconfigured { status }
-            }
+            (
+                FaultClass::Misconfigured,
+                Fault::NotAccepted { status } | Fault::LoginRefused { status, .. },
+            ) => Self::Misconfigured { status },
             // No request was made, so there is no status.
             (FaultClass::Misconfigured, Fault::Expression) => Self::Misconfigured { status: 0 },
             (FaultClass::Misconfigured, _) => Self::Misconfigured { status: 404 },
@@ -371,7 +372,9 @@ impl From<Fault> for Unknown {
             Fault::TimedOut | Fault::NoTurn { .. } => Self::TimedOut,
             Fault::NoConnection(_) | Fault::Disconnected | Fault::NotBuilt => Self::Disconnected,
             Fault::Busy { .. } => Self::Status(429),
-            Fault::NotAccepted { status } | Fault::Status { status, .. } => Self::Status(status),
+            Fault::NotAccepted { status }
+            | Fault::LoginRefused { status, .. }
+            | Fault::Status { status, .. } => Self::Status(status),
             Fault::ContentCoding(name) => Self::ContentCoding(name),
             Fault::NotShown => Self::NotShown,
             Fault::Undecided

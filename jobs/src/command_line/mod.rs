@@ -12,7 +12,9 @@ use clap::{CommandFactory as _, Parser, ValueEnum};
 use program::arguments::{parse_as, show_used_settings};
 use program::terminal::print_error;
 
-use crate::config::{AcceptedArgs, BookingArgs, DatabaseArgs, KeyArgs, ScheduleArgs};
+use crate::config::{
+    AcceptedArgs, BookingArgs, CertificateArgs, DatabaseArgs, KeyArgs, ScheduleArgs,
+};
 use crate::operator::cli::{self, AnyCommand};
 
 /// Runs the scheduled jobs without the API: releases stale leases, deletes expired keys and
@@ -37,6 +39,8 @@ struct Arguments {
     booking: BookingArgs,
     #[command(flatten)]
     accepted: AcceptedArgs,
+    #[command(flatten)]
+    certificate: CertificateArgs,
     #[command(flatten)]
     keys: KeyArgs,
     #[command(flatten)]
@@ -104,6 +108,7 @@ async fn parse_and_run(command: clap::Command) -> ExitCode {
 async fn run(arguments: &Arguments) -> Result<ExitCode, Box<dyn Error>> {
     let Arguments { command, once, database, booking, keys, .. } = arguments;
     booking.use_proxies();
+    arguments.certificate.use_certificate();
     match command {
         None => run_jobs::run(arguments).await,
         Some(_) if *once => {

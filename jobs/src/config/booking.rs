@@ -9,11 +9,10 @@ use clap::{Args, ValueEnum};
 use reqwest::Url;
 use reqwest::header::HeaderValue;
 
-use crate::booking::proxy;
 use crate::booking::rest::RestArgs;
+use crate::booking::{certificate, proxy};
 use crate::gate::{Concurrency, RateOrOff};
-use crate::process::values::{base_address, duration, duration_or_zero};
-use crate::webhooks::address::is_loopback;
+use crate::process::values::{base_address, duration, duration_or_zero, is_loopback};
 
 pub(crate) const RETRY_ACCEPTED_FOR: Duration = Duration::from_secs(300);
 
@@ -31,6 +30,24 @@ pub struct AcceptedArgs {
 impl Default for AcceptedArgs {
     fn default() -> Self {
         Self { retry_accepted_for: RETRY_ACCEPTED_FOR }
+    }
+}
+
+#[doc(hidden)]
+#[derive(Debug, Clone, Args)]
+#[command(next_help_heading = "Booking system")]
+pub struct CertificateArgs {
+    /// PEM file with the client certificate for BOOKING_URL, and its key
+    #[arg(long, env, value_name = "FILE", hide_env_values = true, global = true)]
+    booking_client_certificate: Option<PathBuf>,
+}
+
+impl CertificateArgs {
+    /// Lets all clients of the booking system that this process makes from now on show it.
+    pub fn use_certificate(&self) {
+        if let Some(path) = &self.booking_client_certificate {
+            certificate::FILE.get_or_init(|| path.clone());
+        }
     }
 }
 

@@ -7,9 +7,9 @@ mod keys;
 mod noted;
 mod parts;
 
-#[doc(hidden)]
-pub use booking::AcceptedArgs;
 pub(crate) use booking::RETRY_ACCEPTED_FOR;
+#[doc(hidden)]
+pub use booking::{AcceptedArgs, CertificateArgs};
 pub use booking::{BookingArgs, OctoEnvironment, OnAbsent, Protocol};
 pub(crate) use database::open_or_create;
 pub use database::{DatabaseArgs, open, open_existing};

@@ -59,7 +59,7 @@ impl Cancelled {
             Self::NotSent(Fault::Busy { .. } | Fault::NoTurn { .. }) => {
                 ("booking_system_busy", None)
             }
-            Self::NotSent(Fault::NotAccepted { status }) => {
+            Self::NotSent(Fault::NotAccepted { status } | Fault::LoginRefused { status, .. }) => {
                 ("call_not_accepted", Some(status.to_string()))
             }
             Self::NotSent(why) => ("other", Some(why.to_string())),

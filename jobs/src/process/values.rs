@@ -1,5 +1,6 @@
 //! Parses the values that both settings and mapping files have.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use reqwest::Url;
@@ -24,6 +25,12 @@ pub fn duration_or_zero(text: &str) -> Result<Duration, String> {
         Ok(_) => Err("must be at most ten years".into()),
         Err(_) => Err("not a duration such as 500ms, 30s or 24h".into()),
     }
+}
+
+pub(crate) fn is_loopback(url: &Url) -> bool {
+    let host = url.host_str().unwrap_or_default();
+    host == "localhost"
+        || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
 /// Parses an http or https address without query and fragment.

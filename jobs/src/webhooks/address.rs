@@ -9,6 +9,7 @@ use reqwest::{Client, Url};
 
 use super::CALL_TIMEOUT;
 use crate::booking::{client, proxy};
+use crate::process::values::is_loopback;
 
 /// Checks the address of a new webhook.
 ///
@@ -23,12 +24,6 @@ pub fn check(text: &str) -> Result<String, String> {
         return Err("must have no user, password or fragment".into());
     }
     Ok(url.into())
-}
-
-pub(crate) fn is_loopback(url: &Url) -> bool {
-    let host = url.host_str().unwrap_or_default();
-    host == "localhost"
-        || host.trim_matches(['[', ']']).parse().is_ok_and(|ip: IpAddr| ip.is_loopback())
 }
 
 pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, String> {

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 use crate::booking::BookingSystem;
 
 mod habits;
+mod surroundings;
 
 const ID: &str = "01a2844c-c415-72ff-ac79-3d3a552dd1e2";
 const FILE: &str = r#"format = 1

@@ -27,7 +27,7 @@ pub use items::{Item, Items};
 use crate::booking::adapter::{
     Adapter, Applied, BookingState, Fault, Habits, Inspected, Lookup, Sent,
 };
-use crate::booking::client::{Client, HttpSettings, Reply, SetUpError};
+use crate::booking::client::{Client, HttpSettings, LOOK_UP, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
     Booking, CheckError, Context, Created, NewBooking, Reason, Refusal, Standing, is_booking_id,
@@ -106,10 +106,10 @@ impl OctoBookingSystem {
     /// Looks the booking up. `None`: the supplier has none.
     async fn find(&self, reference: &str) -> Result<Option<messages::Booking>, Fault> {
         let request = self.request(Method::GET, &["bookings", reference], reference);
-        let reply = self.client.exchange("look up", request).await.map_err(Fault::from)?;
+        let reply = self.client.exchange(LOOK_UP, request).await.map_err(Fault::from)?;
         match Self::booking(&reply, reference) {
             Some(booking) => booking.map(Some),
-            None if is_gone(&reply) => Ok(None),
+            None if is_gone(&reply) => reply.age().proves_absence(0).map(|()| None),
             None => Err(unanswered(&reply)),
         }
     }

@@ -38,11 +38,15 @@ impl RestBookingSystem {
             .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
             .await?;
         let reference = self.form_of(context.reference);
+        let is_fresh =
+            || response.age.proves_absence(context.quiet_for_ms).map_err(Unanswered::Unknown);
         let (rows, complete) = match meaning {
-            Meaning::Absent => return Ok(Vec::new()),
+            Meaning::Absent => return is_fresh().map(|()| Vec::new()),
             Meaning::List { rows, complete } => {
                 let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
-                (rows.typed(&response.scope, "a list", list)?, complete.is_true(&response.scope)?)
+                let blame = |mistake| response.blame(mistake);
+                let rows = rows.typed(&response.scope, "a list", list).map_err(blame)?;
+                (rows, complete.is_true(&response.scope).map_err(blame)?)
             }
             other => {
                 return self
@@ -82,6 +86,7 @@ impl RestBookingSystem {
             _ if !standing.is_empty() => Ok(standing),
             Some(mistake) => Err(mistake.into()),
             None if complete => {
+                is_fresh()?;
                 // A change may have left a cancelled predecessor.
                 ended.sort_by_key(|row| row.has_id(context.booking_id));
                 Ok(Vec::from_iter(ended.pop()))
@@ -103,7 +108,9 @@ impl RestBookingSystem {
         needed: &[&str],
     ) -> Result<Row, Unanswered> {
         let row = match (meaning, &response.body) {
-            (Meaning::Booking { row: Some(row) }, _) => row.value(&response.scope)?,
+            (Meaning::Booking { row: Some(row) }, _) => {
+                row.value(&response.scope).map_err(|mistake| response.blame(mistake))?
+            }
             (Meaning::Booking { row: None }, Some(body)) => body.clone(),
             _ => return Err(Unanswered::Unknown(Fault::unreadable("the body is no JSON"))),
         };

@@ -1,35 +1,55 @@
 //! The table `[login]`: gets a token, such as by OAuth2 client credentials, and keeps it until
 //! shortly before it ends.
 
-use reqwest::Url;
-use serde_json::json;
+use std::error::Error;
+use std::sync::Arc;
+
+use reqwest::{Method, RequestBuilder, Url, header};
+use serde_json::{Value, json};
 use tokio::sync::Mutex;
 
-use super::document::{Mistake, Node};
+use super::document::{Content, Mistake, Node};
+use super::remarks;
 use super::request::{self, Headers, Request};
 use super::rules::Response;
+use super::service_account::{self, ServiceAccount};
 use super::template::{Scope, Template, Uses, as_text};
 use crate::booking::adapter::Fault;
-use crate::booking::client::Client;
+use crate::booking::client::{Client, HttpSettings};
+use crate::booking::secrets::Secrets;
 use crate::booking::transcript;
 use crate::process::boot_clock::BootInstant;
 
-/// All who waited for a login that failed get its result, instead of trying one after the other.
-const FAILURE_LASTS_MS: i64 = 1000;
+/// The pause after each refusal in a row. Some providers lock an account after ten.
+const REFUSAL_LASTS_S: [u64; 6] = [1, 4, 16, 64, 256, 900];
 /// A token is kept this long if the response does not say (RFC 6749, section 5.1).
 const DEFAULT_SECONDS: u32 = 300;
+const JWT_GRANT: &str = "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer";
 
 #[derive(Debug)]
 pub(super) struct Login {
-    /// The base address, if it is not `BOOKING_URL`.
-    pub(super) url: Option<Url>,
-    request: Request,
-    seconds: Option<Template>,
+    described: Described,
+    seconds: Option<Arc<Template>>,
+}
+
+#[derive(Debug)]
+enum Described {
+    /// With its base address, if that is not `BOOKING_URL`.
+    Request(Arc<Request>, Option<Url>),
+    ServiceAccount(Box<service_account::Members>),
 }
 
 impl Login {
     pub(super) fn read(node: Node, uses: &mut Uses) -> Result<Self, Mistake> {
-        let mut table = node.table(&[&request::MEMBERS[..], &["url", "seconds"]].concat())?;
+        if matches!(&node.content, Content::Table(all) if all.contains_key("service_account")) {
+            let seconds =
+                Template::expression("body.expires_in", node.place.clone(), &["body"], uses)?;
+            let members = Box::new(service_account::Members::read(node, uses)?);
+            let described = Described::ServiceAccount(members);
+            return Ok(Self { described, seconds: Some(Arc::new(seconds)) });
+        }
+        let others = ["url", "seconds", "service_account"];
+        let mut table = node.table(&[&request::MEMBERS[..], &others].concat())?;
         let url = table.optional("url").map(|node| {
             crate::process::values::base_address(node.text()?)
                 .map_err(|what| node.place.mistake(what))
@@ -37,21 +57,34 @@ impl Login {
         let seconds = table.optional("seconds");
         let seconds =
             seconds.map(|node| Template::read_computed(node, &["body"], uses)).transpose()?;
-        Ok(Self {
-            url: url.transpose()?,
-            request: Request::read(&mut table, &["secret"], uses)?,
-            seconds,
-        })
+        let url = url.transpose()?;
+        let request = Arc::new(Request::read(&mut table, &["secret"], uses)?);
+        Ok(Self { described: Described::Request(request, url), seconds: seconds.map(Arc::new) })
     }
 }
 
-/// The latest login of this process.
+/// The logins of this process.
 pub(super) struct Session {
     client: Client,
-    latest: Mutex<Option<Attempt>>,
+    credentials: Credentials,
+    seconds: Option<Arc<Template>>,
+    /// Has `secret`.
+    secrets: Value,
+    state: Mutex<State>,
 }
 
-#[derive(Clone)]
+enum Credentials {
+    Request(Arc<Request>),
+    ServiceAccount(Box<ServiceAccount>),
+}
+
+#[derive(Default)]
+struct State {
+    latest: Option<Attempt>,
+    /// The refusals since the last login that succeeded.
+    refusals: usize,
+}
+
 struct Attempt {
     ends_at: BootInstant,
     result: Result<Token, Fault>,
@@ -65,59 +98,118 @@ pub(super) struct Token {
     number: u64,
 }
 
-impl Session {
-    pub(super) fn new(client: Client) -> Self {
-        Self { client, latest: Mutex::default() }
+impl Attempt {
+    /// A `Retry-After` counts down. Otherwise the gate would begin its pause anew for each call.
+    fn result(&self) -> Result<Token, Fault> {
+        let left = self.ends_at.left();
+        self.result.clone().map_err(|why| match why {
+            Fault::Busy { .. } => {
+                Fault::Busy { retry_after_s: left.as_secs() + u64::from(left.subsec_nanos() > 0) }
+            }
+            Fault::Status { status, retry_after } => {
+                Fault::Status { status, retry_after: retry_after.map(|_| left) }
+            }
+            why => why,
+        })
     }
+}
 
-    /// The current token. Only one login runs at a time.
-    pub(super) async fn token(
-        &self,
+impl Session {
+    /// `booking` and `settings` are those of the booking system. The error is one line for the user.
+    pub(super) fn new(
         login: &Login,
-        secrets: &Scope,
-        trace: &str,
-    ) -> Result<Token, Fault> {
-        let mut latest = self.latest.lock().await;
-        if let Some(attempt) = latest.as_ref().filter(|attempt| !attempt.ends_at.left().is_zero()) {
-            return attempt.result.clone();
-        }
-        let attempt = match self.log_in(login, secrets, trace).await {
-            Ok((ends_at, token)) => Attempt { ends_at, result: Ok(token) },
-            Err(why) => {
-                Attempt { ends_at: BootInstant::now().plus_ms(FAILURE_LASTS_MS), result: Err(why) }
+        booking: &Client,
+        settings: &HttpSettings,
+        secrets: &Value,
+    ) -> Result<Self, Box<dyn Error>> {
+        let (url, credentials) = match &login.described {
+            Described::Request(request, url) => {
+                (url.clone(), Credentials::Request(Arc::clone(request)))
+            }
+            Described::ServiceAccount(members) => {
+                let account = members
+                    .open(&Scope::of(secrets))
+                    .map_err(|mistake| format!("BOOKING_MAPPING: {mistake}"))?;
+                (Some(account.token_uri.clone()), Credentials::ServiceAccount(Box::new(account)))
             }
         };
-        latest.insert(attempt).result.clone()
+        let client =
+            url.map_or_else(|| Ok(booking.clone()), |url| Client::for_login(settings, url))?;
+        let (seconds, secrets) = (login.seconds.clone(), secrets.clone());
+        Ok(Self { client, credentials, seconds, secrets, state: Mutex::default() })
+    }
+
+    /// The current token. Only one login runs at a time. All who waited for one that failed get its
+    /// result, instead of trying one after the other.
+    pub(super) async fn token(&self, trace: &str) -> Result<Token, Fault> {
+        let mut state = self.state.lock().await;
+        if let Some(attempt) = state.latest.as_ref().filter(|one| !one.ends_at.left().is_zero()) {
+            return attempt.result();
+        }
+        let mut pause_s = 1;
+        let attempt = match self.log_in(trace, &mut pause_s).await {
+            Ok((ends_at, token)) => {
+                state.refusals = 0;
+                Attempt { ends_at, result: Ok(token) }
+            }
+            Err(why) => {
+                if matches!(why, Fault::LoginRefused { .. }) {
+                    let step = state.refusals.min(REFUSAL_LASTS_S.len() - 1);
+                    pause_s = pause_s.max(REFUSAL_LASTS_S[step]);
+                    state.refusals += 1;
+                }
+                let pause_ms = i64::try_from(pause_s * 1000).unwrap_or(i64::MAX);
+                Attempt { ends_at: BootInstant::now().plus_ms(pause_ms), result: Err(why) }
+            }
+        };
+        state.latest.insert(attempt).result.clone()
     }
 
     /// Forgets a token that the system did not accept, unless another call has already replaced it.
     pub(super) async fn forget(&self, token: &Token) {
-        self.latest.lock().await.take_if(|attempt| {
+        self.state.lock().await.latest.take_if(|attempt| {
             attempt.result.as_ref().is_ok_and(|latest| latest.number == token.number)
         });
     }
 
-    async fn log_in(
-        &self,
-        login: &Login,
-        secrets: &Scope,
-        trace: &str,
-    ) -> Result<(BootInstant, Token), Fault> {
+    fn request(&self, trace: &str) -> Result<RequestBuilder, Fault> {
+        match &self.credentials {
+            Credentials::Request(request) => request
+                .build(&self.client, &Headers::default(), &Scope::of(&self.secrets), trace)
+                .map_err(|mistake| super::unsent(&mistake)),
+            Credentials::ServiceAccount(account) => {
+                let jwt = account.jwt().ok_or(Fault::NotBuilt)?;
+                // A provider may quote one of its parts.
+                let secret = json!([jwt, jwt.split('.').collect::<Vec<_>>()]);
+                transcript::hide(&secret);
+                remarks::secret(&secret);
+                let request = self.client.request(Method::POST, &[], trace);
+                Ok(request
+                    .header(header::CONTENT_TYPE, "application/x-www-form-urlencoded")
+                    .body(format!("{JWT_GRANT}&assertion={jwt}")))
+            }
+        }
+    }
+
+    /// Sets `pause_s` to the `Retry-After` of the response.
+    async fn log_in(&self, trace: &str, pause_s: &mut u64) -> Result<(BootInstant, Token), Fault> {
         let began = BootInstant::now();
-        let request = login
-            .request
-            .build(&self.client, &Headers::default(), secrets, trace)
-            .map_err(|mistake| super::unsent(&mistake))?;
+        let (request, remarks) = remarks::collect(|| self.request(trace));
         let reply =
-            transcript::without_response_body(self.client.exchange("log in", request)).await?;
+            transcript::without_response_body(self.client.exchange("log in", request?)).await?;
+        *pause_s = reply.retry_after_s;
         let response = Response::of(&reply, &Scope::of(&json!({})));
         match response.status {
+            200..300 if response.is_page => {
+                return Err(Fault::unreadable("the body of the login is not JSON"));
+            }
             200..300 => {}
+            407 => return Err(Fault::NotAccepted { status: 407 }),
             429 => return Err(Fault::Busy { retry_after_s: response.retry_after_s }),
             500.. => return Err(reply.inconclusive()),
-            status => return Err(Fault::NotAccepted { status }),
+            _ => return Err(self.refusal(&response, &remarks.secrets)),
         }
-        let seconds = login.seconds.as_ref().and_then(|seconds| {
+        let seconds = self.seconds.as_ref().and_then(|seconds| {
             let read = |value| as_text(value)?.parse::<u32>().ok();
             seconds
                 .typed(&response.scope, "a number of seconds", read)
@@ -144,5 +236,27 @@ impl Session {
             Token { scope: Scope::of(&json!({"login": response.body})), number: rand::random() };
         // Nine tenths, so that a token does not end on its way.
         Ok((began.plus_ms(i64::from(seconds) * 900), token))
+    }
+
+    /// The fault goes into the log, so it keeps `error` only if that is a word without a secret.
+    /// Only the check shows the provider's texts.
+    fn refusal(&self, response: &Response, sent: &[Value]) -> Fault {
+        let said = |name: &str| response.body.as_ref()?.get(name)?.as_str();
+        for name in ["error", "error_description"] {
+            if let Some(text) = said(name) {
+                transcript::note(format_args!("{name}: {text}"));
+            }
+        }
+        let mut secrets = Secrets::default();
+        for value in sent.iter().chain([&self.secrets]) {
+            secrets.add(value);
+        }
+        let is_code = |text: &&str| {
+            (1..=64).contains(&text.len())
+                && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+                && secrets.hidden_in(text) == *text
+        };
+        let code = said("error").filter(is_code).map(str::to_owned);
+        Fault::LoginRefused { status: response.status, code }
     }
 }

@@ -1,4 +1,4 @@
-//! Any REST system, as a mapping file describes it (`docs/connect.md`).
+//! Any REST system, as a mapping file describes it (`docs/mapping.md`).
 //!
 //! The file says what to send and how to read a response. It decides nothing that can book twice:
 //! this adapter compares the references, and whatever the file does not explain is unknown.
@@ -18,6 +18,7 @@ mod remarks;
 mod request;
 mod rows;
 mod rules;
+mod service_account;
 mod settings;
 mod template;
 
@@ -38,7 +39,7 @@ pub use mapping::Mapping;
 pub use settings::RestArgs;
 
 use crate::booking::adapter::{Adapter, Fault, Habits, Inspected, Lookup, Sent};
-use crate::booking::client::{Client, Failed, HttpSettings};
+use crate::booking::client::{Client, Failed, HttpSettings, LOOK_UP};
 use crate::booking::secrets::Secrets;
 use crate::booking::shown::Shown;
 use crate::booking::{
@@ -82,7 +83,7 @@ impl Purpose {
     const fn as_str(self) -> &'static str {
         match self {
             Self::Book => "book",
-            Self::LookUp => "look up",
+            Self::LookUp => LOOK_UP,
             Self::Change => "change",
             Self::Cancel => "cancel",
         }
@@ -169,13 +170,11 @@ impl RestBookingSystem {
         // The mapping says how to send a token.
         let settings = HttpSettings { token: None, ..settings.clone() };
         let client = Client::new(&settings)?;
-        let session = match mapping.login.as_ref().map(|login| login.url.clone()) {
-            Some(Some(url)) => Some(Session::new(Client::new(&HttpSettings { url, ..settings })?)),
-            Some(None) => Some(Session::new(client.clone())),
-            None => None,
-        };
         let secrets = json!({"secret": secrets});
-        Ok(Self { client, mapping, secret_scope: Scope::of(&secrets), secrets, session })
+        let secret_scope = Scope::of(&secrets);
+        let open = |login| Session::new(login, &client, &settings, &secrets);
+        let session = mapping.login.as_ref().map(open).transpose()?;
+        Ok(Self { client, mapping, secrets, secret_scope, session })
     }
 
     /// The names that expressions have for a booking. Without `details`, an expression that needs
@@ -235,15 +234,12 @@ impl RestBookingSystem {
     ) -> Result<(&'a Meaning, Response), Unanswered> {
         transcript::hide(&self.secrets);
 
-        let (Some(session), Some(login)) = (&self.session, &self.mapping.login) else {
+        let Some(session) = &self.session else {
             return self.send(purpose, call, scope, None, context).await;
         };
         let mut may_repeat = true;
         loop {
-            let token = session
-                .token(login, &self.secret_scope, context.reference)
-                .await
-                .map_err(Unanswered::NoEffect)?;
+            let token = session.token(context.reference).await.map_err(Unanswered::NoEffect)?;
             let result = self.send(purpose, call, scope, Some(&token), context).await;
             match (&result, purpose) {
                 (Err(Unanswered::NoEffect(Fault::NotAccepted { .. })), _) => {
@@ -298,7 +294,7 @@ impl RestBookingSystem {
             session.forget(token).await;
         }
         for rule in call.rules.iter().chain(&self.mapping.rules) {
-            if !rule.matches(&response)? {
+            if !rule.matches(&response).map_err(|mistake| response.blame(mistake))? {
                 continue;
             }
             transcript::note(format_args!("rule in line {}: {}", rule.place.line, rule.word));
@@ -345,7 +341,8 @@ impl RestBookingSystem {
             self.call(Purpose::Book, &self.mapping.create, &scope, &context).await?;
         let booking = match meaning {
             Meaning::BookedAs(id) => Booking {
-                booking_id: rows::booking_id(id, &response.scope)?,
+                booking_id: rows::booking_id(id, &response.scope)
+                    .map_err(|mistake| response.blame(mistake))?,
                 shown: Shown::default(),
             },
             _ => match self.only_row(
@@ -383,15 +380,20 @@ impl Adapter for RestBookingSystem {
             Ok(Some(_)) => {
                 mistake("[find] in BOOKING_MAPPING finds a booking that was never made".into())
             }
+            Err(Unanswered::NoEffect(why @ Fault::LoginRefused { .. })) => mistake(format!(
+                "{why}; check [login] and its secrets. `reservation-ctl booking check` shows the \
+                 provider's explanation"
+            )),
+            Err(
+                Unanswered::NoEffect(Fault::NotAccepted { status: 407 })
+                | Unanswered::Unknown(Fault::Status { status: 407, .. }),
+            ) => Err(CheckError::Unavailable(
+                "the proxy answers 407; check the user and the password in BOOKING_PROXY".into(),
+            )),
             Err(Unanswered::NoEffect(Fault::NotAccepted { status })) => mistake(format!(
                 "the booking system answers {status}: check BOOKING_URL, the secrets, and that \
                      the common `headers` stand above the first table"
             )),
-            Err(Unanswered::NoEffect(why @ Fault::NoConnection(_))) => {
-                Err(CheckError::Unavailable(format!(
-                    "{why}; check the scheme, the host and the port of BOOKING_URL"
-                )))
-            }
             Err(Unanswered::Unknown(Fault::Status { status, .. })) => {
                 Err(CheckError::Unavailable(format!(
                     "no rule of [find] explains status {status}; check the path of BOOKING_URL"

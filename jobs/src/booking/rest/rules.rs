@@ -4,11 +4,13 @@
 use reqwest::header::{HeaderMap, HeaderName, SET_COOKIE};
 use serde_json::{Map, Value, json};
 
+use super::Unanswered;
 use super::document::{Mistake, Node, Place};
 use super::template::{Scope, Template, Uses};
-use crate::booking::client::Reply;
+use crate::booking::adapter::Fault;
+use crate::booking::client::{Age, Reply};
 use crate::booking::secrets::Secrets;
-use crate::booking::{Reason, Refusal};
+use crate::booking::{Reason, Refusal, transcript};
 
 /// The names that rules have besides those of the booking.
 const RESPONSE: [&str; 4] = ["status", "headers", "body", "text"];
@@ -194,7 +196,8 @@ pub(super) struct Response {
     /// `None` unless it is JSON, whatever its media type says.
     pub(super) body: Option<Value>,
     /// The body is neither empty nor JSON.
-    is_page: bool,
+    pub(super) is_page: bool,
+    pub(super) age: Age,
     pub(super) scope: Scope,
 }
 
@@ -217,7 +220,27 @@ impl Response {
         let scope = booking.and(&Scope::of(&names));
         let body = names.get_mut("body").map(Value::take);
         let is_page = body.is_none() && !reply.body.trim_ascii().is_empty();
-        Self { status: reply.status, retry_after_s: reply.retry_after_s, body, is_page, scope }
+        Self {
+            status: reply.status,
+            retry_after_s: reply.retry_after_s,
+            body,
+            is_page,
+            age: reply.age(),
+            scope,
+        }
+    }
+
+    /// An expression has failed on this response. If it is a page, such as JSON after a warning of
+    /// PHP, the system is the likelier cause.
+    pub(super) fn blame(&self, mistake: Mistake) -> Unanswered {
+        if !self.is_page {
+            return mistake.into();
+        }
+        let (status, line) = (self.status, mistake.line);
+        if !transcript::doubt(format_args!("the response is not JSON, so line {line} fails")) {
+            tracing::error!(status, line, "the response of the booking system is not JSON");
+        }
+        Unanswered::Unknown(Fault::unreadable("the body is not JSON"))
     }
 
     /// Callers see the text, and a system may quote the request in it.

@@ -205,6 +205,24 @@ impl<'a> Attempt<'a> {
         let reference = &self.record.reference;
         let pass = |kind| self.settler.0.unclaimed_logs.pass(kind, BootInstant::now());
         match why.class() {
+            FaultClass::Misconfigured if matches!(why, Fault::LoginRefused { .. }) => {
+                if let Some(left_out) = pass("login") {
+                    tracing::error!(
+                        %reference, %why, left_out,
+                        "the login failed; check [login] and its secrets. `reservation-ctl booking \
+                         check` shows the provider's explanation"
+                    );
+                }
+            }
+            FaultClass::Misconfigured if matches!(why, Fault::NotAccepted { status: 407 }) => {
+                if let Some(left_out) = pass("proxy") {
+                    tracing::error!(
+                        %reference, %why, left_out,
+                        "the proxy refuses our calls; check the user and the password in \
+                         BOOKING_PROXY"
+                    );
+                }
+            }
             // Neither the address nor the token is wrong.
             FaultClass::Misconfigured if !matches!(why, Fault::NotAccepted { .. }) => {
                 if let Some(left_out) = pass("not sent") {

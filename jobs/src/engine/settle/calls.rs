@@ -154,11 +154,15 @@ impl Attempt<'_> {
     }
 
     pub(super) async fn look_up(&mut self, turn: Turn) -> Lookup {
+        self.look_up_after_quiet(turn, 0).await
+    }
+
+    /// For `quiet_for_ms` see [`Context::quiet_for_ms`].
+    pub(super) async fn look_up_after_quiet(&mut self, turn: Turn, quiet_for_ms: i64) -> Lookup {
         let began = BootInstant::now();
         let request = representation::stored_details(&self.record).ok();
-        let result = turn
-            .call(self.settler.booking().look_up(&self.context(request.as_ref(), &|| true)))
-            .await;
+        let context = Context { quiet_for_ms, ..self.context(request.as_ref(), &|| true) };
+        let result = turn.call(self.settler.booking().look_up(&context)).await;
         self.call_ended("look up", lookup_entry(&result), began);
         self.note_obstacle(result.fault()).await;
         result

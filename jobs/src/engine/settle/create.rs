@@ -67,7 +67,9 @@ impl Attempt<'_> {
         let Some(turn) = self.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
         // The result is as old as the beginning of the lookup: a request may have arrived since.
         let began = self.situation();
-        match self.look_up(turn).await {
+        let settles_ms = self.timing().settles_after_ms();
+        let quiet_for_ms = began.unknown_send_age_ms.map_or(0, |age| age - settles_ms);
+        match self.look_up_after_quiet(turn, quiet_for_ms).await {
             Lookup::NotFound => {
                 self.promise.is_looked_up = true;
                 self.absent = began.absence_is_certain(self.timing());

@@ -97,8 +97,9 @@ impl Demand {
 /// How long a request with a 202 waits after the booking system has not accepted our call. The
 /// gate does not pause for that, because a request without a 202 should fail at once.
 pub(super) fn pause_after(fault: &Fault, failing_for: Duration) -> Option<Duration> {
-    matches!(fault, Fault::NotAccepted { .. } | Fault::Status { status: 401 | 403..=405 | 407, .. })
-        .then(|| (failing_for / 2).clamp(Duration::from_secs(1), Duration::from_secs(15)))
+    (fault.is_not_accepted()
+        || matches!(fault, Fault::Status { status: 401 | 403..=405 | 407, .. }))
+    .then(|| (failing_for / 2).clamp(Duration::from_secs(1), Duration::from_secs(15)))
 }
 
 /// What a worker knows about its promise at one moment.
@@ -146,8 +147,7 @@ impl Facts {
         }
         // A token is replaced, and a gateway finds its route again. A request that our own files
         // cannot build stays wrong.
-        let may_pass =
-            why.class() != FaultClass::Misconfigured || matches!(why, Fault::NotAccepted { .. });
+        let may_pass = why.class() != FaultClass::Misconfigured || why.is_not_accepted();
         if !self.has_202 || self.is_overdue || !may_pass {
             return AfterNoEffect::Unclaim;
         }

@@ -1,0 +1,90 @@
+//! The provider of the login, and a cache in front of the system.
+
+use jobs::booking::adapter::{Adapter, Fault, Lookup};
+use jobs::process::boot_clock::skip_for_test;
+use tokio::io::AsyncWriteExt as _;
+
+use super::{Context, Duration, ID, LOGIN, Mapped, list, row};
+
+/// Looks up, and gives each request this response. Returns the result and the number of requests.
+async fn ask(mapped: &mut Mapped, status: u16, header: &str, body: &str) -> (Lookup, usize) {
+    let (before, context) = (mapped.server.seen().len(), Context::new(ID));
+    let response = format!("HTTP/1.1 {status} Scripted\r\nConnection: close\r\n{header}\r\n{body}");
+    let serve = async {
+        loop {
+            mapped.server.next_request().await.write_all(response.as_bytes()).await.unwrap();
+        }
+    };
+    let found = tokio::select! {
+        found = Adapter::look_up(&mapped.system, &context) => found,
+        () = serve => unreachable!(),
+    };
+    (found, mapped.server.seen().len() - before)
+}
+
+#[tokio::test]
+async fn a_refused_login_backs_off() {
+    let mut mapped = Mapped::with(&[LOGIN]).await;
+    let mut logins = 0;
+    for _ in 0..3600 {
+        let (found, sent) = ask(&mut mapped, 401, "", r#"{"error":"invalid_client"}"#).await;
+        let code = Some("invalid_client".into());
+        assert_eq!(found, Lookup::Unknown(Fault::LoginRefused { status: 401, code }));
+        logins += sent;
+        skip_for_test(Duration::from_secs(1));
+    }
+    assert_eq!(logins, 9, "in an hour");
+}
+
+#[tokio::test]
+async fn a_login_waits_for_its_retry_after() {
+    for status in [400, 429, 503] {
+        let mut mapped = Mapped::with(&[LOGIN]).await;
+        for logins in [1, 0, 1] {
+            assert_eq!(ask(&mut mapped, status, "Retry-After: 5000\r\n", "").await.1, logins);
+            skip_for_test(Duration::from_secs(3000));
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_fault_of_a_login_repeats_no_secret() {
+    for error in ["k3y", "wrong_k3y", "bWU6azN5", "a text for people"] {
+        let body = format!(r#"{{"error":"{error}"}}"#);
+        let (found, _) = ask(&mut Mapped::with(&[LOGIN]).await, 400, "", &body).await;
+        assert_eq!(found, Lookup::Unknown(Fault::LoginRefused { status: 400, code: None }));
+    }
+}
+
+#[tokio::test]
+async fn an_absence_from_a_cache_proves_nothing() {
+    let mut mapped = Mapped::with(&[]).await;
+    for (status, body) in [(200, list(&[])), (404, "{}".into())] {
+        for age in ["Age: 1\r\n", "Age: 0, 90\r\n", "Age: 99999999999999999999\r\n"] {
+            let (found, _) = ask(&mut mapped, status, age, &body).await;
+            assert_eq!(found, Lookup::Unknown(Fault::Cached), "{age}");
+        }
+        assert_eq!(ask(&mut mapped, status, "Age: 0\r\n", &body).await.0, Lookup::NotFound);
+    }
+    let (found, _) = ask(&mut mapped, 200, "Age: 90\r\n", &list(&[row(1, "booked")])).await;
+    assert!(matches!(found, Lookup::Found(_)));
+}
+
+#[tokio::test]
+async fn a_lookup_asks_caches_to_pass_it_on_unless_the_file_says_otherwise() {
+    let own = [("\"/search\"", "\"/search\"\nheaders.Cache-Control = \"max-age=0\"")];
+    for (edits, expected) in [(&own[..0], "no-cache"), (&own[..], "max-age=0")] {
+        let mut mapped = Mapped::with(edits).await;
+        mapped.look_up(&[(404, "{}")]).await;
+        let request = mapped.server.seen().remove(0);
+        let sent = request.lines().filter_map(|line| line.strip_prefix("cache-control: "));
+        assert_eq!(sent.collect::<Vec<_>>(), [expected]);
+    }
+}
+
+#[tokio::test]
+async fn a_warning_before_the_json_is_not_blamed_on_the_file() {
+    let body = format!("<b>Warning</b>: Undefined variable{}", list(&[]));
+    let (found, _) = ask(&mut Mapped::with(&[]).await, 200, "", &body).await;
+    assert_eq!(found, Lookup::Unknown(Fault::Unreadable(Some("the body is not JSON"))));
+}
