@@ -1,13 +1,9 @@
 //! Databases that earlier releases have written, with keys in every state, reservations and a
 //! token. They must open whole with this release.
 //!
-//! The files in `released` were written by the programs of these releases: `api` with
-//! `BOOKING_IDEMPOTENT=false`, `BOOKING_LOOKUP=false` and `KEY_RETENTION=3600d` served one request
-//! under each key below and was killed during the last one; `jobs keys release` released one key.
-//! Then `sqlite3 .dump` and `pg_dump --inserts` saved what was there. From 0.3.0 on, the account
-//! also got a webhook, and then booked with a `client_reference`. No job sent that event.
-//! From 0.4.0 on, there are two orders with `contact` and `metadata`: one booked, one unknown.
-//! From 0.5.0 on, there are two closed orders, and a request with a 202 that still waited.
+//! The programs of each release wrote its files in `released`, by the steps in CONTRIBUTING.md.
+//! The webhook is there from 0.3.0 on, the orders from 0.4.0 on, and the closed orders and the
+//! request with a 202 from 0.5.0 on.
 
 use crate::support::Engine;
 use crate::support::prelude::*;
@@ -20,6 +16,7 @@ tests!(both [
     a_database_of_release_0_3_opens_whole,
     a_database_of_release_0_4_opens_whole,
     a_database_of_release_0_5_opens_whole,
+    a_database_of_release_0_6_opens_whole,
 ]);
 
 /// The token of the account `acme` in each of these databases.
@@ -58,7 +55,15 @@ async fn a_database_of_release_0_4_opens_whole(case: &Case) {
 }
 
 async fn a_database_of_release_0_5_opens_whole(case: &Case) {
-    let (upstream, service) = opens_whole(case, "0.5.0").await;
+    opens_with_closed_orders_and_a_202(case, "0.5.0").await;
+}
+
+async fn a_database_of_release_0_6_opens_whole(case: &Case) {
+    opens_with_closed_orders_and_a_202(case, "0.6.0").await;
+}
+
+async fn opens_with_closed_orders_and_a_202(case: &Case, release: &str) {
+    let (upstream, service) = opens_whole(case, release).await;
     its_orders_are_known(&service).await;
     let cancelled = ensure(&service, &order("ROOM-105", "order-cancelled")).await;
     assert_eq!((cancelled.status, &cancelled.json()["status"]), (200, &json!("cancelled")));
