@@ -205,9 +205,10 @@ impl<'a> Context<'a> {
 }
 
 /// A request for a lookup that only tests the connection. It has a period, because some systems
-/// search by it.
+/// search by it. The period is a week ahead, because calendars refuse distant dates.
 pub(crate) fn sample(item_code: &str) -> Option<Details> {
-    let (starts_at, ends_at) = ("2040-01-02T10:00:00Z", "2040-01-02T11:00:00Z");
+    let day = (crate::process::schedule::utc_now() + chrono::Days::new(7)).date_naive();
+    let (starts_at, ends_at) = (format!("{day}T10:00:00Z"), format!("{day}T11:00:00Z"));
     let request = serde_json::json!({
         "item_code": item_code,
         "quantity": 1,

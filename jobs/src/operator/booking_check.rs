@@ -18,15 +18,28 @@ use crate::engine::settle::SettleSettings;
 use crate::process::boot_clock::BootInstant;
 
 const HOUR_US: i64 = 3_600_000_000;
+/// A room's mailbox decides sooner, and the check does not wait for a person.
+const DECISION_MS: i64 = 60_000;
 /// The guest of the bookings. The name is not ASCII, because some systems return it in another
 /// character set.
 pub(crate) const GUEST: &str = "Connection Check Jörg";
 const ASCII_GUEST: &str = "Connection Check";
 
+/// What a check that has passed has to add.
+#[derive(Default)]
+pub(crate) struct Findings {
+    /// The system refused [`GUEST`], and booked a name in ASCII.
+    pub(crate) needs_ascii: bool,
+    /// Nobody decided about the booking or its change, so the check withdrew it.
+    pub(crate) was_withdrawn: bool,
+    /// How long the system took to refuse a second booking of the slot.
+    pub(crate) clash_refused_in_ms: Option<i64>,
+}
+
 /// Reads only, unless there is a request to `book`. `items` are requests to look up; without any,
 /// it looks up a bare reference. Prints its steps.
 /// After a signal it still cancels its bookings; a second one ends that, too.
-/// Returns whether the system refused [`GUEST`], and booked a name in ASCII.
+/// With `clash`, it asks for the booked slot under a second reference.
 ///
 /// # Errors
 /// One line for each thing that is wrong, and for each booking that is left.
@@ -35,30 +48,40 @@ pub(crate) async fn run(
     settings: &SettleSettings,
     items: &[Details],
     book: Option<&(Details, Extras)>,
+    clash: bool,
     mapping: Option<&Mapping>,
     stop: &mut StopSignal,
-) -> Result<bool, Vec<String>> {
+) -> Result<Findings, Vec<String>> {
     let check = Check { system, settings, mapping };
-    let mut trials = book.map(|(details, extras)| [(); 3].map(|()| Trial::new(details, extras)));
-    let mut needs_ascii = false;
+    let mut trials = book.map(|(details, extras)| [(); 4].map(|()| Trial::new(details, extras)));
+    let mut findings = Findings::default();
     let (mut wrong, doubts) = transcript::record(async {
         let steps = async {
             check.read(items).await?;
-            let Some([first, in_ascii, second]) = &mut trials else { return Ok(()) };
-            match check.book_once(first).await {
+            let Some([first, in_ascii, rival, second]) = &mut trials else { return Ok(()) };
+            let booked = match check.book(first).await {
                 Err(why) if first.was_refused && first.details.reserved_by == GUEST => {
                     step(format_args!("For \"{GUEST}\", {why}. Trying a name in ASCII"));
-                    in_ascii.details.reserved_by = ASCII_GUEST.into();
-                    second.details.reserved_by = ASCII_GUEST.into();
-                    check.book_once(in_ascii).await?;
+                    for trial in [&mut *in_ascii, &mut *rival, &mut *second] {
+                        trial.details.reserved_by = ASCII_GUEST.into();
+                    }
+                    check.book(in_ascii).await?;
                     // The search has shown a later booking, so it would show this one too.
                     if settings.capabilities.lookup && !has_ended(&check.look_up(first).await) {
                         return Err(format!("{why}, but the lookup does not confirm that"));
                     }
-                    needs_ascii = true;
+                    findings.needs_ascii = true;
+                    in_ascii
                 }
-                result => result?,
+                result => result.map(|()| first)?,
+            };
+            // A booking that waits need not block its slot.
+            if clash && !booked.is_pending {
+                findings.clash_refused_in_ms = check.clash(rival).await?;
+                check.expect_booking(booked).await?;
             }
+            check.change_and_cancel(booked).await?;
+            findings.was_withdrawn = booked.is_pending;
             if settings.capabilities.idempotent {
                 check.book_two_copies(second).await
             } else {
@@ -88,7 +111,7 @@ pub(crate) async fn run(
     })
     .await;
     wrong.splice(0..0, doubts);
-    if wrong.is_empty() { Ok(needs_ascii) } else { Err(wrong) }
+    if wrong.is_empty() { Ok(findings) } else { Err(wrong) }
 }
 
 struct Check<'a> {
@@ -115,6 +138,8 @@ struct Trial {
     was_found: bool,
     /// A change was made, which may have given the booking a new id.
     was_changed: bool,
+    /// The last lookup before its cancellation showed that it waits for approval.
+    is_pending: bool,
 }
 
 impl Trial {
@@ -129,6 +154,7 @@ impl Trial {
             was_refused: false,
             was_found: false,
             was_changed: false,
+            is_pending: false,
         }
     }
 
@@ -144,8 +170,8 @@ impl Trial {
     }
 
     fn note(&mut self, result: &Sent<Booking>) {
-        if let Sent::Done { result, .. } = result {
-            self.ids.insert(result.booking_id.clone());
+        if let Sent::Done { result: booking, .. } | Sent::Pending { booking, .. } = result {
+            self.ids.insert(booking.booking_id.clone());
         }
     }
 }
@@ -188,8 +214,8 @@ impl Check<'_> {
         }
     }
 
-    /// The life of one booking.
-    async fn book_once(&self, trial: &mut Trial) -> Result<(), String> {
+    /// Sends the first request of a trial.
+    async fn request(&self, trial: &mut Trial) -> Sent<Booking> {
         step(format_args!("Booking under the reference {}", self.system.form_of(&trial.reference)));
         trial.may_exist = true;
         let result = self.create(trial, false).await;
@@ -198,7 +224,13 @@ impl Check<'_> {
         trial.was_declined = matches!(result, Sent::Refused(_) | Sent::NoEffect(_));
         trial.was_refused = matches!(result, Sent::Refused(_));
         trial.note(&result);
-        if !matches!(result, Sent::Done { .. } | Sent::Unknown(Fault::Undecided | Fault::Exists)) {
+        result
+    }
+
+    /// Leaves a booking that stands, or that waits for approval.
+    async fn book(&self, trial: &mut Trial) -> Result<(), String> {
+        let result = self.request(trial).await;
+        if !has_arrived(&result) {
             return Err(format!("the booking gave {}", said(&result)));
         }
         self.expect_booking(trial).await?;
@@ -210,7 +242,10 @@ impl Check<'_> {
             trial.note(&result);
             self.expect_booking(trial).await?;
             // Any other refusal, such as "full" or 429, says nothing about the next repetition.
-            if !matches!(result, Sent::Done { .. } | Sent::Unknown(Fault::Exists)) {
+            if !matches!(
+                result,
+                Sent::Done { .. } | Sent::Pending { .. } | Sent::Unknown(Fault::Exists)
+            ) {
                 let advice =
                     self.of_mapping("; add a rule `exists`, or write `deduplicates = false`");
                 return Err(format!(
@@ -226,7 +261,66 @@ impl Check<'_> {
                 ));
             }
         }
-        if self.settings.capabilities.lookup {
+        Ok(())
+    }
+
+    /// Asks for a slot that another trial holds. Returns how long the refusal took, or `None` if
+    /// nobody decided.
+    async fn clash(&self, rival: &mut Trial) -> Result<Option<i64>, String> {
+        step("Asking for the same slot again, which the system must refuse");
+        let (began, has_lookup) = (BootInstant::now(), self.settings.capabilities.lookup);
+        let twice = || {
+            let advice = self.of_mapping(", or `state` in [booking] does not read its answer");
+            format!(
+                "one slot is booked under two references, so two callers would both be confirmed: \
+                 the system accepts overlaps{advice}"
+            )
+        };
+        let found = match self.request(rival).await {
+            Sent::Done { .. } => return Err(twice()),
+            Sent::Refused(_) => {
+                let took_ms = began.elapsed_ms();
+                if has_lookup && !has_ended(&self.look_up(rival).await) {
+                    return Err("the second booking of the slot gave a refusal, but the lookup \
+                                does not confirm that"
+                        .into());
+                }
+                return Ok(Some(took_ms));
+            }
+            result if has_lookup && has_arrived(&result) => {
+                self.look_up_until(rival, "it is refused", |found| {
+                    matches!(found, Lookup::Found(_) | Lookup::Refused(_))
+                })
+                .await
+            }
+            other => {
+                let advice = self.of_mapping("; add a rule `refused` for this response");
+                return Err(format!(
+                    "the second booking of the slot gave {}{advice}",
+                    said(&other)
+                ));
+            }
+        };
+        rival.was_found =
+            matches!(found, Lookup::Found(_) | Lookup::Pending(_) | Lookup::Refused(_));
+        match found {
+            Lookup::Found(_) => Err(twice()),
+            Lookup::Refused(_) => Ok(Some(began.elapsed_ms())),
+            // It would get the slot as soon as the other booking leaves.
+            Lookup::Pending(booking) => {
+                rival.ids.insert(booking.booking_id);
+                rival.is_pending = true;
+                self.cancel_twice(rival).await.map(|()| None)
+            }
+            _ => Err("no lookup shows what became of the second booking of the slot, so its \
+                      caller would get no answer"
+                .into()),
+        }
+    }
+
+    /// The rest of a booking's life. Callers cannot read or change one that waits for approval.
+    async fn change_and_cancel(&self, trial: &mut Trial) -> Result<(), String> {
+        if self.settings.capabilities.lookup && !trial.is_pending {
             step("Reading it for a caller");
             match self.system.inspect(&trial.context()).await {
                 Ok(found) => step(match found.and_then(|found| found.details) {
@@ -241,7 +335,7 @@ impl Check<'_> {
         }
         let (booked, mut is_refused) = (trial.details.clone(), false);
         for member in ["note", "quantity", "period"] {
-            is_refused |= self.change(trial, member).await?;
+            is_refused |= !trial.is_pending && self.change(trial, member).await?;
         }
         if is_refused && self.mapping.is_some() && trial.details == booked {
             return Err(
@@ -294,11 +388,11 @@ impl Check<'_> {
             used_before,
             lease_lasts: &|| true,
         };
-        match self.system.create(&new, &trial.context()).await {
+        let context =
+            Context { awaits_decision: self.settings.capabilities.lookup, ..trial.context() };
+        match self.system.create(&new, &context).await {
             Sent::Done { status, result: Created::Booked(result) } => Sent::Done { status, result },
-            Sent::Done { result: Created::Held, .. } => {
-                self.system.confirm(&new, &trial.context()).await
-            }
+            Sent::Done { result: Created::Held, .. } => self.system.confirm(&new, &context).await,
             Sent::Refused(refusal) => Sent::Refused(refusal),
             Sent::Pending { status, booking } => Sent::Pending { status, booking },
             Sent::Declined => Sent::Declined,
@@ -314,13 +408,12 @@ impl Check<'_> {
 
     /// Asks once, and takes "not found" as it is: the check itself allows for lag.
     async fn look_up(&self, trial: &Trial) -> Lookup {
-        self.system
-            .look_up(&Context { is_recent: false, booking_id: None, ..trial.context() })
-            .await
+        let context = Context { is_recent: false, booking_id: None, ..trial.context() };
+        self.system.look_up(&Context { awaits_decision: true, ..context }).await
     }
 
     /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in
-    /// which the system may lag.
+    /// which the system may lag or decide.
     async fn look_up_until(
         &self,
         trial: &Trial,
@@ -329,24 +422,31 @@ impl Check<'_> {
     ) -> Lookup {
         let (began, mut pause_ms) = (BootInstant::now(), 250);
         loop {
-            let left_ms = self.settings.timing.absent_after_ms - began.elapsed_ms();
+            let mut left_ms = self.settings.timing.absent_after_ms - began.elapsed_ms();
             let found = self.look_up(trial).await;
+            // After a withdrawal, a search that still shows it as pending lags.
+            let waits = matches!(found, Lookup::Pending(_)) && !trial.is_pending;
+            if waits {
+                (left_ms, pause_ms) =
+                    (left_ms.min(DECISION_MS - began.elapsed_ms()), pause_ms.min(3_000));
+            }
             if wanted(&found)
                 || left_ms <= 0
                 || matches!(&found, Lookup::Unknown(why) if !matches!(why, Fault::Undecided | Fault::ListIncomplete))
             {
                 return found;
             }
-            step(format_args!(
-                "This does not show that {what}. The system may lag for {} s more; Ctrl-C gives up",
-                (left_ms + 999) / 1000
-            ));
+            let why = match waits {
+                true => "It waits for approval. The check waits".into(),
+                false => format!("This does not show that {what}. The system may lag"),
+            };
+            step(format_args!("{why} for {} s more; Ctrl-C gives up", (left_ms + 999) / 1000));
             tokio::time::sleep(Duration::from_millis(left_ms.min(pause_ms).unsigned_abs())).await;
             pause_ms *= 4;
         }
     }
 
-    /// Expects exactly one booking, which shows what was sent.
+    /// Expects exactly one booking, which shows what was sent. It may still wait for approval.
     async fn expect_booking(&self, trial: &mut Trial) -> Result<(), String> {
         if trial.ids.len() <= 1 && self.settings.capabilities.lookup {
             step("Looking it up");
@@ -354,14 +454,22 @@ impl Check<'_> {
             // Only after a change can a system that lags show other values.
             let is_final = |booking: &Booking| !trial.was_found || differences(booking).is_empty();
             let found = self
-                .look_up_until(
-                    trial,
-                    "it is booked as sent",
-                    |found| matches!(found, Lookup::Found(one) if is_final(one)),
-                )
+                .look_up_until(trial, "it is booked as sent", |found| match found {
+                    Lookup::Found(one) => is_final(one),
+                    // The check has waited for this decision before.
+                    Lookup::Pending(_) => trial.is_pending,
+                    Lookup::Refused(_) => !trial.was_changed,
+                    _ => false,
+                })
                 .await;
+            trial.is_pending = matches!(found, Lookup::Pending(_));
             let booking = match found {
-                Lookup::Found(booking) => booking,
+                Lookup::Found(booking) | Lookup::Pending(booking) => booking,
+                Lookup::Refused(_) => {
+                    return Err("a lookup shows the booking as refused or cancelled; if its slot \
+                                or that of the next day is taken, give other times in --with"
+                        .into());
+                }
                 Lookup::NotFound => {
                     let advice = self.of_mapping(
                         "; compare [find] with where [create] and [change] put the reference",
@@ -433,11 +541,18 @@ impl Check<'_> {
     }
 
     async fn cancel_twice(&self, trial: &mut Trial) -> Result<(), String> {
-        step("Cancelling, twice");
+        step(match trial.is_pending {
+            true => "Nobody has decided. Withdrawing it, twice",
+            false => "Cancelling, twice",
+        });
         let key = new_key();
         let first = self.system.cancel(&trial.context(), &key).await;
         if !matches!(first, Sent::Done { .. } | Sent::Unknown(Fault::Undecided)) {
             return Err(format!("the cancellation gave {}", said(&first)));
+        }
+        // Staff may have moved it out of the search, and may still approve it.
+        if trial.is_pending && matches!(&first, Sent::Done { result, .. } if result.was_absent) {
+            return Err("the booking left the search before it was withdrawn".into());
         }
         let mut is_kept = false;
         if self.settings.capabilities.lookup {
@@ -500,6 +615,14 @@ impl Check<'_> {
         }
         is_cancelled || trial.was_declined
     }
+}
+
+/// Whether the system has the request, so that a lookup must show it.
+const fn has_arrived(result: &Sent<Booking>) -> bool {
+    matches!(
+        result,
+        Sent::Done { .. } | Sent::Pending { .. } | Sent::Unknown(Fault::Undecided | Fault::Exists)
+    )
 }
 
 const fn has_ended(found: &Lookup) -> bool {

@@ -4,6 +4,7 @@
 //! whatever ends without [`Office::let_the_wait_pass`] has ended at once.
 
 mod bookings;
+mod check;
 mod moves;
 mod withdrawals;
 

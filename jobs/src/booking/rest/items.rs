@@ -78,6 +78,10 @@ impl Item {
         self.max_quantity
     }
 
+    pub(super) fn needs_times(&self) -> bool {
+        self.requires.iter().any(|member| member == "starts_at" || member == "ends_at")
+    }
+
     /// `request` is the reservation as JSON. A change has no `contact` and `metadata` to check: it
     /// cannot alter them, and an erasure removes them.
     pub(super) fn accepts(&self, request: &Value) -> Result<(), Refusal> {

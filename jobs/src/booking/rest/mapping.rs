@@ -222,6 +222,11 @@ impl Mapping {
         self.items.get(item_code).map_or(1, Item::max_quantity)
     }
 
+    /// Whether the item refuses a request without times.
+    pub(crate) fn needs_times(&self, item_code: &str) -> bool {
+        self.items.get(item_code).is_some_and(Item::needs_times)
+    }
+
     /// Every `item_code`.
     pub fn item_codes(&self) -> impl Iterator<Item = &str> {
         self.items.keys().map(String::as_str)

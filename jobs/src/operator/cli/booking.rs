@@ -15,17 +15,34 @@ use crate::booking::{Context, sample};
 use crate::config::{self, BookingArgs, KeyArgs, Protocol};
 use crate::operator::booking_check;
 
+/// The command without `--clash`. Programs match this enum, so it gets no field.
 #[derive(Debug, Subcommand)]
 pub enum BookingCommand {
+    /// Try the settings on the booking system; it only reads, unless you add --book
+    Check {
+        #[arg(long, value_name = "ITEM")]
+        book: Option<String>,
+        #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
+        with: Option<Map<String, Value>>,
+    },
+}
+
+#[doc(hidden)]
+#[derive(Debug, Subcommand)]
+#[non_exhaustive]
+pub enum Checks {
     /// Try the settings on the booking system; it only reads, unless you add --book
     Check {
         /// Make real bookings of this item_code, change them and cancel them
         #[arg(long, value_name = "ITEM")]
         book: Option<String>,
         /// More members of the request, such as
-        /// '{"starts_at":"2031-07-01T10:00:00Z","contact":{"email":"me@example.com"}}'
+        /// '{"quantity":1,"contact":{"email":"me@example.com"}}'
         #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
         with: Option<Map<String, Value>>,
+        /// Also ask for the booked slot under a second reference, and expect a refusal
+        #[arg(long, requires = "book")]
+        clash: bool,
     },
 }
 
@@ -43,6 +60,16 @@ pub async fn run(
     BookingCommand::Check { book, with }: &BookingCommand,
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
+    let command = Checks::Check { book: book.clone(), with: with.clone(), clash: false };
+    check(booking, keys, &command, stop).await
+}
+
+pub(super) async fn check(
+    booking: &BookingArgs,
+    keys: &KeyArgs,
+    Checks::Check { book, with, clash }: &Checks,
+    stop: &mut StopSignal,
+) -> Result<String, Box<dyn Error>> {
     config::check(booking, keys)?;
     let url = booking
         .booking_url
@@ -57,10 +84,17 @@ pub async fn run(
     // With 1, a system that never gets the quantity would seem to have booked it.
     let quantity =
         |item| booking.rest.mapping().map_or(1, |mapping| mapping.max_quantity(item).min(2));
-    let request = book
+    let mut request = book
         .as_deref()
         .map(|item| request(item, quantity(item), with.clone().unwrap_or_default()))
         .transpose()?;
+    if let Some((details, _)) = &mut request
+        && details.starts_at.or(details.ends_at).is_none()
+        && booking.rest.mapping().is_some_and(|mapping| mapping.needs_times(&details.item_code))
+        && let Some(near) = sample(&details.item_code)
+    {
+        (details.starts_at, details.ends_at) = (near.starts_at, near.ends_at);
+    }
     let items: Vec<_> = booking
         .rest
         .mapping()
@@ -84,11 +118,12 @@ pub async fn run(
         &settings,
         &items,
         request.as_ref(),
+        *clash,
         booking.rest.mapping().map(AsRef::as_ref),
         stop,
     )
     .await;
-    let needs_ascii = checked.map_err(|wrong| {
+    let findings = checked.map_err(|wrong| {
         wrong.iter().flat_map(|text| text.lines()).for_each(print_error);
         "the check failed"
     })?;
@@ -106,7 +141,18 @@ pub async fn run(
              that writes. Add --book ITEM.".into()
         );
     }
-    let repetitions = match settings.capabilities.idempotent {
+    let has_times = request.is_some_and(|(details, _)| details.starts_at.is_some());
+    Ok(conclusion(&findings, settings.capabilities.idempotent, has_times, *clash))
+}
+
+/// What a check with `--book` has proven, and what it has not.
+fn conclusion(
+    findings: &booking_check::Findings,
+    deduplicates: bool,
+    has_times: bool,
+    clash: bool,
+) -> String {
+    let repetitions = match deduplicates {
         true => "how long the system recognises a repeated request",
         false => "repeated requests: the settings claim no deduplication, so none was sent",
     };
@@ -117,21 +163,36 @@ pub async fn run(
         "refusals, such as sold out",
         "other items",
     ];
-    if request.is_some_and(|(details, _)| details.starts_at.is_none()) {
+    if has_times && !clash {
+        open.push("that a taken slot is refused: for a room, add --clash");
+    }
+    if !has_times {
         open.push(
             "times, and changes of them: if the system takes any, give starts_at and ends_at in \
              --with",
         );
     }
-    let names = match needs_ascii {
+    let names = match findings.needs_ascii {
         true => "It booked only a name in ASCII, so expect refusals for guests such as Jörg.\n",
         false => "",
     };
-    Ok(format!(
-        "OK: the system did what the settings claim, and no booking is left.\n{names}\
-         Not verified:\n- {}",
+    let approval = match findings.was_withdrawn {
+        true => {
+            "NOT PROVEN: that an approval is read, and the changes after it. Nobody decided, so \
+             the check withdrew its booking. Run it again, and approve while it waits.\n"
+        }
+        false => "",
+    };
+    let clash = match findings.clash_refused_in_ms {
+        Some(ms) => format!("It refused a second booking of the slot after {ms} ms.\n"),
+        None if clash => "NOT PROVEN: that a taken slot is refused. Nobody decided.\n".into(),
+        None => String::new(),
+    };
+    format!(
+        "OK: the system did what the settings claim, and no booking is left.\n\
+         {names}{approval}{clash}Not verified:\n- {}",
         open.join("\n- ")
-    ))
+    )
 }
 
 /// Whether a lookup below a path that does not exist also says "no such booking".

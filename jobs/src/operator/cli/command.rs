@@ -9,7 +9,7 @@ use program::StopSignal;
 use program::terminal::{print_error, show};
 
 use super::attention::{self, AttentionCommand};
-use super::booking::{self, BookingCommand};
+use super::booking::{self, BookingCommand, Checks};
 use super::bookings::{self, BookingsCommand};
 use super::database::{self, DatabaseCommand};
 use super::keys::{self, KeysCommand};
@@ -36,8 +36,8 @@ pub enum Command {
     #[command(subcommand)]
     Bookings(Bookings),
     /// Try the settings on the booking system
-    #[command(subcommand)]
-    Booking(BookingCommand),
+    #[command(subcommand, name = "booking")]
+    Checks(Checks),
     /// Create, list and revoke bearer tokens
     #[command(subcommand)]
     Token(TokenCommand),
@@ -67,6 +67,9 @@ pub enum Command {
     /// `keys park`
     #[command(skip)]
     Park(Park),
+    /// `booking check` without `--clash`
+    #[command(skip)]
+    Booking(BookingCommand),
 }
 
 #[derive(Debug, Subcommand)]
@@ -120,7 +123,7 @@ impl Command {
     pub async fn run(&self, settings: Settings<'_>) -> Result<(), Box<dyn Error>> {
         let run = Box::pin(self.run_and_show(settings));
         match self {
-            Self::Booking(_) | Self::Octo(_) => run.await,
+            Self::Checks(_) | Self::Booking(_) | Self::Octo(_) => run.await,
             _ => migration::locks::naming_holder(&settings.database.database_url, run).await,
         }
     }
@@ -206,6 +209,9 @@ impl Command {
                     .await?,
                 None,
             ),
+            Self::Checks(command) => {
+                (booking::check(settings.booking, settings.keys, command, stop).await?, None)
+            }
             Self::Booking(command) => {
                 (booking::run(settings.booking, settings.keys, command, stop).await?, None)
             }
