@@ -74,6 +74,14 @@ impl Behaviour {
         ..Self::GOOD
     };
 
+    pub const RATE_LIMIT: Self = Self { name: "rate limit, 429", ..Self::QUEUE_FULL };
+
+    pub const REVOKED_TOKEN: Self = Self {
+        name: "revoked token, 401",
+        response: ResponseKind::Status(401),
+        ..Self::QUEUE_FULL
+    };
+
     /// Whether the request took effect but the caller cannot know.
     pub fn loses_response(self) -> bool {
         self.effect == Effect::Now && self.response != ResponseKind::Truthful

@@ -3,7 +3,7 @@
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use serde_json::json;
 
@@ -44,6 +44,8 @@ struct Inner {
     capacity: Mutex<Capacity>,
     /// The storm is over, so it responds normally.
     calm: AtomicBool,
+    /// How it turns calls away, the pause after each one that it takes, and the end of that pause.
+    turns_away: Mutex<Option<(Behaviour, Duration, Instant)>>,
     /// The number of effects that are still pending.
     pending_effects: AtomicUsize,
     traps: Traps,
@@ -62,6 +64,7 @@ impl BookingSystem {
             memory,
             capacity,
             calm,
+            turns_away: Mutex::default(),
             pending_effects,
             traps,
             database,
@@ -105,6 +108,18 @@ impl BookingSystem {
         } else {
             memory.out_of_order.remove(reference);
         }
+    }
+
+    /// For `length`, it takes only one call after each `pause`. Returns false if it does so already.
+    pub async fn turn_away(&self, how: Behaviour, pause: Duration, length: Duration) -> bool {
+        let turns_away = || self.0.turns_away.lock().unwrap();
+        if turns_away().is_some() {
+            return false;
+        }
+        *turns_away() = Some((how, pause, Instant::now() + pause));
+        tokio::time::sleep(length).await;
+        *turns_away() = None;
+        true
     }
 
     /// An operator has said that nothing was booked under this reference, so it may be sent again.
@@ -163,6 +178,12 @@ impl BookingSystem {
         }
         if self.0.calm.load(Ordering::SeqCst) {
             return Behaviour::GOOD;
+        }
+        if let Some((how, pause, until)) = &mut *self.0.turns_away.lock().unwrap() {
+            if Instant::now() < *until {
+                return *how;
+            }
+            *until = Instant::now() + *pause;
         }
         let keeps_outcome_unknown = |memory: &Memory| {
             request.is_to_be_forgotten() && !memory.forgotten.contains(&request.text("reference"))

@@ -61,7 +61,7 @@ async fn reserve(world: &World, dice: &mut Dice, name: &str) {
         if_match: None,
         body: json!({"item_code": item, "quantity": 1, "reserved_by": "hanako"}).to_string(),
     };
-    if dice.percent(25) {
+    if dice.percent(35) {
         return accept_202(world, dice, &create).await;
     }
     let End::Final(mut latest) = retry_until_final(world, dice, &create).await else { return };
@@ -106,11 +106,14 @@ async fn reserve(world: &World, dice: &mut Dice, name: &str) {
     world.ledger.record_last_state(id, last);
 }
 
-/// Asks for a 202 and stays away for a while, or deletes the pending reservation.
+/// Asks for a 202 and stays away for good or for a while, or deletes the pending reservation.
 async fn accept_202(world: &World, dice: &mut Dice, create: &Intent) {
     world.ledger.record_intent(create);
     let accepted = attempt_with(world, dice, create, "Prefer: respond-async\r\n").await;
     if let Some(id) = accepted.filter(|reply| reply.status == 202).and_then(|r| text(&r, "id")) {
+        if dice.percent(40) {
+            return world.ledger.record_promise(create, id);
+        }
         if dice.percent(50) {
             let target = format!("/reservations/{id}");
             let delete =

@@ -181,4 +181,11 @@ impl Database {
         };
         rows.iter().map(read).collect()
     }
+
+    /// The reservation of each key that has its final response.
+    pub async fn completed(&self) -> Vec<String> {
+        let sql = "SELECT reservation_id FROM idempotency_key WHERE state = 'completed'";
+        let id = |row: &QueryResult| row.try_get("", "reservation_id").expect("a text");
+        self.rows(sql).await.iter().map(id).collect()
+    }
 }

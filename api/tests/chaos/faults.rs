@@ -37,6 +37,10 @@ pub enum Fault {
     SilentWhileTrying,
     /// The response to a booking is lost, and a gateway answers the lookups with its own 404 page.
     Gateway,
+    /// The booking system refuses our token.
+    RevokedToken,
+    /// The booking system takes two calls a second, and answers the others with 429.
+    RateLimit,
     /// All writes wait.
     Lock,
     /// PostgreSQL ends every session.
@@ -83,6 +87,8 @@ pub fn all() -> Vec<(u64, &'static str, Fault)> {
         (5, "cut-when-booked", Fault::CutWhenBooked),
         (4, "silent-while-trying", Fault::SilentWhileTrying),
         (2, "gateway", Fault::Gateway),
+        (1, "revoked-token", Fault::RevokedToken),
+        (1, "rate-limit", Fault::RateLimit),
         (2, "lock", Fault::Lock),
         (1, "sessions", Fault::Sessions),
         (1, "restart", Fault::Restart),
@@ -132,6 +138,8 @@ impl Fault {
             | Self::Stop
             | Self::Pause
             | Self::Gateway
+            | Self::RevokedToken
+            | Self::RateLimit
             | Self::Lock
             | Self::Clock
             | Self::Wire(Side::Booking, _) => true,
@@ -147,6 +155,8 @@ impl Fault {
             | Self::Sleep
             | Self::Vanish
             | Self::Gateway
+            | Self::RevokedToken
+            | Self::RateLimit
             | Self::Wire(Side::Booking, _) => Kind::Sending,
             Self::Sessions | Self::CutWhenBooked | Self::Wire(Side::Database, Damage::Cut) => {
                 Kind::Sudden
@@ -168,6 +178,8 @@ impl Fault {
         matches!(
             self,
             Self::Lock
+                | Self::RevokedToken
+                | Self::RateLimit
                 | Self::Sessions
                 | Self::Restart
                 | Self::Full

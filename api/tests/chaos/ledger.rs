@@ -30,6 +30,8 @@ struct Seen {
     intents: BTreeMap<String, (Intent, Option<Stored>)>,
     /// Requests that were told that nothing was sent, and that nobody repeats.
     given_up: Vec<Intent>,
+    /// The reservations of requests that got a 202, and that nobody repeats.
+    promised: Vec<String>,
     /// Items whose cancellation got 204.
     cancelled: Vec<String>,
     /// The expected final state of each reservation.
@@ -82,6 +84,17 @@ impl Ledger {
             seen.intents.remove(key);
         }
         seen.given_up.push(intent.clone());
+    }
+
+    pub fn record_promise(&self, intent: &Intent, id: String) {
+        self.count("checks", "callers who left after their 202");
+        let mut seen = self.seen();
+        seen.intents.retain(|_, (known, _)| known != intent);
+        seen.promised.push(id);
+    }
+
+    pub fn promised(&self) -> Vec<String> {
+        self.seen().promised.clone()
     }
 
     pub fn given_up(&self) -> Vec<Intent> {

@@ -1,12 +1,8 @@
-//! Chances and weights for [`Dice`], which only storms need.
+//! Weights for [`Dice`], which only storms need.
 
 use super::common::dice::Dice;
 
 impl Dice {
-    pub fn percent(&mut self, chance: u64) -> bool {
-        self.between(1, 100) <= chance
-    }
-
     /// Picks one element according to the weights.
     pub fn weighted<T: Copy>(&mut self, all: &[(u64, T)]) -> T {
         let mut left = self.between(1, all.iter().map(|(weight, _)| weight).sum());

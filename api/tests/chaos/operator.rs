@@ -80,3 +80,11 @@ async fn say(world: &World, key: &UnknownKey, finding: &[&str]) -> bool {
     );
     believed
 }
+
+/// What needs a person.
+pub async fn list(world: &World) -> String {
+    let mut command = Command::new(binary("jobs"));
+    command.args(["attention", "list"]).env_clear().envs(&world.settings_of_operator);
+    let output = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
+    String::from_utf8_lossy(&output.stdout).into_owned()
+}

@@ -9,9 +9,9 @@ use super::bookings::Booking;
 use super::caller::exchange;
 use super::database::Reservation;
 use super::ledger::{Intent, Stored, show};
-use super::settings;
 use super::troubles::Kind;
 use super::world::World;
+use super::{operator, settings};
 
 pub async fn check(world: &World) {
     wait_until_settled(world).await;
@@ -34,6 +34,7 @@ pub async fn check(world: &World) {
     check_sends(world);
     check_final_responses(world);
     check_given_up(world);
+    check_promises(world, &unknown).await;
     check_replays(world).await;
     check_cancelled(world).await;
     for process in &world.processes {
@@ -215,6 +216,17 @@ fn check_given_up(world: &World) {
                 "{item} was booked although its caller was told that nothing was sent, and did \
                      not ask again"
             ));
+        }
+    }
+}
+
+/// A request with a 202 is booked or refused without its caller, or a person is told. An `unknown`
+/// key is listed after ten minutes.
+async fn check_promises(world: &World, unknown: &[&str]) {
+    let (completed, listed) = (world.database.completed().await, operator::list(world).await);
+    for id in world.ledger.promised() {
+        if !completed.contains(&id) && !unknown.contains(&id.as_str()) && !listed.contains(&id) {
+            world.ledger.violation(format!("{id} got a 202, and is neither settled nor listed"));
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::behaviour::Behaviour;
 use super::common::dice::Dice;
 use super::common::proxy::{Disturbance, Proxy};
 use super::faults::{Damage, Fault, Side};
@@ -67,6 +68,13 @@ pub async fn strike(world: &World, dice: &mut Dice, fault: Fault) -> bool {
         (Fault::CutWhenBooked, Some(_)) => cut_when_booked(world).await,
         (Fault::SilentWhileTrying, Some(_)) => silence_while_trying(world).await,
         (Fault::Gateway, _) => hide_behind_a_gateway(world).await,
+        (Fault::RevokedToken, _) => {
+            world.booking.turn_away(Behaviour::REVOKED_TOKEN, hold * 3, hold * 3).await
+        }
+        (Fault::RateLimit, _) => {
+            let pause = Duration::from_millis(500);
+            world.booking.turn_away(Behaviour::RATE_LIMIT, pause, hold * 4).await
+        }
         (Fault::Lock, _) => world.database.block_writes(hold * 3).await,
         (Fault::Sessions, _) => world.database.end_sessions().await,
         (Fault::Restart, _) => match &world.shared.server {

@@ -29,7 +29,16 @@ impl Dice {
         least + self.roll() % (most - least + 1)
     }
 
+    pub fn percent(&mut self, chance: u64) -> bool {
+        self.between(1, 100) <= chance
+    }
+
     pub fn one_of<'a, T>(&mut self, all: &'a [T]) -> &'a T {
         &all[self.between(0, all.len() as u64 - 1) as usize]
     }
+}
+
+/// The seed of a storm among the black-box tests.
+pub fn seed() -> u64 {
+    std::env::var("CHAOS_SEED").ok().and_then(|seed| seed.parse().ok()).unwrap_or(1)
 }

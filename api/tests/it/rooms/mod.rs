@@ -6,6 +6,7 @@
 mod bookings;
 mod check;
 mod moves;
+mod storm;
 mod withdrawals;
 
 use crate::support::client::Request;

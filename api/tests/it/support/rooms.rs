@@ -9,7 +9,7 @@ use super::service::Setup;
 use crate::common::mock;
 use crate::common::wire::{Unframed, Wire, response};
 
-const MAPPING: &str = r#"
+pub const MAPPING: &str = r#"
 format = 1
 deduplicates = false
 absent_after = "10m"
