@@ -15,6 +15,7 @@ mod state;
 mod store;
 mod trace;
 mod unsent;
+mod waiting;
 mod worker;
 
 use entity::key::Event;
