@@ -26,6 +26,7 @@ CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
+.PHONY: release-checks
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -127,9 +128,9 @@ ha: build ## break a cluster of PostgreSQL, Patroni, HAProxy and PgBouncer on th
 	.ci/needs "command -v patroni && command -v etcd && command -v /usr/sbin/haproxy && command -v /usr/sbin/pgbouncer" patroni python3-etcd etcd-server haproxy pgbouncer postgresql
 	.ci/ha
 
-upgrade: build ## upgrade from another release to this one under load, go back, and upgrade again (FROM=COMMIT)
+upgrade: build ## upgrade from the last version to this one under load, go back, and upgrade again (FROM=COMMIT)
 	.ci/needs "command -v /usr/sbin/haproxy" haproxy
-	FROM=$(FROM) .ci/with-postgres .ci/upgrade
+	FROM=$(or $(FROM),$(RELEASED)) .ci/with-postgres .ci/upgrade
 
 cells: build ## move an account from one deployment to another while its callers book
 	.ci/needs "command -v /usr/sbin/haproxy && command -v socat" haproxy socat
@@ -141,8 +142,12 @@ sbom: ## write target/sbom.json: all dependencies in the CycloneDX format
 	mv api/sbom.json target/sbom.json
 	rm -f entity/sbom.json jobs/sbom.json jobs/model/sbom.json migration/sbom.json migration/program/sbom.json
 
-planted: ## remove single guards in a copy, and see that a test notices each: docs/testing.md
-	.ci/with-postgres .ci/plant
+planted: ## remove single guards in a copy, and see that a test notices each: docs/testing.md (SINCE=COMMIT)
+	.ci/with-postgres .ci/plant $(if $(SINCE),--since $(SINCE))
+
+# The parts run one after the other, also under -j. Make goes on after a part has failed, and names it.
+release-checks: ## run the slow checks that need no container, before a release: CONTRIBUTING.md
+	$(MAKE) -j1 --keep-going compat upgrade accepted test-pretix test-indico planted SINCE=$(RELEASED)
 
 mutants: ## run cargo-mutants over what decides about keys, for an hour or two (MUTANTS="jobs --re src/engine/settle/policy.rs")
 	@cargo mutants --version 2>/dev/null | grep -qx 'cargo-mutants $(CARGO_MUTANTS_VERSION)' || \
