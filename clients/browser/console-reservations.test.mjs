@@ -1,8 +1,11 @@
 /** Plays a day at a support desk, on the console's page for reservations. */
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { readFile } from "node:fs/promises";
+import { mkdtemp, readFile, rm, writeFile } from "node:fs/promises";
 import { createServer } from "node:http";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { text as textOf } from "node:stream/consumers";
 import { after, afterEach, before, test } from "node:test";
 
 import { launch } from "./chromium.mjs";
@@ -26,12 +29,13 @@ after(async () => {
 });
 afterEach(() => Promise.all(browser.contexts().map((context) => context.close())));
 
-async function call(method, url, body) {
+async function call(method, url, body, more = {}) {
     const headers = {
         Authorization: `Bearer ${TOKEN}`,
         "Content-Type": "application/json",
         "Idempotency-Key": `"${Math.random()}"`,
         "If-Match": "*",
+        ...more,
     };
     const response = await fetch(url, { method, headers, body: JSON.stringify(body) });
     return response.json().catch(() => undefined);
@@ -484,5 +488,94 @@ test("an outage is explained, and an open outcome says who must act", async () =
     } finally {
         broken.close();
         await blind.stop();
+    }
+});
+
+/** A booking system that leaves each request and each move pending, until the test decides. */
+async function startRooms() {
+    const [rows, port] = [[], await freePort()];
+    const server = createServer(async (request, response) => {
+        const { pathname, searchParams } = new URL(request.url, "http://rooms");
+        const sent = JSON.parse((await textOf(request)) || "{}");
+        let body = rows.filter(({ reference }) => reference === searchParams.get("reference"));
+        if (request.method !== "GET") {
+            const id = pathname.split("/")[2] ?? `${rows.length}`;
+            const state = request.method === "DELETE" ? "cancelled" : "pending";
+            body = rows[id] = { ...rows[id], ...sent, id, state };
+        }
+        response.writeHead(request.method === "POST" ? 201 : 200).end(JSON.stringify(body));
+    });
+    await new Promise((resolve) => server.listen(port, "127.0.0.1", resolve));
+    server.unref();
+    const folder = await mkdtemp(join(tmpdir(), "rooms."));
+    const mapping = await readFile(new URL("../../mappings/json-server.toml", import.meta.url));
+    const file = join(folder, "rooms.toml");
+    await writeFile(file, `${mapping}`.replace('state = "booked"', 'state = "= row.state"'));
+    const office = await startService({
+        BOOKING_URL: `http://127.0.0.1:${port}`,
+        BOOKING_PROTOCOL: "rest",
+        BOOKING_MAPPING: file,
+    });
+    const stop = async () => {
+        await office.stop();
+        server.close();
+        await rm(folder, { recursive: true });
+    };
+    return { ...office, rows, stop };
+}
+
+test("a booking and a change that wait for approval say so, and can be cancelled", async () => {
+    const office = await startRooms();
+    const inMinutes = (n) => new Date(Date.now() + n * 60_000).toISOString();
+    const send = (method, path, body) =>
+        call(method, `${office.url}/reservations${path}`, body, { Prefer: "respond-async" });
+    const times = { starts_at: inMinutes(50), ends_at: inMinutes(90) };
+    const ask = (reserved_by) =>
+        send("POST", "", { item_code: "ROOM-101", quantity: 1, reserved_by, ...times });
+    try {
+        const { id } = await ask("Mori");
+        const { page, problems } = await open(DESK, `#${id}`, office);
+        const cancel = async () => {
+            await page.getByRole("button", { name: "Cancel…" }).click();
+            assert.equal(await page.getByText("Cancel here only").isVisible(), false);
+            await page.getByLabel("Reason, for the audit").fill("called");
+            await page.locator("#yes").click();
+        };
+        await page.locator("#notice", { hasText: "The booking waits for approval" }).waitFor();
+        assert.deepEqual(await history(page), ["Requested; it waits for approval"]);
+        assert.deepEqual(await page.locator("#actions :visible").allTextContents(), ["Cancel…"]);
+
+        // The server lists a key only after its first minute.
+        const cause = { code: "waits_for_approval" };
+        const entry = { kind: "waiting", since: inMinutes(0), reservation_id: id, key: id, cause };
+        await page.route("**/attention", (route) => route.fulfill({ json: { items: [entry] } }));
+        await page.getByRole("link", { name: "Show the request" }).click();
+        await page.locator("#attention", { hasText: "It starts soon" }).waitFor();
+        await page.getByRole("button", { name: "日本語" }).click();
+        await page.locator("#attention", { hasText: "承認を待っています" }).waitFor();
+        await page.locator("#facts", { hasText: "承認待ち" }).waitFor();
+        await page.locator("#history", { hasText: "承認待ち" }).waitFor();
+        await page.getByRole("button", { name: "English" }).click();
+        await page.goto(`${office.url}/console/reservations#${id}`);
+        await cancel();
+        await page.locator("#status", { hasText: "refused" }).waitFor();
+
+        const moved = await ask("Ueda");
+        await page.goto(`${office.url}/console/reservations#${moved.id}`);
+        await page.locator("#notice", { hasText: "The booking waits for approval" }).waitFor();
+        office.rows[1].state = "booked";
+        await page.locator("#status", { hasText: "confirmed" }).waitFor();
+        await send("PATCH", `/${moved.id}`, { ends_at: inMinutes(120) });
+        await page.reload();
+        await page.locator("#notice", { hasText: "A change waits for approval" }).waitFor();
+        await cancel();
+        await page.locator("#status", { hasText: "cancelled" }).waitFor();
+        assert.deepEqual(
+            office.rows.map(({ state }) => state),
+            ["cancelled", "cancelled"],
+        );
+        assert.deepEqual(problems, []);
+    } finally {
+        await office.stop();
     }
 });

@@ -49,6 +49,19 @@ export const CAUSES = {
     "the booking system has a second booking with this reference; cancel that one there",
     "予約システムに、同じ参照番号の予約がもう 1 件あります。余分な予約を予約システムでキャンセルしてください",
   ],
+  waits_for_approval: ["the booking waits for approval", "予約システムで承認を待っています"],
+  waiting_booking_vanished: [
+    "the booking waited for approval, and the search no longer shows it; staff may have moved or deleted it",
+    "承認待ちだった予約が、照会で見つからなくなりました。スタッフが移動または削除した可能性があります",
+  ],
+  approved_otherwise: [
+    "the booking was approved with other times or another quantity than were asked for",
+    "リクエストとは異なる日時または数量で承認されました",
+  ],
+  not_withdrawn: [
+    "the booking waits for approval, and its cancellation does not get through; the service keeps trying",
+    "承認待ちの予約をキャンセルできていません。再試行は続けています",
+  ],
   parked: ["the key was parked after a restore, so only a person settles it", "リストア後に保留にしたキーです。担当者が結果を登録してください"],
   send_again: ["its caller must send it again", "呼び出し元に再送を依頼してください"],
   order_has_reservation: ["its order has the reservation {value}, so send nothing again", "この注文には予約 {value} があります。再送は不要です"],

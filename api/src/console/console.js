@@ -148,14 +148,14 @@ async function show(name, keepFocus = false) {
     $("detail").hidden = false;
     $("name").textContent = detail.reference;
     const facts = [
-      ["state", shown ? state(shown) : !detail.nothing_done && t("expired")], ["next", shown && nextStep(shown)], ["nothingDone", explain(detail.nothing_done_cause, detail.nothing_done)], ["reservation", detail.reservation_status && t(detail.reservation_status)],
+      ["state", detail.waits_for_approval ? t("waits_for_approval") : shown ? state(shown) : !detail.nothing_done && t("expired")], ["next", shown && nextStep(shown)], ["nothingDone", explain(detail.nothing_done_cause, detail.nothing_done)], ["reservation", detail.reservation_status && t(detail.reservation_status)],
       ["booking", detail.booking_id], ["operation", shown && t(shown.operation)], ["account", shown?.account], ["attempt", shown?.attempt],
       ["created", shown && time(shown.created_at)], ["maybeSent", shown?.maybe_sent_until && time(shown.maybe_sent_until)],
       ...Object.entries(detail.request ?? {}).map(([name, value]) => [name, typeof value === "object" ? JSON.stringify(value) : name.endsWith("_at") ? time(value) : `${value}`]),
     ];
     $("facts").replaceChildren(...facts.filter(([, value]) => value).flatMap(([label, value]) => [element("dt", t(label)), element("dd", value)]));
     $("settle").hidden = shown?.state !== "outcome_unknown";
-    $("help").textContent = t(shown?.next_at ? "checkEarlier" : "checkThere");
+    $("help").textContent = t(detail.waits_for_approval ? "checkWaiting" : shown?.next_at ? "checkEarlier" : "checkThere");
     $("settle").querySelector("[value=look-again]").hidden = !shown?.next_at;
     $("history").replaceChildren(...detail.history.map((event) => {
       const what = { confirm: "confirm_call", cancel: "cancel_call", attempt: "attempt_end" }[event.what] ?? event.what;

@@ -50,6 +50,8 @@ let answer;
 let booking;
 /** @type {boolean | undefined} Whether only a person can settle its open request. */
 let needsPerson;
+/** Whether its open request waits for approval. */
+let waits = false;
 /** @type {() => void} Tells the list that the reservation has changed. */
 let changed = () => {};
 let timer = 0;
@@ -81,7 +83,7 @@ function why({ reason, text, cause }) {
 /** @param {Step} step */
 function historyItem(step) {
     const { at, what, result, values, by, by_account } = step;
-    const name = `${what}_${result}`;
+    const name = `${what}_${waits && isOpen(step) ? "waiting" : result}`;
     const title = Object.hasOwn(WORDS, name) ? word(name) : word("operatorSaid", { said: result });
     const look = what === "operator" || ["cancel_done", "close_done"].includes(name) ? "" : result;
     const item = element("li", undefined, { className: look });
@@ -107,11 +109,13 @@ function notice({ reservation: { status, client_reference }, history }) {
     if (!open || (open.result === "released" && status !== "released")) {
         return history.some((step) => step.booking_stands) ? [word("is_not_cancelled")] : [];
     }
+    const link = element("a", word("showKey"), { href: `./#${open.key}` });
+    if (waits) return [word(open.what === "create" ? "create_waits" : "change_waits"), " ", link];
     const texts = [open.what === "create" ? `is_${status}` : "is_changing"];
     if (needsPerson !== undefined) texts.push(needsPerson ? "personActs" : "serviceActs");
     if (status === "pending" && client_reference) texts.push("shopCancels");
     const text = texts.map((name) => word(name)).join(" ");
-    return [text, " ", element("a", word("showKey"), { href: `./#${open.key}` })];
+    return [text, " ", link];
 }
 
 /** @type {(answer: Answer, here: Reservation) => HTMLElement[]} */
@@ -191,7 +195,8 @@ export function drawDetail() {
     $("metadata").replaceChildren(
         ...pairs.flatMap(([dt, dd]) => [element("dt", dt), element("dd", dd)]),
     );
-    $("actions").hidden = one.status !== "confirmed" || history.some(isOpen);
+    $("actions").hidden = !waits && (one.status !== "confirmed" || history.some(isOpen));
+    for (const id of ["ticket", "ask", "here-only"]) $(id).hidden = waits;
     $("answer").replaceChildren(
         ...(answer ? answerLines(answer, one) : []),
         ...(booking ? ticketLines(booking.details) : []),
@@ -213,8 +218,10 @@ async function read() {
         if (id === wanted) say(error.message);
     });
     const open = detail?.history.find(isOpen);
-    const { key } = (open && (await ask(`keys/${open.key}`).catch(() => undefined))) ?? {};
+    const request = open && (await ask(`keys/${open.key}`).catch(() => undefined));
     if (id !== wanted) return;
+    const key = request?.key;
+    waits = request?.waits_for_approval === true;
     needsPerson = key ? key.state === "outcome_unknown" && !key.next_at : undefined;
     /** @param {Detail} [one] */
     const state = (one) => `${one?.version} ${one?.reservation.status}`;
@@ -282,9 +289,9 @@ async function cancel() {
     const lines = [one.reserved_by, what.filter(Boolean).join(" · "), word("forGood")];
     $("question").textContent = lines.join("\n");
     if (!(await agreed("confirm"))) return;
-    // The version makes sure that the reservation is still as it was seen.
-    const body = { version, reason: form.reason.value, here_only: form.here_only.checked };
-    await act("cancel", body);
+    // The version makes sure that the reservation is still as it was seen. One that waits has none.
+    const body = { reason: form.reason.value, here_only: form.here_only.checked };
+    await act("cancel", { ...body, version: version ?? 0 });
 }
 
 $("ticket").addEventListener("click", () => act("booking", undefined, (it) => (booking = it)));

@@ -108,6 +108,14 @@ export const WORDS = {
         "A change or a cancellation is not settled yet. These are the values before it.",
         "変更またはキャンセルが未確定です。表示しているのは、その前の内容です。",
     ],
+    create_waits: [
+        "The booking waits for approval in the booking system. Do not book it again.",
+        "予約システムで承認を待っています。予約し直さないでください。",
+    ],
+    change_waits: [
+        "A change waits for approval in the booking system. These are the values before it.",
+        "変更が予約システムで承認を待っています。表示しているのは、変更前の内容です。",
+    ],
     serviceActs: [
         "The service finds out by itself, usually within minutes. This page then shows the result.",
         "サービスが自動で確認します。通常は数分で、結果がこのページに表示されます。",
@@ -129,10 +137,15 @@ export const WORDS = {
     create_done: ["Booked", "予約しました"],
     create_refused: ["The booking was refused", "予約が拒否されました"],
     create_released: ["Requested, but not booked", "リクエストされましたが、予約されていません"],
+    create_waiting: ["Requested; it waits for approval", "予約をリクエストしました（承認待ち）"],
     create_pending: ["Requested; the outcome is open", "予約をリクエストしました（結果待ち）"],
     change_done: ["Changed", "変更しました"],
     change_refused: ["A change was refused", "変更が拒否されました"],
     change_released: ["A change was not made", "変更は行われませんでした"],
+    change_waiting: [
+        "A change was requested; it waits for approval",
+        "変更をリクエストしました（承認待ち）",
+    ],
     change_pending: [
         "A change was requested; the outcome is open",
         "変更をリクエストしました（結果待ち）",

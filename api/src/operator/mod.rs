@@ -161,7 +161,13 @@ impl OperatorApi {
             .history(found.reference())
             .await
             .map_err(|error| storage_problem(&error))?;
-        Ok(Json(KeyDetailBody::new(&found, reservation, history)))
+        let is_waiting = if let KeyTrace::Key(key) = &found {
+            let (keys, key) = (service.keys.clone(), Record::clone(key));
+            service.storage(async move { keys.is_waiting(&key).await }).await?
+        } else {
+            false
+        };
+        Ok(Json(KeyDetailBody::new(&found, reservation, history, is_waiting)))
     }
 
     /// Ask the booking system for the booking of a key

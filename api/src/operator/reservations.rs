@@ -67,7 +67,7 @@ struct RefreshBody {
 struct CancelBody {
     /// For the audit.
     reason: String,
-    /// The version of the reservation as you saw it.
+    /// The version of the reservation as you saw it, or 0 for a booking that waits for approval.
     version: i64,
     /// Cancel nothing in the booking system, because the booking is known to be gone.
     #[oai(default)]

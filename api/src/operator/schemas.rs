@@ -124,6 +124,9 @@ pub struct KeyDetailBody {
     reference: String,
     /// Absent if the key has expired.
     key: Option<KeyBody>,
+    /// Present if the booking system has shown the request as pending, and has not decided yet.
+    #[oai(skip_serializing_if_is_none)]
+    waits_for_approval: Option<bool>,
     /// Says that the last request had no effect, and why; its key is deleted, so the caller may send it again.
     nothing_done: Option<String>,
     #[oai(skip_serializing_if_is_none)]
@@ -163,6 +166,7 @@ impl KeyDetailBody {
         found: &KeyTrace,
         reservation: Option<Reservation>,
         history: History,
+        is_waiting: bool,
     ) -> Self {
         let nothing_done =
             history.why_nothing_was_done().filter(|_| matches!(found, KeyTrace::Journal(_)));
@@ -208,6 +212,7 @@ impl KeyDetailBody {
             .map(|r| if r.status == Status::Confirmed { "confirmed" } else { "cancelled" });
         Self {
             reference: found.reference().to_owned(),
+            waits_for_approval: is_waiting.then_some(true),
             nothing_done_cause: nothing_done.as_ref().map(Into::into),
             nothing_done: nothing_done.map(|cause| cause.text),
             key: if let KeyTrace::Key(key) = found { Some(KeyBody::from(&**key)) } else { None },
