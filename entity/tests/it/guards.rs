@@ -2,7 +2,7 @@
 //! alone if somebody else was faster.
 //! `operators.rs` and `sessions.rs` contain the others.
 //!
-//! `.ci/planted` removes these conditions one at a time and names the test that must fail.
+//! `.ci/plant` removes these conditions one at a time and names the test that must fail.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What an operator's commands must leave alone. `.ci/planted` removes these conditions one at a
+//! What an operator's commands must leave alone. `.ci/plant` removes these conditions one at a
 //! time.
 
 use crate::support::{
