@@ -10,6 +10,7 @@ pub mod body;
 pub mod config;
 pub mod console;
 pub mod entity_tag;
+mod first_request;
 pub mod found;
 pub mod idempotency;
 pub mod keys;

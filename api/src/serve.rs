@@ -9,9 +9,8 @@ use entity::lifecycle::Keys;
 use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
-use jobs::booking::octo::Items;
 use jobs::booking::rest::{Mapping, refuse_bookings_of_sandbox};
-use jobs::config::{self as shared, AcceptedArgs, BookingArgs, Protocol};
+use jobs::config::{self as shared, AcceptedArgs, Protocol};
 use jobs::process::drain;
 use jobs::process::listener::{self, Limits};
 use jobs::scheduled::Patience;
@@ -26,6 +25,7 @@ use tokio_util::sync::CancellationToken;
 use crate::auth::CREATE_TOKEN;
 use crate::body::BodyLimits;
 use crate::config::{SchedulerMode, Settings};
+use crate::first_request::{self, PageExample};
 use crate::openapi::swagger_ui::UsesSandbox;
 pub use crate::released::serve;
 use crate::sandbox;
@@ -105,7 +105,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
             jobs::booking::zone::version()
         )),
     }
-    say(format_args!("Try         {}", try_it(api_address, open, &item_to_try(&settings.booking))));
+    say(format_args!("Try         {}", first_request::curl(api_address, open, booking)));
     if !open && !has_token {
         say(format_args!(
             "No token    Every request needs one, because PUBLIC_URL is open to others. Make one \
@@ -136,7 +136,8 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
             stopping: draining.clone(),
         },
     )
-    .data(UsesSandbox(sandbox.is_some()));
+    .data(UsesSandbox(sandbox.is_some()))
+    .data(PageExample::new(booking, open));
     let grace = settings.schedule.shutdown_grace;
     let limits = Limits { idle_timeout: settings.http.idle_timeout, ..Limits::default() };
     let listening = tokio::spawn(listener::serve(
@@ -284,26 +285,6 @@ fn sandbox_listener(settings: &Settings) -> Result<TcpListener, Failure> {
         Some(address) => on(address),
         None => on(SANDBOX).or_else(|_taken| on(SocketAddr::new(SANDBOX.ip(), 0))),
     }
-}
-
-/// An item that the booking system probably has, as JSON within single quotes.
-fn item_to_try(booking: &BookingArgs) -> String {
-    let file = booking.octo_items.as_ref().filter(|_| booking.protocol() == Protocol::Octo);
-    let items = file.and_then(|file| Items::read(file).ok());
-    let mapped = booking.rest.mapping().and_then(|mapping| mapping.item_codes().next());
-    let code =
-        items.as_ref().and_then(|items| items.codes().next()).or(mapped).unwrap_or("ROOM-101");
-    serde_json::Value::from(code).to_string().replace('\'', r"'\''")
-}
-
-fn try_it(address: SocketAddr, open: bool, item: &str) -> String {
-    let authorization = if open { "" } else { "-H 'Authorization: Bearer TOKEN' " };
-    format!(
-        "curl -i http://{address}/reservations {authorization}-H 'Content-Type: \
-         application/json' -H 'Idempotency-Key: \"{}\"' -d \
-         '{{\"item_code\":{item},\"quantity\":1,\"reserved_by\":\"taro\"}}'",
-        uuid::Uuid::new_v4()
-    )
 }
 
 /// Runs only the sandbox, until SIGTERM or SIGINT.

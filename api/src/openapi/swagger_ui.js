@@ -85,6 +85,9 @@ function renumberOrders(spec) {
   const { CreateReservation, EnsureReservation, CancelOrder } = spec.components.schemas;
   const order = `order-${Math.random().toString(36).slice(2, 10)}`;
   delete CreateReservation.example.client_reference;
+  // With a mapping, the server knows a request that fits it.
+  const fitting = JSON.parse(document.body.dataset.example);
+  if (fitting) [CreateReservation.example, EnsureReservation.example] = [fitting, { ...fitting }];
   EnsureReservation.example.client_reference = order;
   CancelOrder.example = { client_reference: order };
   filledIn.add(order);

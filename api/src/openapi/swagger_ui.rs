@@ -6,7 +6,9 @@ use std::sync::LazyLock;
 use poem::http::header;
 use poem::{Endpoint, IntoEndpoint, Request, Response, Route, endpoint::make_sync, get};
 
+use crate::first_request::PageExample;
 use crate::openapi::document;
+use crate::problem::page::escape;
 
 const STYLE: (&str, &str) = ("<style charset=\"UTF-8\">", "</style>");
 const SCRIPT: (&str, &str) = ("<script charset=\"UTF-8\">", "</script>");
@@ -60,8 +62,11 @@ fn page(request: &Request) -> Response {
     let root = if request.original_uri().path().ends_with('/') { ".." } else { "." };
     let booking =
         if matches!(request.data(), Some(UsesSandbox(true))) { "sandbox" } else { "real" };
-    let html =
-        include_str!("swagger_ui.html").replace("{root}", root).replace("{booking}", booking);
+    let example = request.data().and_then(PageExample::body).unwrap_or_default();
+    let html = include_str!("swagger_ui.html")
+        .replace("{root}", root)
+        .replace("{booking}", booking)
+        .replace("{example}", &escape(&example.to_string()));
     Response::builder()
         .content_type("text/html; charset=utf-8")
         .header(header::CACHE_CONTROL, "no-cache")

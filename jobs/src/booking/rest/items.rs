@@ -82,6 +82,25 @@ impl Item {
         self.requires.iter().any(|member| member == "starts_at" || member == "ends_at")
     }
 
+    /// Removes from a request what the item forbids, and invents what it requires.
+    pub(super) fn fit(&self, request: &mut Value) {
+        if let Some(members) = request.as_object_mut() {
+            members.retain(|name, _| !self.forbids.contains(name));
+        }
+        for member in &self.requires {
+            let value = member.splitn(2, '.').fold(&mut *request, |whole, name| &mut whole[name]);
+            if value.is_null() {
+                *value = match member.as_str() {
+                    "contact.email" => "taro@example.com",
+                    "contact.phone" => "+819012345678",
+                    // An expression may read it as a number.
+                    _ => "1",
+                }
+                .into();
+            }
+        }
+    }
+
     /// `request` is the reservation as JSON. A change has no `contact` and `metadata` to check: it
     /// cannot alter them, and an erasure removes them.
     pub(super) fn accepts(&self, request: &Value) -> Result<(), Refusal> {

@@ -227,6 +227,15 @@ impl Mapping {
         self.items.get(item_code).is_some_and(Item::needs_times)
     }
 
+    /// Makes an example request, which has both times, fit the first item.
+    #[doc(hidden)]
+    pub fn fit_example(&self, request: &mut Value) {
+        if let Some((code, item)) = self.items.first_key_value() {
+            request["item_code"] = code.as_str().into();
+            item.fit(request);
+        }
+    }
+
     /// Every `item_code`.
     pub fn item_codes(&self) -> impl Iterator<Item = &str> {
         self.items.keys().map(String::as_str)
