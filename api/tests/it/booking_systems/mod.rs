@@ -1,6 +1,7 @@
 //! The adapters, the sandbox and the gate.
 
 pub(crate) mod adapters;
+mod calendars;
 mod content_codings;
 mod mappings;
 mod octo;

@@ -1,5 +1,6 @@
 //! Helpers of the black-box tests.
 
+pub mod calendars;
 pub mod case;
 pub mod client;
 pub mod cluster;

@@ -19,7 +19,7 @@ const LAST_MINUTE: DateTime<Utc> = match DateTime::from_timestamp(253_402_300_74
     None => DateTime::<Utc>::MAX_UTC,
 };
 
-pub(super) const FILTERS: [&str; 18] = [
+pub(super) const FILTERS: [&str; 19] = [
     "base64",
     "default",
     "first",
@@ -29,6 +29,7 @@ pub(super) const FILTERS: [&str; 18] = [
     "last",
     "length",
     "lower",
+    "pick",
     "pluck",
     "read_time",
     "replace",
@@ -44,6 +45,7 @@ pub(super) fn add_to(language: &mut Environment<'static>) {
     language
         .add_filter("base64", |text: &str| base64::engine::general_purpose::STANDARD.encode(text));
     language.add_filter("default", default);
+    language.add_filter("pick", pick);
     language.add_filter("pluck", pluck);
     language.add_filter("first", |value: &Value| filters::first(defined(value)?));
     language.add_filter("float", |value: &Value| number(value).map(Value::from));
@@ -75,6 +77,29 @@ fn default(state: &State, value: &Value, arguments: Rest<Value>) -> Result<Value
     let is_text = arguments.first().is_none_or(|other| other.kind() == ValueKind::String);
     let is_absent = value.is_none() && is_text && remarks::is_building();
     filters::default(state, if is_absent { &Value::UNDEFINED } else { value }, arguments)
+}
+
+/// The element whose member is `wanted`, in any case, or none. `path` may lead to a nested member.
+/// One element may lack it, as a guest may lack an address. If all do, it is misspelt.
+fn pick(list: &Value, path: &str, wanted: &Value) -> Result<Value, Error> {
+    if defined(list)?.kind() != ValueKind::Seq {
+        return Err(failure("`pick` got no list"));
+    }
+    let wanted = text_of(wanted)?.to_lowercase();
+    let (mut picked, mut is_known) = (None, list.len() == Some(0));
+    for one in list.try_iter()? {
+        let member = path.split('.').try_fold(one.clone(), |whole, name| whole.get_attr(name));
+        let Some(member) = member.ok().filter(|member| !member.is_undefined()) else { continue };
+        is_known = true;
+        let matches = !member.is_none() && text_of(&member)?.to_lowercase() == wanted;
+        if matches && picked.replace(one).is_some() {
+            return Err(failure("`pick` found several elements"));
+        }
+    }
+    if !is_known {
+        return Err(failure("no element has the member that `pick` compares"));
+    }
+    Ok(picked.unwrap_or_else(|| ().into()))
 }
 
 /// One member of each element. Unlike the library's `map`, it fails if an element lacks it.

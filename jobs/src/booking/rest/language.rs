@@ -161,7 +161,7 @@ mod language_tests {
         for filter in FILTERS.iter().filter(|filter| **filter != "default") {
             let arguments = match *filter {
                 "time" | "read_time" => "('%F', 'UTC')",
-                "replace" => "('a', 'b')",
+                "replace" | "pick" => "('a', 'b')",
                 "pluck" | "without" => "('a')",
                 _ => "",
             };
@@ -198,6 +198,24 @@ mod language_tests {
         assert_eq!(value_of(&format!("{list} | without('a') | pluck('n') | join")).unwrap(), "13");
         assert_eq!(value_of(&format!("{list} | without('typo')")).unwrap_err(), "undefined value");
         assert_eq!(value_of("none | without('a')").unwrap_err(), "`without` got no list");
+    }
+
+    #[test]
+    fn one_element_is_picked_by_a_member_in_any_case() {
+        let list = "[{'n': 1}, {'a': {'b': none}}, {'a': {'b': 'Rö@x'}, 'n': 3}, {'a': {'b': 7}}, \
+             {'a': {'b': '7'}}]";
+        let pick = |arguments| value_of(&format!("({list} | pick({arguments}) or {{'n': 0}}).n"));
+        assert_eq!(pick("'a.b', 'rÖ@X'").unwrap(), "3");
+        assert_eq!(pick("'a.b', 'none'").unwrap(), "0");
+        assert_eq!(value_of("[] | pick('a', 'b') or 0").unwrap(), "0");
+        assert!(pick("'a.b', 7").unwrap_err().contains("several"));
+        for misspelt in ["'a.typo', 7", "'typo.b', 7"] {
+            assert!(pick(misspelt).unwrap_err().contains("no element has"));
+        }
+        for arguments in ["'a', 7", "'a.b', none", "'a.b', body.typo"] {
+            pick(arguments).expect_err(arguments);
+        }
+        assert_eq!(value_of("none | pick('a', 'b')").unwrap_err(), "`pick` got no list");
     }
 
     #[test]
