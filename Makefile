@@ -25,7 +25,7 @@ CARGO_DEB_VERSION := 3.8.0
 CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
 
-.PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
+.PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
 .PHONY: release-checks
 
 help: ## list the targets
@@ -50,6 +50,9 @@ tools:
 
 test-pretix: build ## install pretix (600 MB), start it on loopback, and test mappings/pretix.toml against it
 	.ci/with-postgres .ci/with-pretix cargo test --workspace --test it pretix:: -- --ignored --nocapture --test-threads=1
+
+test-indico: build ## install Indico (needs Python 3.12), start it on loopback, and test mappings/indico.toml against it
+	.ci/with-postgres .ci/with-indico cargo test --workspace --test it indico:: -- --ignored --nocapture --test-threads=1
 
 test-docs: build tools ## run the commands, cron lines and nginx.conf of the pages, and test the alert rules
 	.ci/links

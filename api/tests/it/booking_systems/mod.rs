@@ -3,6 +3,7 @@
 pub(crate) mod adapters;
 mod calendars;
 mod content_codings;
+mod indico;
 mod mappings;
 mod octo;
 mod other_side;

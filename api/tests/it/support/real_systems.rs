@@ -19,7 +19,7 @@ fn root() -> PathBuf {
 
 /// One of our programs with a copy of a shipped mapping. A booking may show 5 s late, which allows
 /// for a slow machine.
-fn mapped(case: &Case, program: &'static str, name: &str, edits: Edits<'_>) -> Setup {
+pub fn mapped(case: &Case, program: &'static str, name: &str, edits: Edits<'_>) -> Setup {
     let mut text = std::fs::read_to_string(root().join(format!("mappings/{name}.toml"))).unwrap();
     for (old, new) in [("absent_after = \"60s\"", "absent_after = \"5s\"")].iter().chain(edits) {
         assert!(text.contains(old), "{name}.toml has no {old}");
@@ -40,11 +40,15 @@ async fn call(port: u16, method: &str, target: &str, token: &str, body: &Value) 
     reply.json()
 }
 
-/// HTTP/1.0 gets a response without chunks.
 async fn try_call(port: u16, method: &str, target: &str, token: &str, body: &Value) -> Reply {
+    call_as(port, method, target, &format!("Token {token}"), body).await
+}
+
+/// HTTP/1.0 gets a response without chunks.
+pub async fn call_as(port: u16, method: &str, target: &str, login: &str, body: &Value) -> Reply {
     let body = if body.is_null() { String::new() } else { body.to_string() };
     let head = format!(
-        "Host: 127.0.0.1\r\nAuthorization: Token {token}\r\nContent-Type: \
+        "Host: 127.0.0.1:{port}\r\nAuthorization: {login}\r\nContent-Type: \
          application/json\r\nContent-Length: {}",
         body.len()
     );
