@@ -175,3 +175,12 @@ tests:
       - eval_time: 15m
         alertname: ReservationClockJumped
         exp_alerts: [{ exp_labels: { severity: page }, exp_annotations: { summary: "The clock of the database server has jumped, so leases end too early or too late" } }]
+
+  - name: a caller waits for an approval
+    interval: 15s
+    input_series:
+      - { series: 'reservation_api_http_request_seconds_bucket{method="POST",le="10"}', values: "0x80" }
+      - { series: 'reservation_api_http_request_seconds_bucket{method="POST",le="+Inf"}', values: "0+1x80" }
+      - { series: 'reservation_api_keys_waiting_for_approval', values: "1x80" }
+    alert_rule_test:
+      - { eval_time: 15m, alertname: ReservationBookingsSlow }

@@ -17,8 +17,10 @@ groups:
         annotations: { summary: "{{ $labels.instance }} ({{ $labels.job }}) does not answer" }
 
       - alert: ReservationBookingsSlow
+        # A caller who waits for a manager's approval is no fault. The next rules see a slow system meanwhile.
         expr: >
           histogram_quantile(0.9, sum by (le) (rate(reservation_api_http_request_seconds_bucket{method="POST"}[2m]))) > 5
+          unless on () max(max_over_time(reservation_api_keys_waiting_for_approval[3m])) > 0
         for: 1m
         labels: { severity: ticket }
         annotations: { summary: A tenth of the callers waits for more than 5 s }
