@@ -158,7 +158,7 @@ impl Followed {
         let ours = note_of(&self.booking, &self.keys).booking_protocol;
         match &self.protocol_of_server {
             Some(noted) if *noted != ours => Err(format!(
-                "the server uses this database with BOOKING_PROTOCOL={noted}, and this program has \
+                "this database was used with BOOKING_PROTOCOL={noted}, and this program has \
                  {ours}. Give it the server's settings; to change the protocol, start `api` first"
             )),
             Some(_) | None => Ok(()),

@@ -153,6 +153,7 @@ async fn a_database_of_the_sandboxes_keeps_them(case: &Case) {
         service.settle(&case.key(), &item(item_code)).await.expect_reserved();
         case.program("jobs")
             .set("BOOKING_URL", format!("http://{address}"))
+            .set("BOOKING_PROTOCOL", protocol)
             .arguments(["--once"])
             .run()
             .await

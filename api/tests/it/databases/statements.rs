@@ -15,9 +15,9 @@ tests!(both [
 const JOURNAL: &str = "SELECT count(*) AS n FROM attempt_journal";
 
 /// Statements that `/metrics` itself sends. It reads the job runs, the number of unknown keys, the
-/// oldest event for a webhook, the webhooks that are off, the bookings of closed orders, and the
-/// oldest promise at risk.
-const METRICS: u64 = 6;
+/// oldest event for a webhook, the webhooks that are off, the bookings of closed orders, the
+/// oldest promise at risk, the broken promises, and the keys that wait for approval.
+const METRICS: u64 = 8;
 
 /// The number of statements since the process started. Each call adds [`METRICS`].
 pub(crate) async fn statements(service: &Service) -> u64 {

@@ -269,7 +269,9 @@ impl Attempt<'_> {
     /// Stores the row and the time of the last send, unless they are stored. With `is_answer`, the
     /// response to every send has named the booking.
     async fn note_waiting(&mut self, row: Model, is_answer: bool) -> ControlFlow<Left> {
-        if self.last_sent.is_none() && self.waiting.as_deref() == Some(&row) {
+        // A worker of an earlier release may have noted a failure since.
+        let was_at_risk = self.marks.first_failure_ms_ago.take().is_some();
+        if !was_at_risk && self.last_sent.is_none() && self.waiting.as_deref() == Some(&row) {
             return Continue(());
         }
         let (keys, sent) = (self.settler.keys(), self.last_sent);
