@@ -119,6 +119,7 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         .map(|(name, value)| format!("{name}={}", as_parameter(value)));
     let kept = parameters.iter().map(|(name, value)| match *name {
         "host" => format!("host={}", as_parameter(value)),
+        "user" | "password" if !has_host => format!("{name}={}", as_parameter(value)),
         _ => format!("{name}={value}"),
     });
     let query = Vec::from_iter(moved.chain(kept)).join("&");

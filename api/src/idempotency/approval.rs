@@ -83,7 +83,7 @@ pub(crate) async fn cancel(
         service.admit(&request.account, request.digest)?;
     }
     let settler = service.settler.clone();
-    match in_time(service, async move { settler.cancel_waiting(&key).await }).await {
+    match in_time(service, async move { settler.cancel_waiting(&key, true).await }).await {
         Some(Cancelled::Done) => {
             Ok(Content::new(&representation::cancelled(), &service.public_base).into())
         }

@@ -50,10 +50,15 @@ impl Wanted {
         Self { typed, id, name, address: address.plain.contains('@').then_some(address), numbers }
     }
 
+    /// With a gap, it may also be a name and an address.
+    fn only_address(&self) -> bool {
+        self.address.is_some() && !self.typed.trim().contains(char::is_whitespace)
+    }
+
     /// Whether a text of any kind has this name, address or number in it.
     #[must_use]
     pub fn is_in(&self, text: &str) -> bool {
-        if let Some(address) = &self.address {
+        if let Some(address) = self.address.as_ref().filter(|_| self.only_address()) {
             // Folding drops other punctuation than that of ASCII, and joins what stood around it.
             return if text.is_ascii() {
                 address.spellings().any(|typed| has_address(&text.to_ascii_lowercase(), typed))
@@ -114,8 +119,9 @@ impl Wanted {
 
     /// Every typed word must stand in the name, in any order. An address is not split into words.
     pub(super) fn in_name(&self, stored: &str) -> Option<Closeness> {
-        if self.address.is_some() {
-            return self.in_address(stored);
+        let as_address = self.in_address(stored);
+        if self.only_address() || as_address.is_some() {
+            return as_address;
         }
         if self.name.plain.is_empty() {
             return self.is_id(stored).then_some(Closeness::Whole);
@@ -177,7 +183,7 @@ fn without_hash(number: &str) -> &str {
 /// The address `ito@example.com` is not in `m.ito@example.com`, which is somebody else's.
 fn has_address(text: &str, address: &str) -> bool {
     text.match_indices(address).any(|(start, _)| {
-        let before = text[..start].trim_end_matches(['.', '-', '_', '+']);
+        let before = text[..start].strip_suffix(['.', '-', '_', '+']).unwrap_or(&text[..start]);
         address.starts_with('@') || !before.ends_with(|c: char| c.is_ascii_alphanumeric())
     })
 }
@@ -312,6 +318,8 @@ mod tests {
             assert!(wanted.is_in(text), "{text}");
         }
         assert!(!wanted.is_in("kim.ito@example.com") && !wanted.is_in("k.m.ito@example.com"));
+        assert!(wanted.is_in("see below...m.ito@example.com"));
+        assert!(Wanted::new("Ito m.ito@example.com").is_in("Mika Ito <m.ito@example.com>"));
         assert!(Wanted::new("@example.com").is_in("m.ito@example.com"));
     }
 

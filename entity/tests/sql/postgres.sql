@@ -55,7 +55,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND ($12 IS NULL OR version = $12) FOR UPDATE) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -67,7 +67,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND version = $12 FOR UPDATE) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -84,7 +84,7 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -102,7 +102,7 @@ UPDATE idempotency_key
   WHERE reservation.account COLLATE "C" = idempotency_key.account
   AND reservation.client_reference COLLATE "C" = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
@@ -131,17 +131,17 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND position($2::bytea in request) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -273,7 +273,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest IN (SELECT digest FROM due)
   AND state IN ('released')
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -337,7 +337,10 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('outcome_unknown')
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
-  AND parked_at_ms IS NULL ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  AND parked_at_ms IS NULL
+  AND ((SELECT slow_from_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -348,7 +351,34 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND parked_at_ms IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND ((SELECT slow_from_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS NOT TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+
+-- entity::lifecycle::lease::RECHECK_WAITING
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE state IN ('outcome_unknown')
+  AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND parked_at_ms IS NULL
+  AND ((SELECT slow_from_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE ORDER BY next_look_at_ms LIMIT $3 FOR UPDATE SKIP LOCKED) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND state IN ('outcome_unknown')
+  AND next_look_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  AND parked_at_ms IS NULL
+  AND ((SELECT slow_from_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -366,7 +396,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   AND (state = 'in_progress'
   AND unsent_attempt = attempt) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER_UNSENT
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -386,7 +416,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND state = 'in_progress'
   AND unsent_attempt = attempt
   AND (unsent_item IN (SELECT json_array_elements_text($4::text::json))) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
@@ -408,7 +438,7 @@ UPDATE idempotency_key
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown')
   AND ($6 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -430,7 +460,7 @@ DELETE FROM idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress') OR $4)
   AND ($3 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
 DELETE FROM idempotency_key
@@ -454,48 +484,65 @@ UPDATE idempotency_key
   WHERE operation <> 'cancelReservation'
   AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
   AND next_look_at_ms IS NOT NULL))
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
   WHERE state = 'in_progress') AS in_progress, (SELECT count(*) FROM idempotency_key
   WHERE state = 'in_progress'
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) AS lapsed, (SELECT count(*) FROM idempotency_key
-  WHERE state = 'outcome_unknown') AS outcome_unknown, (SELECT count(*) FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS outcome_unknown, (SELECT count(*) FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL) AS released, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(lease_until_ms) FROM idempotency_key
   WHERE state = 'in_progress'
   AND lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) AS oldest_lapsed_ms, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(created_at_ms) FROM idempotency_key
-  WHERE state = 'outcome_unknown') AS oldest_unknown_ms, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(expires_at_ms) FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS oldest_unknown_ms, (SELECT (extract(epoch FROM statement_timestamp()) * 1000)::bigint - min(expires_at_ms) FROM idempotency_key
   WHERE expires_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) AS oldest_expired_ms, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH batch(wanted) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[]) AS item)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM batch);
 -- for one row
 WITH batch(wanted) AS NOT MATERIALIZED (SELECT $1::bytea)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM set_config('lock_timeout', '1s', true), batch);
 
 -- entity::lifecycle::read::FOR_A_PERSON
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
-  AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR created_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $2) UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR coalesce((SELECT list_at_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference), created_at_ms + $2) <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint) UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE reference COLLATE "C" = ANY (ARRAY(SELECT reference COLLATE "C" FROM idempotency_key
   WHERE reference COLLATE "C" >= $1
   AND reference COLLATE "C" < $2 EXCEPT
@@ -543,7 +590,7 @@ UPDATE idempotency_key
   AND state = 'outcome_unknown'
   AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
   AND state IN ('in_progress', 'outcome_unknown')
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH batch(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (SELECT item.* FROM set_config('lock_timeout', '1s', true), unnest($1::bytea[], $2::text[], $3::bigint[], $4::text[], $5::text[], $6::text[], $7::bytea[], $8::bigint[], $9::text[], $10::text[], $11::bigint[], $12::text[], $13::bigint[], $14::bigint[], $15::text[], $16::text[], $17::text[]) AS item), completed AS (UPDATE idempotency_key
@@ -575,18 +622,18 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM batch
   WHERE true ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + lease_ms, 'in_progress', 1, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, new_trace FROM set_config('lock_timeout', '1s', true), batch
   WHERE true ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
@@ -600,9 +647,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE digest = new_digest) IS NULL
   AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 -- for one row
 WITH batch(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS NOT MATERIALIZED (SELECT $1::bytea, $2::text, $3::bigint, $4::bytea, $5::bytea, $6::text, $7::text, $8::bigint, $9::text, $10::text), inserted AS (INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, state, attempt, created_at_ms, trace)
@@ -615,9 +662,9 @@ WITH batch(new_digest, account, fingerprint_version, fingerprint, request, refer
   WHERE digest = new_digest) IS NULL
   AND CASE WHEN new_order IS NULL THEN true ELSE order_is_open(new_digest) END ORDER BY new_digest
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms)
   SELECT * FROM inserted UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT new_digest FROM batch);
 
 -- entity::lifecycle::shared_write::renewal::RENEW
@@ -665,6 +712,62 @@ WITH batch(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
   RETURNING digest, lease_token, unsent_version;
+
+-- entity::lifecycle::waiting::COUNT
+SELECT count(*) FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state IN ('in_progress', 'outcome_unknown')
+  AND obstacle IS NULL
+  AND parked_at_ms IS NULL) = 1;
+
+-- entity::lifecycle::waiting::DELETE_ENDED
+DELETE FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state <> 'completed') IS NULL;
+
+-- entity::lifecycle::waiting::FORGET
+DELETE FROM waiting_key
+  WHERE digest = $1;
+
+-- entity::lifecycle::waiting::NOTE_SEND
+UPDATE idempotency_key
+  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 THEN maybe_sent_until_ms ELSE (extract(epoch FROM statement_timestamp()) * 1000)::bigint - $3 END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
+  WHERE digest = $1
+  AND lease_token = $2
+  AND state IN ('in_progress', 'outcome_unknown')
+  RETURNING maybe_sent_until_ms;
+
+-- entity::lifecycle::waiting::NOTE_WAS_PENDING
+UPDATE idempotency_key
+  SET was_pending = $3
+  WHERE digest = $1
+  AND lease_token = $2;
+
+-- entity::lifecycle::waiting::REOPEN
+UPDATE idempotency_key
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, accepted_at_ms = NULL, next_look_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  WHERE reference COLLATE "C" = $1
+  AND attempt = $2
+  AND state = 'released'
+  AND expires_at_ms IS NULL;
+
+-- entity::lifecycle::waiting::TAKE_NOW
+UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $4
+  WHERE reference COLLATE "C" = $1
+  AND attempt = $2
+  AND state IN ('in_progress', 'outcome_unknown')
+  AND parked_at_ms IS NULL
+  AND (lease_until_ms IS NULL OR lease_until_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, (extract(epoch FROM statement_timestamp()) * 1000)::bigint AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key
@@ -1023,3 +1126,21 @@ WITH batch(done_id, its_webhook, its_reservation, its_order) AS NOT MATERIALIZED
   AND its_reservation ORDER BY reservation_id COLLATE "C", id LIMIT 1)) FROM set_config('lock_timeout', '1s', true), batch))
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > (extract(epoch FROM statement_timestamp()) * 1000)::bigint;
+
+-- entity::tables::withdrawal::END
+DELETE FROM withdrawal
+  WHERE reservation_id = $1
+  AND wished_at_ms = $2;
+
+-- entity::tables::withdrawal::TAKE
+WITH due AS MATERIALIZED (SELECT reservation_id FROM withdrawal
+  WHERE next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE withdrawal
+  SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN wished_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 600000 THEN 60000 ELSE ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - wished_at_ms) / 10 END
+  WHERE reservation_id IN (SELECT reservation_id FROM due)
+  RETURNING *;
+
+-- entity::tables::withdrawal::WISH
+INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) VALUES ($1, $2, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3)
+  ON CONFLICT (reservation_id) DO UPDATE
+  SET wished_at_ms = excluded.wished_at_ms
+  RETURNING *;

@@ -131,7 +131,8 @@ CREATE TABLE idempotency_key (
     accepted_at_ms bigint,
     unsent_item text,
     parked_at_ms bigint,
-    obstacle text
+    obstacle text,
+    was_pending bigint
 );
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);
@@ -214,6 +215,20 @@ CREATE TABLE standing_booking (
 CREATE INDEX standing_booking_listed_idx ON standing_booking USING btree (listed_at_ms) WHERE (listed_at_ms IS NOT NULL);
 CREATE UNIQUE INDEX standing_booking_pkey ON standing_booking USING btree (reservation_id);
 
+CREATE TABLE waiting_key (
+    digest bytea NOT NULL,
+    reference text NOT NULL,
+    booking_id text NOT NULL,
+    since_ms bigint NOT NULL,
+    slow_from_ms bigint NOT NULL,
+    list_at_ms bigint NOT NULL,
+    answered_until_ms bigint,
+    absent_since_ms bigint,
+    withdrawn_at_ms bigint,
+    refused_wish_ms bigint
+);
+CREATE UNIQUE INDEX waiting_key_pkey ON waiting_key USING btree (digest);
+
 CREATE TABLE webhook (
     id bigint NOT NULL GENERATED ALWAYS AS IDENTITY,
     account text NOT NULL,
@@ -250,6 +265,14 @@ CREATE INDEX webhook_event_reference_idx ON webhook_event USING btree (webhook_i
 CREATE INDEX webhook_event_waiting_idx ON webhook_event USING btree (id) WHERE (next_attempt_at_ms IS NOT NULL);
 CREATE UNIQUE INDEX webhook_event_pkey ON webhook_event USING btree (id);
 -- trigger webhook_event_count
+
+CREATE TABLE withdrawal (
+    reservation_id text COLLATE "C" NOT NULL,
+    account text NOT NULL,
+    wished_at_ms bigint NOT NULL,
+    next_check_at_ms bigint NOT NULL
+);
+CREATE UNIQUE INDEX withdrawal_pkey ON withdrawal USING btree (reservation_id);
 -- function idempotency_key_is_valid
 -- function order_is_locked
 -- function order_is_open

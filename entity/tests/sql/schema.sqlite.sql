@@ -109,7 +109,7 @@ CREATE TABLE idempotency_key (
     answer_body         blob,
     created_at_ms       integer NOT NULL,
     completed_at_ms     integer,
-    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text,
+    expires_at_ms       integer, trace text, unsent_attempt integer, unsent_version integer, unsent_failed_at_ms integer, doubted_reference text, accepted_at_ms integer, unsent_item text, parked_at_ms integer, obstacle text, was_pending integer,
     CONSTRAINT idempotency_key_digest CHECK (length(digest) = 32 AND length(fingerprint) = 32),
     CONSTRAINT idempotency_key_operation CHECK (operation IN ('createReservation', 'changeReservation', 'cancelReservation')),
     CONSTRAINT idempotency_key_change CHECK ((operation = 'changeReservation') = (change_to IS NOT NULL)),
@@ -224,6 +224,19 @@ CREATE TABLE standing_booking (
 CREATE INDEX standing_booking_listed_idx ON standing_booking (listed_at_ms)
         WHERE listed_at_ms IS NOT NULL;
 
+CREATE TABLE waiting_key (
+    digest            blob PRIMARY KEY NOT NULL,
+    reference         text NOT NULL,
+    booking_id        text NOT NULL,
+    since_ms          integer NOT NULL,
+    slow_from_ms      integer NOT NULL,
+    list_at_ms        integer NOT NULL,
+    answered_until_ms integer,
+    absent_since_ms   integer,
+    withdrawn_at_ms   integer,
+    refused_wish_ms   integer
+) STRICT;
+
 CREATE TABLE webhook (
         id                  integer PRIMARY KEY AUTOINCREMENT,
         account             text NOT NULL,
@@ -255,3 +268,10 @@ CREATE INDEX webhook_event_due_idx ON webhook_event (webhook_id, next_attempt_at
 CREATE INDEX webhook_event_order_idx ON webhook_event (webhook_id, reservation_id , id) WHERE next_attempt_at_ms IS NOT NULL;
 CREATE INDEX webhook_event_reference_idx ON webhook_event (webhook_id, client_reference , id) WHERE next_attempt_at_ms IS NOT NULL AND client_reference IS NOT NULL;
 CREATE INDEX webhook_event_waiting_idx ON webhook_event (id) WHERE next_attempt_at_ms IS NOT NULL;
+
+CREATE TABLE withdrawal (
+    reservation_id   text  PRIMARY KEY NOT NULL,
+    account          text NOT NULL,
+    wished_at_ms     integer NOT NULL,
+    next_check_at_ms integer NOT NULL
+) STRICT;

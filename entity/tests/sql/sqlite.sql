@@ -49,7 +49,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND ($12 IS NULL OR version = $12) ) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -61,7 +61,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND version = $12 ) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -78,7 +78,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -97,7 +97,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
@@ -126,17 +126,17 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -271,7 +271,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest IN (SELECT digest FROM due)
   AND state IN ('released')
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -335,7 +335,10 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE state IN ('outcome_unknown')
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
-  AND parked_at_ms IS NULL ORDER BY next_look_at_ms LIMIT $3 ) UPDATE idempotency_key
+  AND parked_at_ms IS NULL
+  AND ((SELECT slow_from_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE ORDER BY next_look_at_ms LIMIT $3 ) UPDATE idempotency_key
   SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
   AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
@@ -346,7 +349,34 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
   AND parked_at_ms IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  AND ((SELECT slow_from_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+
+-- entity::lifecycle::lease::RECHECK_WAITING
+WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
+  WHERE state IN ('outcome_unknown')
+  AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  AND parked_at_ms IS NULL
+  AND ((SELECT slow_from_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE ORDER BY next_look_at_ms LIMIT $3 ) UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $1, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $2
+  WHERE digest IN (SELECT digest FROM due)
+  AND state IN ('outcome_unknown')
+  AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  AND parked_at_ms IS NULL
+  AND ((SELECT slow_from_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -364,7 +394,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (state = 'in_progress'
   AND unsent_attempt = attempt) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER_UNSENT
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -384,7 +414,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND state = 'in_progress'
   AND unsent_attempt = attempt
   AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
@@ -406,7 +436,7 @@ UPDATE idempotency_key
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown')
   AND ($6 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -428,7 +458,7 @@ DELETE FROM idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress') OR $4)
   AND ($3 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
 DELETE FROM idempotency_key
@@ -452,45 +482,62 @@ UPDATE idempotency_key
   WHERE operation <> 'cancelReservation'
   AND (state = 'in_progress' OR state = 'outcome_unknown' OR (state = 'released'
   AND next_look_at_ms IS NOT NULL))
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
   WHERE state = 'in_progress') AS in_progress, (SELECT count(*) FROM idempotency_key
   WHERE state = 'in_progress'
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS lapsed, (SELECT count(*) FROM idempotency_key
-  WHERE state = 'outcome_unknown') AS outcome_unknown, (SELECT count(*) FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS outcome_unknown, (SELECT count(*) FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL) AS released, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(lease_until_ms) FROM idempotency_key
   WHERE state = 'in_progress'
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS oldest_lapsed_ms, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(created_at_ms) FROM idempotency_key
-  WHERE state = 'outcome_unknown') AS oldest_unknown_ms, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(expires_at_ms) FROM idempotency_key
+  WHERE state = 'outcome_unknown'
+  AND (obstacle IS NOT NULL OR parked_at_ms IS NOT NULL OR (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) IS NULL)) AS oldest_unknown_ms, (SELECT CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - min(expires_at_ms) FROM idempotency_key
   WHERE expires_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS oldest_expired_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE wanted IS NOT NULL)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM batch);
 
 -- entity::lifecycle::read::FOR_A_PERSON
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
-  AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR created_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $2) UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR coalesce((SELECT list_at_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference), created_at_ms + $2) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) UNION ALL
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE reference IN (SELECT reference FROM idempotency_key
   WHERE reference >= $1
   AND reference < $2 EXCEPT
@@ -538,7 +585,7 @@ UPDATE idempotency_key
   AND state = 'outcome_unknown'
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
   AND state IN ('in_progress', 'outcome_unknown')
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -562,7 +609,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -577,7 +624,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN new_order IS NULL THEN true ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = new_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::renewal::RENEW
 WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -607,6 +654,62 @@ WITH given(leased_digest, leased_token, new_version, is_unsent, has_failed, leav
   AND CASE WHEN is_unsent = 1 THEN maybe_sent_until_ms IS NULL ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = leased_digest) IS NULL END
   RETURNING digest, lease_token, unsent_version;
+
+-- entity::lifecycle::waiting::COUNT
+SELECT count(*) FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state IN ('in_progress', 'outcome_unknown')
+  AND obstacle IS NULL
+  AND parked_at_ms IS NULL) = 1;
+
+-- entity::lifecycle::waiting::DELETE_ENDED
+DELETE FROM waiting_key
+  WHERE (SELECT 1 FROM idempotency_key
+  WHERE waiting_key.digest = idempotency_key.digest
+  AND waiting_key.reference = idempotency_key.reference
+  AND state <> 'completed') IS NULL;
+
+-- entity::lifecycle::waiting::FORGET
+DELETE FROM waiting_key
+  WHERE digest = $1;
+
+-- entity::lifecycle::waiting::NOTE_SEND
+UPDATE idempotency_key
+  SET maybe_sent_until_ms = CASE WHEN $3 IS NULL OR maybe_sent_until_ms >= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 THEN maybe_sent_until_ms ELSE CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - $3 END, unsent_attempt = NULL, unsent_failed_at_ms = NULL
+  WHERE digest = $1
+  AND lease_token = $2
+  AND state IN ('in_progress', 'outcome_unknown')
+  RETURNING maybe_sent_until_ms;
+
+-- entity::lifecycle::waiting::NOTE_WAS_PENDING
+UPDATE idempotency_key
+  SET was_pending = $3
+  WHERE digest = $1
+  AND lease_token = $2;
+
+-- entity::lifecycle::waiting::REOPEN
+UPDATE idempotency_key
+  SET state = 'outcome_unknown', attempt = attempt + 1, lease_token = NULL, accepted_at_ms = NULL, next_look_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  WHERE reference = $1
+  AND attempt = $2
+  AND state = 'released'
+  AND expires_at_ms IS NULL;
+
+-- entity::lifecycle::waiting::TAKE_NOW
+UPDATE idempotency_key
+  SET attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN attempt + 1 END, unsent_version = NULL, maybe_sent_until_ms = CASE WHEN state = 'in_progress'
+  AND unsent_attempt = attempt THEN maybe_sent_until_ms WHEN lease_ended_at_ms IS NULL
+  AND lease_until_ms IS NOT NULL
+  AND (maybe_sent_until_ms IS NULL OR maybe_sent_until_ms < lease_until_ms) THEN lease_until_ms ELSE maybe_sent_until_ms END, lease_token = $3, lease_until_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $4
+  WHERE reference = $1
+  AND attempt = $2
+  AND state IN ('in_progress', 'outcome_unknown')
+  AND parked_at_ms IS NULL
+  AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key
@@ -940,3 +1043,21 @@ WITH given(done_id, its_webhook, its_reservation, its_order) AS (VALUES {rows}),
   AND its_reservation ORDER BY reservation_id, id LIMIT 1)) FROM batch)
   AND attempts = 0
   AND coalesce(next_attempt_at_ms, 0) > CAST(round(unixepoch('subsec') * 1000) AS INTEGER);
+
+-- entity::tables::withdrawal::END
+DELETE FROM withdrawal
+  WHERE reservation_id = $1
+  AND wished_at_ms = $2;
+
+-- entity::tables::withdrawal::TAKE
+WITH due AS MATERIALIZED (SELECT reservation_id FROM withdrawal
+  WHERE next_check_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER) ORDER BY next_check_at_ms LIMIT $2 ) UPDATE withdrawal
+  SET next_check_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $1 + CASE WHEN wished_at_ms < CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - 600000 THEN 60000 ELSE (CAST(round(unixepoch('subsec') * 1000) AS INTEGER) - wished_at_ms) / 10 END
+  WHERE reservation_id IN (SELECT reservation_id FROM due)
+  RETURNING *;
+
+-- entity::tables::withdrawal::WISH
+INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) VALUES ($1, $2, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + $3)
+  ON CONFLICT (reservation_id) DO UPDATE
+  SET wished_at_ms = excluded.wished_at_ms
+  RETURNING *;

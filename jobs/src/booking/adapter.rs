@@ -105,6 +105,8 @@ pub enum Sent<T = Applied> {
     Pending {
         status: u16,
         booking: Booking,
+        /// If not, nothing has shown what a change has left, and `booking` is the one before it.
+        is_shown: bool,
     },
     /// As [`Lookup::Declined`].
     Declined,
@@ -121,7 +123,7 @@ impl<T> Sent<T> {
     #[must_use]
     pub fn pending(status: u16, booking: Booking, context: &Context<'_>) -> Self {
         match context.awaits_decision {
-            true => Self::Pending { status, booking },
+            true => Self::Pending { status, booking, is_shown: true },
             false => Self::Unknown(Fault::Undecided),
         }
     }

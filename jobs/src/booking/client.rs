@@ -279,6 +279,11 @@ impl Reply {
 pub(super) struct Age(i64);
 
 impl Age {
+    /// Call it before a change or a cancellation relies on a search that may lag for `lag`.
+    pub(super) fn is_within(self, lag: Duration) -> Result<(), Fault> {
+        if self.0.unsigned_abs() <= lag.as_secs().max(1) { Ok(()) } else { Err(Fault::Cached) }
+    }
+
     /// Call it before a response counts as "absent": the booking may have been made since a cache
     /// stored it. For `quiet_for_ms` see [`super::Context::quiet_for_ms`].
     pub(super) const fn proves_absence(self, quiet_for_ms: i64) -> Result<(), Fault> {

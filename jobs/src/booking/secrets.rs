@@ -43,6 +43,7 @@ impl Secrets {
             json.to_owned(),
             json.replace('/', "\\/"),
             form.replace('+', "%20"),
+            form.replace('+', "%20").replace("%7E", "~").replace('*', "%2A"),
         ]);
     }
 

@@ -419,7 +419,9 @@ impl<T> Sent<T> {
         match self {
             Self::Done { status, result } => Sent::Done { status, result: convert(result) },
             Self::Refused(refusal) => Sent::Refused(refusal),
-            Self::Pending { status, booking } => Sent::Pending { status, booking },
+            Self::Pending { status, booking, is_shown } => {
+                Sent::Pending { status, booking, is_shown }
+            }
             Self::Declined => Sent::Declined,
             Self::Spent => Sent::Spent,
             Self::NoEffect(why) => Sent::NoEffect(why),

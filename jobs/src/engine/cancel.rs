@@ -153,7 +153,7 @@ impl Settler {
         if self.may_wait()
             && let Some(change) = self.keys().find_waiting(&reservation.id).await?
         {
-            return self.cancel_waiting(&change).await;
+            return self.cancel_waiting(&change, false).await;
         }
         self.cancel_confirmed(reservation).await
     }

@@ -29,21 +29,30 @@ impl Settler {
     }
 
     /// Cancels the reservation of this waiting key, and tries for `ANSWER_WITHIN`. `Busy`: the booking
-    /// system refuses that while it decides, and the wish is gone. Run it in a task of its own, as
+    /// system refuses that while it decides, and the wish is gone. But only the caller takes an
+    /// earlier wish back, because it hears that nothing was done. Run it in a task of its own, as
     /// [`Settler::run`].
     ///
     /// # Errors
     /// [`StoreError`]: the wish may be stored. Then the release job carries it out.
-    pub async fn cancel_waiting(&self, key: &Record) -> Result<Cancelled, StoreError> {
+    pub async fn cancel_waiting(
+        &self,
+        key: &Record,
+        is_caller: bool,
+    ) -> Result<Cancelled, StoreError> {
         let (keys, settings) = (self.keys(), self.settings());
         let (within_ms, lease_ms) = (millis(settings.answer_within), millis(settings.lease));
+        let ends_wish =
+            is_caller || withdrawal::find(keys.db(), &key.reservation_id).await?.is_none();
         let (wish, began) =
             (withdrawal::wish(keys.db(), key, within_ms).await?, BootInstant::now());
         let mut pauses = 0;
         while let Some(key) = keys.find_waiting(&wish.reservation_id).await? {
             let refused_ms = keys.waiting(&key).await?.and_then(|row| row.refused_wish_ms);
             if refused_ms >= Some(wish.wished_at_ms) {
-                withdrawal::end(keys.db(), &wish).await?;
+                if ends_wish {
+                    withdrawal::end(keys.db(), &wish).await?;
+                }
                 return Ok(Cancelled::Busy);
             }
             if pauses > 0 {
@@ -70,7 +79,7 @@ impl Settler {
     pub async fn withdraw_order(&self, order: &OrderId) -> Result<(), StoreError> {
         let withdraw = async |key: Record| {
             if self.keys().is_waiting(&key).await? {
-                self.cancel_waiting(&key).await?;
+                self.cancel_waiting(&key, false).await?;
             }
             Ok(())
         };

@@ -394,7 +394,9 @@ impl Check<'_> {
             Sent::Done { status, result: Created::Booked(result) } => Sent::Done { status, result },
             Sent::Done { result: Created::Held, .. } => self.system.confirm(&new, &context).await,
             Sent::Refused(refusal) => Sent::Refused(refusal),
-            Sent::Pending { status, booking } => Sent::Pending { status, booking },
+            Sent::Pending { status, booking, is_shown } => {
+                Sent::Pending { status, booking, is_shown }
+            }
             Sent::Declined => Sent::Declined,
             Sent::Spent => Sent::Spent,
             Sent::NoEffect(why) => Sent::NoEffect(why),

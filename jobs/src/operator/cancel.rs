@@ -177,7 +177,7 @@ pub async fn cancel(
         }
         Cancellable::Waiting(key) => {
             announce(&key.account).await?;
-            settler.cancel_waiting(key).await?
+            settler.cancel_waiting(key, false).await?
         }
     };
     end.failure().map_or(Ok(end == Cancelled::Done), |failure| Err(cause_of(&failure).into()))

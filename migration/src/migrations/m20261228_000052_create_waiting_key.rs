@@ -20,7 +20,7 @@ const WAITING_KEY: &str = "CREATE TABLE waiting_key (
 ){table_end}";
 
 const WITHDRAWAL: &str = "CREATE TABLE withdrawal (
-    reservation_id   text PRIMARY KEY NOT NULL,
+    reservation_id   text {bytewise} PRIMARY KEY NOT NULL,
     account          text NOT NULL,
     wished_at_ms     {int} NOT NULL,
     next_check_at_ms {int} NOT NULL

@@ -22,8 +22,10 @@ async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: 
         upstream.on_post(&body, [dice.one_of(&scripts).clone()]);
         body
     }));
-    upstream.on_lookup([vec![Status(500)]]);
     let service = case.api(&upstream).set("ON_ABSENT", "rebook").start().await;
+    // A list says nothing about keys that are older than its first booking.
+    service.settle(&case.key(), &case.body()).await.expect_reserved();
+    upstream.on_lookup([vec![Status(500)]]);
     let ask = |body| ensure(&service, body).prefer("respond-async").unchecked();
     let replies = together(orders.iter().map(ask)).await;
     let promised = orders.iter().zip(replies).filter(|(_, reply)| reply.status == 202);

@@ -19,6 +19,7 @@ tests!(
         a_booking_that_is_approved_for_another_hour_is_listed,
         a_refresh_cancels_a_booking_that_a_manager_has_rejected,
         an_octo_booking_waits_and_can_be_withdrawn,
+        a_cached_search_counts_only_if_it_is_young_enough,
     ]
 );
 
@@ -84,7 +85,7 @@ async fn a_refusal_waits_if_a_send_may_still_arrive(case: &Case) {
         }
         office.rooms.decide(row, "refused");
         office.look().await;
-        assert_eq!(office.status(&id).await, "outcome_unknown", "{status:?}");
+        assert_eq!(office.status(&id).await, "pending", "{status:?}");
         office.let_the_wait_pass().await;
         office.look().await;
         assert_eq!(office.status(&id).await, "rejected");
@@ -101,7 +102,7 @@ async fn a_standing_booking_outranks_the_stored_id(case: &Case) {
     // No response has named this one.
     office.rooms.decide(1, "refused");
     office.look().await;
-    assert_eq!(office.status(&id).await, "outcome_unknown");
+    assert_eq!(office.status(&id).await, "pending");
     office.rooms.decide(1, "booked");
     office.look().await;
     assert_eq!(office.book().await.expect_reserved().json()["booking_id"], "1");
@@ -138,7 +139,7 @@ async fn a_booking_that_is_approved_for_another_hour_is_listed(case: &Case) {
     office.rooms.set(0, json!({"state": "booked", "from": HOUR[1], "until": HOUR[2]}));
     office.look().await;
     assert_eq!(office.listed().await, ["approved_otherwise"]);
-    assert_eq!(office.status(&id).await, "outcome_unknown");
+    assert_eq!(office.status(&id).await, "pending");
     office.service.delete(&id).until_final().await.expect_no_content();
     assert_eq!(office.rooms.states(), ["cancelled"]);
 }
@@ -190,10 +191,7 @@ async fn a_pending_booking_reopens_its_released_key(case: &Case) {
     office.look().await;
     office.rooms.decide(0, "deleted");
     office.look().await;
-    assert_eq!(
-        (office.status(&id).await, office.rooms.calls("POST")),
-        ("outcome_unknown".into(), 1)
-    );
+    assert_eq!((office.status(&id).await, office.rooms.calls("POST")), ("pending".into(), 1));
 }
 
 async fn an_octo_booking_waits_and_can_be_withdrawn(case: &Case) {
@@ -205,9 +203,23 @@ async fn an_octo_booking_waits_and_can_be_withdrawn(case: &Case) {
     declined.expect_problem(422, "booking-rejected");
 
     let id = service.post(&case.key(), &body("PENDING", "b")).prefer("respond-async").await.id();
-    let rows = "SELECT count(*) AS n FROM waiting_key";
-    eventually("it waits", async || (case.database.number(rows).await == 2).then_some(())).await;
+    let rows = format!("SELECT count(*) AS n FROM waiting_key WHERE reference = '{id}'");
+    eventually("it waits", async || (case.database.number(&rows).await == 1).then_some(())).await;
     service.delete(&id).until_final().await.expect_no_content();
     assert_eq!(supplier.guests(&service).await["b"], (0, 0));
     assert!(!service.log().contains("inconclusive"), "{}", service.log());
+}
+
+async fn a_cached_search_counts_only_if_it_is_young_enough(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.state().age = 601;
+    assert_eq!(office.service.delete(&id).await.status, 503);
+    assert_eq!(office.rooms.calls("DELETE"), 0);
+
+    office.rooms.state().age = 1;
+    office.rooms.on("POST", Then::Fail(409));
+    let setup = office.rooms.program(case, "api").set("SCHEDULER", "off");
+    let patient = setup.set("ANSWER_WITHIN", "60s").start().await;
+    patient.post(&case.key(), &super::room()).await.expect_problem(422, "booking-rejected");
 }

@@ -16,6 +16,10 @@ tests!(
         a_move_whose_response_is_lost_is_not_sent_again,
         a_search_that_lags_behind_a_move_decides_nothing,
         no_other_end_of_a_move_ends_its_reservation,
+        a_change_that_is_approved_with_another_member_altered_is_listed,
+        a_move_whose_response_shows_an_ended_booking_is_not_done,
+        a_cancelled_predecessor_gives_no_204,
+        a_move_does_not_trust_a_search_that_may_lag_behind_the_approval,
     ]
 );
 
@@ -151,6 +155,7 @@ async fn a_change_that_nobody_decides_about_does_not_wait(case: &Case) {
     change(json!({"note": "n"})).await;
     office.rooms.decide(0, "booked");
     change(json!({"quantity": 2})).await;
+    case.age_reservations().await;
     // The second try cannot see that the booking was pending before.
     office.rooms.on("PATCH", Then::Empty(504));
     change(later()).await;
@@ -199,4 +204,51 @@ async fn no_other_end_of_a_move_ends_its_reservation(case: &Case) {
     office.look().await;
     office.change(&id, &later()).await.expect_problem(422, "booking-rejected");
     assert_eq!(office.status(&id).await, "confirmed");
+}
+
+async fn a_change_that_is_approved_with_another_member_altered_is_listed(case: &Case) {
+    let office = Office::open(case).await;
+    office.moving().await;
+    office.rooms.set(0, json!({"state": "booked", "people": 5}));
+    office.let_the_wait_pass().await;
+    office.look().await;
+    assert_eq!(office.listed().await, ["approved_otherwise"]);
+}
+
+async fn a_move_whose_response_shows_an_ended_booking_is_not_done(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.on("PATCH", Then::Set(json!({"state": "expired"})));
+    office.until_it_waits(|| office.change(&id, &later())).await;
+    office.let_the_wait_pass().await;
+    office.look().await;
+    assert_eq!(office.change(&id, &later()).await.status, 422);
+}
+
+async fn a_cancelled_predecessor_gives_no_204(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.lag();
+    office.rooms.on("PATCH", Then::Empty(204));
+    office.until_it_waits(|| office.change(&id, &later())).await;
+    let successor = changed(&office.rooms.state().rows[0], json!({"id": 1}));
+    office.rooms.state().rows.push(successor);
+    office.rooms.decide(0, "cancelled");
+    office.service.delete(&id).await.expect_problem(503, "outcome-pending");
+    office.rooms.state().search = None;
+    eventually("the successor is cancelled", async || {
+        office.look().await;
+        (office.rooms.states() == ["cancelled", "cancelled"]).then_some(())
+    })
+    .await;
+}
+
+async fn a_move_does_not_trust_a_search_that_may_lag_behind_the_approval(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.decide(0, "pending");
+    office.rooms.lag();
+    office.rooms.decide(0, "booked");
+    assert_eq!(office.change(&id, &later()).await.status, 503);
+    assert_eq!(office.rooms.calls("PATCH"), 0);
 }

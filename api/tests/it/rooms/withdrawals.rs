@@ -16,6 +16,8 @@ tests!(
         a_withdrawal_gives_no_204_while_a_send_may_arrive,
         a_booking_that_vanished_before_its_withdrawal_gives_no_204,
         a_withdrawal_that_does_not_get_through_is_listed,
+        a_withdrawal_is_listed_while_lookups_fail,
+        an_operator_who_is_refused_takes_no_wish_of_the_caller_back,
         another_account_withdraws_nothing,
     ]
 );
@@ -141,7 +143,7 @@ async fn a_booking_that_is_confirmed_first_is_cancelled_or_listed(case: &Case) {
         assert_eq!(case.database.number("SELECT count(*) AS n FROM withdrawal").await, 0);
     }
     assert_eq!(office.rooms.states(), ["cancelled", "booked"]);
-    assert_eq!(office.listed().await, ["refused"]);
+    assert_eq!(office.listed().await, ["cancellation_refused"]);
 }
 
 async fn a_refused_withdrawal_ends_a_delete_but_not_a_closing(case: &Case) {
@@ -189,4 +191,27 @@ async fn another_account_withdraws_nothing(case: &Case) {
     case.database.execute("UPDATE idempotency_key SET account = 'other'").await;
     office.service.delete(&id).await.expect_problem(404, "not-found");
     assert_eq!(office.rooms.calls("DELETE"), 0);
+}
+
+async fn a_withdrawal_is_listed_while_lookups_fail(case: &Case) {
+    let office = Office::open(case).await;
+    office.wish_in_vain(&office.waiting().await).await;
+    case.database.execute("UPDATE withdrawal SET wished_at_ms = wished_at_ms - 60000").await;
+    (0..3).for_each(|_| office.rooms.on("GET", Then::Fail(500)));
+    office.check_wishes().await;
+    assert_eq!(office.listed().await, ["not_withdrawn"]);
+}
+
+async fn an_operator_who_is_refused_takes_no_wish_of_the_caller_back(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.waiting().await;
+    office.wish_in_vain(&id).await;
+    office.rooms.state().search = None;
+    office.rooms.on("DELETE", Then::Fail(409));
+    let cancel = ["reservations", "cancel", &id, "--reason", "r"];
+    office.rooms.program(case, "jobs").arguments(cancel).run().await.expect_refusal();
+    office.rooms.decide(0, "booked");
+    office.check_wishes().await;
+    office.check_wishes().await;
+    assert_eq!(office.rooms.states(), ["cancelled"]);
 }

@@ -159,7 +159,9 @@ impl Case {
 
     /// Makes all reservations so old that no search can lag behind them.
     pub async fn age_reservations(&self) {
-        self.database.execute("UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1").await;
+        let reservations = "UPDATE reservation SET created_at_ms = 1, updated_at_ms = 1, \
+             changed_at_ms = changed_at_ms * 0 + 1";
+        self.database.execute(reservations).await;
         let keys = "UPDATE idempotency_key SET completed_at_ms = 1 WHERE state = 'completed'";
         self.database.execute(keys).await;
     }

@@ -15,6 +15,7 @@ deduplicates = false
 absent_after = "10m"
 
 [items.ROOM]
+max_quantity = 9
 
 [create]
 method = "POST"
@@ -24,7 +25,7 @@ json.people = "= quantity"
 json.from = "= starts_at"
 json.until = "= ends_at"
 json.note = "= note"
-rules = [{ status = 200, is = "booked" }, { status = 202, is = "undecided" }]
+rules = [{ status = 200, is = "booked" }, { status = 202, is = "undecided" }, { status = 409, when = "= body.error", is = "refused" }]
 
 [find]
 method = "GET"
@@ -74,6 +75,8 @@ pub struct State {
     pub rows: Vec<Value>,
     /// What the search shows instead.
     pub search: Option<Vec<Value>>,
+    /// The header `Age` of every response.
+    pub age: u64,
     script: BTreeMap<&'static str, VecDeque<Then>>,
     methods: Vec<String>,
 }
@@ -146,7 +149,10 @@ async fn serve(state: Arc<Mutex<State>>, mut wire: Wire) {
         let body = serde_json::from_slice(&request.body).unwrap_or_default();
         let (status, body) = state.lock().unwrap().answer(words[0], words[1], &body);
         let body = if body.is_null() { String::new() } else { body.to_string() };
-        let _ = wire.write(&response(status, "application/json", &[], body.as_bytes())).await;
+        let age = state.lock().unwrap().age.to_string();
+        let _ = wire
+            .write(&response(status, "application/json", &[("Age", &age)], body.as_bytes()))
+            .await;
     }
 }
 

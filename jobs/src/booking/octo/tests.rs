@@ -15,7 +15,7 @@ fn the_status_of_a_booking_decides_what_a_worker_does_next() {
             Lookup::Found(Booking { booking_id, .. }) if booking_id == "OC-1"
         ));
     }
-    assert_eq!(of("PENDING", None), Lookup::Unknown(Fault::Undecided));
+    assert!(matches!(of("PENDING", None), Lookup::Pending(_)));
     assert_eq!(of("EXPIRED", None), Lookup::Spent);
     assert_eq!(
         [of("CANCELLED", None), of("QUOTE", None)],

@@ -71,6 +71,11 @@ impl RestBookingSystem {
         }
         let is_pending = row.state == State::Pending;
         let may_wait = change_waits(context, &row.booking.shown);
+        // The search may not show the approval yet, and then the room decides about a move anew.
+        let moves = set.iter().any(|member| member.ends_with("_at"));
+        if may_wait && moves && !context.was_sent && is_pending && context.is_recent {
+            return Err(Unanswered::NoEffect(Fault::NotListedYet));
+        }
         if may_wait && !context.was_sent && is_pending != context.was_pending {
             return Err(Unanswered::NoEffect(Fault::PendingBefore(is_pending)));
         }
@@ -90,7 +95,7 @@ impl RestBookingSystem {
             _ => (self.find(context, &[]).await.ok().flatten(), false),
         };
         match changed.clone().map(|row| row.into_lookup(context)) {
-            Some(Lookup::Pending(booking)) => return Ok(Sent::Pending { status, booking }),
+            Some(Lookup::Pending(booking)) => return Ok(Sent::pending(status, booking, context)),
             Some(Lookup::Declined) => return Ok(Sent::Declined),
             _ => {}
         }
@@ -100,12 +105,9 @@ impl RestBookingSystem {
             return Ok(Sent::Unknown(Fault::NotShown));
         }
         // A response may show the cancelled predecessor, and a search may lag.
-        let is_accepted = changed.as_ref().is_some_and(|row| match is_response {
-            true => row.state != State::Refused,
-            false => row.stands() && !lacks_change(row),
-        });
+        let is_accepted = changed.as_ref().is_some_and(|row| row.stands() && !lacks_change(row));
         if !is_accepted && may_wait && !is_pending && self.mapping.booking.may_be_pending {
-            return Ok(Sent::Pending { status, booking: row.booking });
+            return Ok(Sent::Pending { status, booking: row.booking, is_shown: false });
         }
         let booking_id = changed.filter(Row::stands).unwrap_or(row).booking.booking_id;
         Ok(Sent::Done { status, result: Applied::to(Some(booking_id)) })

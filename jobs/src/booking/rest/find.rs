@@ -38,8 +38,14 @@ impl RestBookingSystem {
             .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
             .await?;
         let reference = self.form_of(context.reference);
-        let is_fresh =
-            || response.age.proves_absence(context.quiet_for_ms).map_err(Unanswered::Unknown);
+        // The callers allow for the lag that the file states. An older row may have another owner now.
+        if context.has_reservation {
+            response.age.is_within(self.mapping.absent_after).map_err(Unanswered::Unknown)?;
+        }
+        let is_fresh = || match context.has_reservation {
+            true => Ok(()),
+            false => response.age.proves_absence(context.quiet_for_ms).map_err(Unanswered::Unknown),
+        };
         let (rows, complete) = match meaning {
             Meaning::Absent => return is_fresh().map(|()| Vec::new()),
             Meaning::List { rows, complete } => {

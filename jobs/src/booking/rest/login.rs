@@ -153,7 +153,8 @@ impl Session {
                 Attempt { ends_at, result: Ok(token) }
             }
             Err(why) => {
-                if matches!(why, Fault::LoginRefused { .. }) {
+                // Some providers refuse with 200 and a page.
+                if matches!(why, Fault::LoginRefused { .. } | Fault::Unreadable(_)) {
                     let step = state.refusals.min(REFUSAL_LASTS_S.len() - 1);
                     pause_s = pause_s.max(REFUSAL_LASTS_S[step]);
                     state.refusals += 1;

@@ -182,13 +182,16 @@ impl Attempt<'_> {
                 let retry_after_s = self.settler.gate().retry_after_s();
                 return Some(Lookup::Unknown(Fault::NoTurn { retry_after_s }));
             };
-            let result = self.look_up(turn).await;
+            let result = self.look_up_after_quiet(turn, began.elapsed_ms()).await;
             let Lookup::Unknown(why) = &result else { return Some(result) };
             self.log_unknown("look up", why);
             // The gate holds the next lookup back.
             let job_waits = self.trigger != Trigger::Request
-                && why.is_429()
+                && (why.is_429() || *why == Fault::Cached)
                 && began.elapsed() < self.settings().answer_within;
+            if job_waits && *why == Fault::Cached {
+                tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+            }
             if !job_waits && !self.pause().await {
                 return Some(result);
             }

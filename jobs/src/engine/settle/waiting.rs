@@ -73,7 +73,10 @@ impl Attempt<'_> {
                 Some(booking) => (self.situation(), Lookup::Pending(booking)),
                 None => match self.turn(Kind::Lookup).await {
                     Some(turn) => (self.situation(), self.look_up(turn).await),
-                    None => return Left::Waits,
+                    None => {
+                        self.list_old_wish(details).await;
+                        return Left::Waits;
+                    }
                 },
             };
             match self.act_on(found, &began, details).await {
@@ -92,7 +95,10 @@ impl Attempt<'_> {
         details: &Details,
     ) -> ControlFlow<Left, Again> {
         let is_held = found == Lookup::Held;
-        let Some((seen, booking)) = self.read(found, details) else { return Continue(false) };
+        let Some((seen, booking)) = self.read(found, details) else {
+            self.list_old_wish(details).await;
+            return Continue(false);
+        };
         let row = booking.as_ref().map(|booking| self.row_for(booking, details));
         let Some(mut row) = row.or_else(|| self.waiting.as_deref().cloned()) else {
             return Break(Left::Waits);
@@ -134,6 +140,15 @@ impl Attempt<'_> {
         }
     }
 
+    /// Without a lookup, no cancellation goes out.
+    async fn list_old_wish(&mut self, details: &Details) {
+        let Some(refused_ms) = self.waiting.as_ref().map(|row| row.refused_wish_ms) else { return };
+        let wish = self.wished_at_ms(details).await.flatten().filter(|at| Some(*at) > refused_ms);
+        if wish.is_some_and(|at| self.now_ms() - at >= QUICK_FOR_MS) {
+            self.set_obstacle(self.marks.obstacle.or(Some(Obstacle::NotWithdrawn))).await;
+        }
+    }
+
     /// `None`: the lookup was inconclusive.
     pub(super) fn read(&self, found: Lookup, details: &Details) -> Option<(Seen, Option<Booking>)> {
         Some(match found {
@@ -143,7 +158,16 @@ impl Attempt<'_> {
                 let context = self.context(Some(details), &|| true);
                 // The search may still show the booking as it was before the last change.
                 let may_lag = context.was_changed && context.is_recent && !self.is_answered();
+                // A manager may approve a new quantity for another hour, or a move for fewer people.
+                let set = context.members_to_set(details);
+                let is_altered =
+                    booking.shown.differences(details).iter().any(|name| match *name {
+                        "note" => false,
+                        "quantity" => !set.contains(name),
+                        _ => !set.iter().any(|member| member.ends_with("_at")),
+                    });
                 let seen = match context.compare(&booking.shown) {
+                    Shows::Requested if is_altered => Seen::BookedOtherwise,
                     Shows::Requested if !may_lag => Seen::Booked,
                     Shows::Requested | Shows::Nothing => Seen::BookedUntold,
                     Shows::Old => Seen::BookedAsBefore,
