@@ -55,7 +55,7 @@ async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: 
     // A release without this command goes on, so that the checks below show what it does.
     let parked = try_ctl("keys park").await;
     sleep_ms(2000).await;
-    let listed_at = chrono::Utc::now().to_rfc3339_opts(chrono::SecondsFormat::Millis, true);
+    let listed_at = jiff::Timestamp::now().strftime("%FT%T%.3fZ").to_string();
     let mut rows = "reference,booking_id\n".to_owned();
     for booking in upstream.bookings() {
         writeln!(rows, "{},{}", booking.reference, booking.booking_id).unwrap();

@@ -223,9 +223,7 @@ async fn the_confirmed_reservations_are_what_the_rooms_hold(case: &Case) {
         for id in ended.concat() {
             assert!(storm.standing(&id).is_empty(), "{id} has ended, but its booking stands");
         }
-        let states = storm.rooms.states();
-        println!("{} responses checked, {} listed; {states:?}", storm.checked.get(), listed.len());
-        assert!(storm.checked.get() > 0);
+        assert!(storm.checked.get() > 0, "no caller got a final response");
     };
     tokio::select! {
         () = run => {}
