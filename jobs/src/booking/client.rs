@@ -279,7 +279,7 @@ impl Reply {
 pub(super) struct Age(i64);
 
 impl Age {
-    /// Call it before a change or a cancellation relies on a search that may lag for `lag`.
+    /// Fails if a cache has kept the response for longer. Some gateways always count a second.
     pub(super) fn is_within(self, lag: Duration) -> Result<(), Fault> {
         if self.0.unsigned_abs() <= lag.as_secs().max(1) { Ok(()) } else { Err(Fault::Cached) }
     }

@@ -213,7 +213,7 @@ async fn an_octo_booking_waits_and_can_be_withdrawn(case: &Case) {
 async fn a_cached_search_counts_only_if_it_is_young_enough(case: &Case) {
     let office = Office::open(case).await;
     let id = office.confirmed().await;
-    office.rooms.state().age = 601;
+    office.rooms.state().age = 7;
     assert_eq!(office.service.delete(&id).await.status, 503);
     assert_eq!(office.rooms.calls("DELETE"), 0);
 
@@ -222,4 +222,10 @@ async fn a_cached_search_counts_only_if_it_is_young_enough(case: &Case) {
     let setup = office.rooms.program(case, "api").set("SCHEDULER", "off");
     let patient = setup.set("ANSWER_WITHIN", "60s").start().await;
     patient.post(&case.key(), &super::room()).await.expect_problem(422, "booking-rejected");
+
+    let waiting = office.waiting().await;
+    office.rooms.decide(1, "refused");
+    case.database.execute("UPDATE waiting_key SET since_ms = since_ms - 5000").await;
+    office.look().await;
+    assert_eq!(office.status(&waiting).await, "rejected");
 }

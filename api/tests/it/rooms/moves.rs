@@ -19,6 +19,7 @@ tests!(
         a_change_that_is_approved_with_another_member_altered_is_listed,
         a_move_whose_response_shows_an_ended_booking_is_not_done,
         a_cancelled_predecessor_gives_no_204,
+        a_move_without_a_body_does_not_delay_the_next_change,
         a_move_does_not_trust_a_search_that_may_lag_behind_the_approval,
     ]
 );
@@ -251,4 +252,17 @@ async fn a_move_does_not_trust_a_search_that_may_lag_behind_the_approval(case: &
     office.rooms.decide(0, "booked");
     assert_eq!(office.change(&id, &later()).await.status, 503);
     assert_eq!(office.rooms.calls("PATCH"), 0);
+}
+
+async fn a_move_without_a_body_does_not_delay_the_next_change(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.lag();
+    office.rooms.on("PATCH", Then::Empty(204));
+    office.until_it_waits(|| office.change(&id, &later())).await;
+    office.rooms.decide(0, "booked");
+    office.rooms.state().search = None;
+    office.look().await;
+    let next = office.service.patch(&id, &case.key(), "*", &json!({"note": "n"}));
+    assert_eq!(next.until_final().await.json()["starts_at"], HOUR[1]);
 }

@@ -185,7 +185,8 @@ impl RestBookingSystem {
         context: &Context<'_>,
         needed: &[&str],
     ) -> Result<Vec<Row>, Unanswered> {
-        match self.find_all(context, needed).await {
+        // The id of a cached row may have another owner now.
+        match self.find_younger_than(std::time::Duration::ZERO, context, needed).await {
             Ok(rows) if self.may_be_outdated(&rows, context) => {
                 Err(Unanswered::NoEffect(Fault::NotListedYet))
             }

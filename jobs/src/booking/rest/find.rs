@@ -33,14 +33,23 @@ impl RestBookingSystem {
         context: &Context<'_>,
         needed: &[&str],
     ) -> Result<Vec<Row>, Unanswered> {
+        self.find_younger_than(self.mapping.absent_after, context, needed).await
+    }
+
+    /// As [`Self::find_all`]. A cache may have kept the search for a reservation's booking for `age`.
+    pub(super) async fn find_younger_than(
+        &self,
+        age: std::time::Duration,
+        context: &Context<'_>,
+        needed: &[&str],
+    ) -> Result<Vec<Row>, Unanswered> {
         let scope = self.scope(context, context.details);
         let (meaning, response) = self
             .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
             .await?;
         let reference = self.form_of(context.reference);
-        // The callers allow for the lag that the file states. An older row may have another owner now.
         if context.has_reservation {
-            response.age.is_within(self.mapping.absent_after).map_err(Unanswered::Unknown)?;
+            response.age.is_within(age).map_err(Unanswered::Unknown)?;
         }
         let is_fresh = || match context.has_reservation {
             true => Ok(()),

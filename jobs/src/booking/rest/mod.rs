@@ -373,7 +373,14 @@ impl Adapter for RestBookingSystem {
         let sample = self.mapping.item_codes().next().and_then(crate::booking::sample);
         let mistake = |what: String| Err(CheckError::Mistakes(vec![what]));
         match self
-            .find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, &SHOWN)
+            .find(
+                &Context {
+                    details: sample.as_ref(),
+                    quiet_for_ms: i64::MAX,
+                    ..Context::new(&reference)
+                },
+                &SHOWN,
+            )
             .await
         {
             Ok(None) => Ok(()),

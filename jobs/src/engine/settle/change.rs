@@ -162,13 +162,8 @@ impl Attempt<'_> {
             self.note_obstacle(Some(fault)).await;
         }
         let result = match (result, change) {
-            // The change may have replaced the booking, so cancelling this one would prove nothing.
-            (Sent::Pending { booking, is_shown: false, .. }, Some(Update { details, .. })) => {
-                self.last_sent = Some(self.latest_send(began));
-                return Box::pin(self.wait(details, Some(booking))).await.into();
-            }
-            (Sent::Pending { booking, .. }, Some(Update { details, .. })) => {
-                let wait = self.wait_after_response(details, booking, (began, &before));
+            (Sent::Pending { booking, is_shown, .. }, Some(Update { details, .. })) => {
+                let wait = self.wait_after_response(details, (booking, is_shown), (began, &before));
                 return Box::pin(wait).await.into();
             }
             (Sent::Declined, Some(Update { before, .. })) => {

@@ -148,7 +148,9 @@ impl Attempt<'_> {
             }
             Sent::Done { result: Created::Held, .. } => Continue(Step::Confirm),
             Sent::Pending { booking, .. } => {
-                Box::pin(self.wait_after_response(details, booking, (began, &before))).await.into()
+                Box::pin(self.wait_after_response(details, (booking, true), (began, &before)))
+                    .await
+                    .into()
             }
             Sent::Spent => Continue(before.after_spent(self.trigger, self.timing())),
             Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
@@ -235,7 +237,9 @@ impl Attempt<'_> {
                 Break(self.store_booking(details.clone(), booking).await)
             }
             Sent::Pending { booking, .. } => {
-                Box::pin(self.wait_after_response(details, booking, (began, &before))).await.into()
+                Box::pin(self.wait_after_response(details, (booking, true), (began, &before)))
+                    .await
+                    .into()
             }
             Sent::Unknown(why) => {
                 self.last_sent = Some(began);

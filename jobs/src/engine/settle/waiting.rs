@@ -45,19 +45,19 @@ impl Attempt<'_> {
             && answered_until_ms.is_some_and(|at| Some(at) == self.record.maybe_sent_until_ms)
     }
 
-    /// The response to the send that `began` has shown the booking as pending. `before` is the
-    /// situation of that moment.
+    /// The response to the send that `began` has shown the booking as pending, or has left that to
+    /// a lookup. `before` is the situation of that moment.
     pub(super) async fn wait_after_response(
         &mut self,
         details: &Details,
-        booking: Booking,
+        (booking, is_shown): (Booking, bool),
         (began, before): (BootInstant, &Situation),
     ) -> Left {
         self.last_sent = Some(self.latest_send(began));
         let row = self.row_for(&booking, details);
         match self.note_waiting(row, before.refusal_is_trusted(self.timing())).await {
             Break(left) => left,
-            Continue(()) => self.wait(details, Some(booking)).await,
+            Continue(()) => self.wait(details, is_shown.then_some(booking)).await,
         }
     }
 
@@ -72,7 +72,10 @@ impl Attempt<'_> {
             let (began, found) = match pending.take() {
                 Some(booking) => (self.situation(), Lookup::Pending(booking)),
                 None => match self.turn(Kind::Lookup).await {
-                    Some(turn) => (self.situation(), self.look_up(turn).await),
+                    Some(turn) => (
+                        self.situation(),
+                        self.look_up_after_quiet(turn, self.quiet_for_ms()).await,
+                    ),
                     None => {
                         self.list_old_wish(details).await;
                         return Left::Waits;
@@ -140,6 +143,15 @@ impl Attempt<'_> {
         }
     }
 
+    /// For how long no send can have arrived.
+    fn quiet_for_ms(&self) -> i64 {
+        match self.waiting.as_ref().filter(|_| self.is_answered()) {
+            Some(row) => self.now_ms() - row.since_ms,
+            None => (self.situation().unknown_send_age_ms)
+                .map_or(0, |age| age - self.timing().settles_after_ms()),
+        }
+    }
+
     /// Without a lookup, no cancellation goes out.
     async fn list_old_wish(&mut self, details: &Details) {
         let Some(refused_ms) = self.waiting.as_ref().map(|row| row.refused_wish_ms) else { return };
@@ -163,8 +175,9 @@ impl Attempt<'_> {
                 let is_altered =
                     booking.shown.differences(details).iter().any(|name| match *name {
                         "note" => false,
-                        "quantity" => !set.contains(name),
-                        _ => !set.iter().any(|member| member.ends_with("_at")),
+                        // A system may move the end with the start.
+                        "ends_at" => !set.iter().any(|member| member.ends_with("_at")),
+                        _ => !set.contains(name),
                     });
                 let seen = match context.compare(&booking.shown) {
                     Shows::Requested if is_altered => Seen::BookedOtherwise,

@@ -92,6 +92,8 @@ impl Waiting {
             Seen::Booked => Next::Confirm,
             Seen::BookedUntold if self.is_late => Next::Confirm,
             Seen::BookedAsBefore if self.is_late => Next::Refuse,
+            // The change may have replaced this booking, and the search may not show that yet.
+            Seen::BookedAsBefore | Seen::BookedUntold if self.is_change => Next::Wait,
             _ if self.is_unwanted => Next::Withdraw,
             Seen::BookedOtherwise if self.is_late || !self.is_change => Next::AskPerson,
             Seen::Pending | Seen::BookedUntold | Seen::BookedAsBefore | Seen::BookedOtherwise => {

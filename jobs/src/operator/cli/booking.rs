@@ -179,7 +179,8 @@ fn conclusion(
     let approval = match findings.was_withdrawn {
         true => {
             "NOT PROVEN: that an approval is read, and the changes after it. Nobody decided, so \
-             the check withdrew its booking. Run it again, and approve while it waits.\n"
+             the check withdrew its booking. Run it again, and approve while it waits. If nobody \
+             was asked, check the address of the room.\n"
         }
         false => "",
     };
