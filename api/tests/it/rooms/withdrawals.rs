@@ -18,6 +18,7 @@ tests!(
         a_withdrawal_that_does_not_get_through_is_listed,
         a_withdrawal_is_listed_while_lookups_fail,
         an_operator_who_is_refused_takes_no_wish_of_the_caller_back,
+        a_move_that_vanishes_between_two_lookups_is_not_withdrawn,
         another_account_withdraws_nothing,
     ]
 );
@@ -214,4 +215,20 @@ async fn an_operator_who_is_refused_takes_no_wish_of_the_caller_back(case: &Case
     office.check_wishes().await;
     office.check_wishes().await;
     assert_eq!(office.rooms.states(), ["cancelled"]);
+}
+
+async fn a_move_that_vanishes_between_two_lookups_is_not_withdrawn(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.until_it_waits(|| office.change(&id, &super::later())).await;
+    office.wish_in_vain(&id).await;
+    case.age_reservations().await;
+    office.rooms.state().search = None;
+    office.rooms.state().finds_left = Some(1);
+    eventually("the job has looked", async || {
+        office.check_wishes().await;
+        (office.rooms.state().finds_left == Some(0)).then_some(())
+    })
+    .await;
+    assert_eq!((office.status(&id).await, office.rooms.calls("DELETE")), ("confirmed".into(), 0));
 }

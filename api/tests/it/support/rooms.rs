@@ -75,6 +75,8 @@ pub struct State {
     pub rows: Vec<Value>,
     /// What the search shows instead.
     pub search: Option<Vec<Value>>,
+    /// After so many more searches that find a row, none does.
+    pub finds_left: Option<u8>,
     /// The header `Age` of every response.
     pub age: u64,
     script: BTreeMap<&'static str, VecDeque<Then>>,
@@ -169,7 +171,13 @@ impl State {
                 let rows = self.search.as_ref().unwrap_or(&self.rows).iter();
                 let shown =
                     rows.filter(|row| row["reference"] == last && row["state"] != "deleted");
-                return (200, shown.cloned().collect());
+                let mut shown = Vec::from_iter(shown.cloned());
+                match &mut self.finds_left {
+                    Some(0) => shown.clear(),
+                    Some(left) if !shown.is_empty() => *left -= 1,
+                    Some(_) | None => {}
+                }
+                return (200, shown.into());
             }
             "POST" => {
                 self.rows.push(json!({"id": self.rows.len(), "state": "pending"}));
