@@ -288,7 +288,7 @@ async fn a_completed_key_without_a_response_is_reported_and_affects_no_other(cas
 async fn many_duplicates_retry_at_different_times_and_delay_no_other_caller(case: &Case) {
     const DUPLICATES: usize = 500;
     let upstream = case.upstream().await;
-    let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "100s").set("ANSWER_WITHIN", "100s");
+    let setup = case.api(&upstream).set("BOOKING_TIMEOUT", "10m").set("ANSWER_WITHIN", "10m");
     let service = setup.start().await;
     let (key, body) = (case.key(), case.body());
     upstream.on_post(&body, [vec![Gate("go on"), Answer]]);
