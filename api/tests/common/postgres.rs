@@ -129,9 +129,11 @@ impl Server {
 
     /// Starts the server and waits until it accepts connections.
     pub async fn start(&self) {
+        // A stop waits for a client that connects meanwhile and stays silent, as one behind a
+        // broken link does. By default, it waits as long as `pg_ctl` does, which then fails.
         let options = format!(
             "-p {} -c listen_addresses=127.0.0.1 -c unix_socket_directories='{}' -c \
-             max_connections={} -c fsync=off -c full_page_writes=off",
+             max_connections={} -c fsync=off -c full_page_writes=off -c authentication_timeout=10s",
             self.port, self.sockets, self.connections
         );
         let (data, log) = (self.data(), self.log());
