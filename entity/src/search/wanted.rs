@@ -59,12 +59,14 @@ impl Wanted {
     #[must_use]
     pub fn is_in(&self, text: &str) -> bool {
         if let Some(address) = self.address.as_ref().filter(|_| self.only_address()) {
-            // Folding drops other punctuation than that of ASCII, and joins what stood around it.
-            return if text.is_ascii() {
-                address.spellings().any(|typed| has_address(&text.to_ascii_lowercase(), typed))
-            } else {
-                self.in_address(text).is_some()
+            let has = |part: &str| {
+                let part = fold(part, Marks::Kept);
+                part.spellings().any(|it| address.spellings().any(|typed| has_address(it, typed)))
             };
+            // Folding drops other punctuation than that of ASCII, and joins what stood around it.
+            let is_gap = |c: char| !c.is_ascii() && !c.is_alphanumeric();
+            return has(text)
+                || (!text.is_ascii() && text.nfkc().collect::<String>().split(is_gap).any(has));
         }
         // In a free text, a name may begin anywhere and lack its gaps.
         let has_words = |stored: &str| {
@@ -317,7 +319,13 @@ mod tests {
         {
             assert!(wanted.is_in(text), "{text}");
         }
-        assert!(!wanted.is_in("kim.ito@example.com") && !wanted.is_in("k.m.ito@example.com"));
+        assert!(wanted.is_in("０９０、ｍ．ｉｔｏ＠ｅｘａｍｐｌｅ．ｃｏｍ"));
+        assert!(wanted.is_in("連絡先はm.\u{200b}ito@example.com"));
+        for text in
+            ["kim.ito@example.com", "k.m.ito@example.com", "連絡先はkim.ito@example.comです"]
+        {
+            assert!(!wanted.is_in(text), "{text}");
+        }
         assert!(wanted.is_in("see below...m.ito@example.com"));
         assert!(Wanted::new("Ito m.ito@example.com").is_in("Mika Ito <m.ito@example.com>"));
         assert!(Wanted::new("@example.com").is_in("m.ito@example.com"));
