@@ -44,6 +44,7 @@ impl Secrets {
             json.replace('/', "\\/"),
             form.replace('+', "%20"),
             form.replace('+', "%20").replace("%7E", "~").replace('*', "%2A"),
+            form,
         ]);
     }
 
@@ -68,4 +69,25 @@ fn hide(text: &str, secret: &str) -> String {
         }
     }
     shown + &text[from..]
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_secret_is_hidden_in_each_encoding() {
+        let mut secrets = Secrets::default();
+        secrets.add(&"a b~c*/\"".into());
+        for quoted in [
+            r#"a b~c*/""#,
+            r#"a b~c*/\""#,
+            r#"a b~c*\/\""#,
+            "a+b%7Ec*%2F%22",
+            "a%20b%7Ec*%2F%22",
+            "a%20b~c%2A%2F%22",
+        ] {
+            assert_eq!(secrets.hidden_in(&format!("<{quoted}>")), "<***>", "{quoted}");
+        }
+    }
 }

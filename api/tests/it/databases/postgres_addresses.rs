@@ -57,6 +57,7 @@ async fn every_form_of_a_socket_is_taken(case: &Case) {
         format!("{login}@{encoded}:{port}/{db}"),
         format!("{login}@?dbname={db}&host={folder}&port={port}"),
         format!("/{db}?host={folder}&port={port}&user=app&password=a%2Bb%26c%3D%40"),
+        format!("/{db}?host={folder}&port={port}&user=app&password=a+b%26c%3D%40"),
         format!("{login}@:{port}/{db}?host=@{name}"),
         format!("{login}@%40{name}:{port}/{db}"),
     ] {

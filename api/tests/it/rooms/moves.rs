@@ -17,6 +17,7 @@ tests!(
         a_search_that_lags_behind_a_move_decides_nothing,
         no_other_end_of_a_move_ends_its_reservation,
         a_change_that_is_approved_with_another_member_altered_is_listed,
+        a_new_end_that_is_approved_with_another_start_is_listed,
         a_move_whose_response_shows_an_ended_booking_is_not_done,
         a_cancelled_predecessor_gives_no_204,
         a_move_without_a_body_does_not_delay_the_next_change,
@@ -211,6 +212,16 @@ async fn a_change_that_is_approved_with_another_member_altered_is_listed(case: &
     let office = Office::open(case).await;
     office.moving().await;
     office.rooms.set(0, json!({"state": "booked", "people": 5}));
+    office.let_the_wait_pass().await;
+    office.look().await;
+    assert_eq!(office.listed().await, ["approved_otherwise"]);
+}
+
+async fn a_new_end_that_is_approved_with_another_start_is_listed(case: &Case) {
+    let office = Office::open(case).await;
+    let (id, longer) = (office.confirmed().await, json!({"ends_at": HOUR[2]}));
+    office.until_it_waits(|| office.change(&id, &longer)).await;
+    office.rooms.set(0, json!({"state": "booked", "from": HOUR[1]}));
     office.let_the_wait_pass().await;
     office.look().await;
     assert_eq!(office.listed().await, ["approved_otherwise"]);

@@ -24,16 +24,18 @@ async fn ask(mapped: &mut Mapped, status: u16, header: &str, body: &str) -> (Loo
 
 #[tokio::test]
 async fn a_refused_login_backs_off() {
-    let mut mapped = Mapped::with(&[LOGIN]).await;
-    let mut logins = 0;
-    for _ in 0..3600 {
-        let (found, sent) = ask(&mut mapped, 401, "", r#"{"error":"invalid_client"}"#).await;
-        let code = Some("invalid_client".into());
-        assert_eq!(found, Lookup::Unknown(Fault::LoginRefused { status: 401, code }));
-        logins += sent;
-        skip_for_test(Duration::from_secs(1));
+    let refused = Fault::LoginRefused { status: 401, code: Some("invalid_client".into()) };
+    for (status, body) in [(401, r#"{"error":"invalid_client"}"#), (200, "<html>Wrong password")] {
+        let mut mapped = Mapped::with(&[LOGIN]).await;
+        let mut logins = 0;
+        for _ in 0..3600 {
+            let (found, sent) = ask(&mut mapped, status, "", body).await;
+            assert!(matches!(found, Lookup::Unknown(why) if (why == refused) == (status == 401)));
+            logins += sent;
+            skip_for_test(Duration::from_secs(1));
+        }
+        assert_eq!(logins, 9, "in an hour, after {status}");
     }
-    assert_eq!(logins, 9, "in an hour");
 }
 
 #[tokio::test]
