@@ -90,6 +90,8 @@ pub struct Habits {
     pub lags_for: Duration,
     /// The system may take a request, and decide about it later.
     pub decides_later: bool,
+    /// A change tells the system the end. If not, the system may move the end with the start.
+    pub sets_end: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.
@@ -238,8 +240,8 @@ pub enum Fault {
     /// `[login]` got this status. `code` is the provider's `error` (RFC 6749, section 5.2).
     #[error("the login failed with status {status}{}", after_colon(.code.as_deref()))]
     LoginRefused { status: u16, code: Option<String> },
-    /// The booking may have been made since a cache stored the response.
-    #[error("a cache has answered with an old \"absent\"; let it pass lookups on")]
+    /// The booking may have been made or changed since a cache stored the response.
+    #[error("a cache has given an old response; let it pass lookups on")]
     Cached,
     /// A status that says nothing about the booking, such as 503, with its `Retry-After`.
     #[error("status {status}")]

@@ -92,11 +92,20 @@ impl<'a> Office<'a> {
 
     /// One run of the release job, for which everything is due. It must not warn.
     async fn look(&self) {
+        self.make_due().await;
+        self.ctl("--once").await;
+    }
+
+    async fn look_despite_warnings(&self) {
+        self.make_due().await;
+        self.rooms.program(self.case, "jobs").arguments(["--once"]).run().await;
+    }
+
+    async fn make_due(&self) {
         self.until_idle().await;
         let due =
             "UPDATE idempotency_key SET next_look_at_ms = 1 WHERE next_look_at_ms IS NOT NULL";
         self.case.database.execute(due).await;
-        self.ctl("--once").await;
     }
 
     async fn let_the_wait_pass(&self) {

@@ -17,7 +17,9 @@ tests!(
         a_search_that_lags_behind_a_move_decides_nothing,
         no_other_end_of_a_move_ends_its_reservation,
         a_change_that_is_approved_with_another_member_altered_is_listed,
-        a_new_end_that_is_approved_with_another_start_is_listed,
+        a_new_time_that_is_approved_with_the_other_one_altered_is_listed,
+        a_search_that_lags_does_not_replace_the_id_of_a_move,
+        a_cached_search_confirms_no_move,
         a_move_whose_response_shows_an_ended_booking_is_not_done,
         a_cancelled_predecessor_gives_no_204,
         a_move_without_a_body_does_not_delay_the_next_change,
@@ -217,14 +219,46 @@ async fn a_change_that_is_approved_with_another_member_altered_is_listed(case: &
     assert_eq!(office.listed().await, ["approved_otherwise"]);
 }
 
-async fn a_new_end_that_is_approved_with_another_start_is_listed(case: &Case) {
-    let office = Office::open(case).await;
-    let (id, longer) = (office.confirmed().await, json!({"ends_at": HOUR[2]}));
-    office.until_it_waits(|| office.change(&id, &longer)).await;
-    office.rooms.set(0, json!({"state": "booked", "from": HOUR[1]}));
+async fn a_new_time_that_is_approved_with_the_other_one_altered_is_listed(case: &Case) {
+    let mut office = Office::open(case).await;
+    for (row, change, approved) in [
+        (0, json!({"ends_at": HOUR[2]}), json!({"from": HOUR[1]})),
+        (1, json!({"starts_at": "2099-01-05T09:00:00Z"}), json!({"until": HOUR[0]})),
+    ] {
+        office.key = case.key();
+        let id = office.confirmed().await;
+        office.until_it_waits(|| office.change(&id, &change)).await;
+        office.rooms.set(row, changed(&approved, json!({"state": "booked"})));
+    }
     office.let_the_wait_pass().await;
     office.look().await;
-    assert_eq!(office.listed().await, ["approved_otherwise"]);
+    assert_eq!(office.listed().await, ["approved_otherwise"; 2]);
+}
+
+/// The system replaces the booking at each change.
+async fn a_search_that_lags_does_not_replace_the_id_of_a_move(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.lag();
+    office.rooms.on("PATCH", Then::Set(json!({"id": 1})));
+    office.until_it_waits(|| office.change(&id, &later())).await;
+    office.look().await;
+    office.rooms.decide(0, "refused");
+    office.rooms.state().search = None;
+    office.look().await;
+    assert_eq!(office.status(&id).await, "cancelled");
+}
+
+async fn a_cached_search_confirms_no_move(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.moving().await;
+    office.rooms.state().age = 7;
+    office.rooms.decide(0, "booked");
+    for (age, starts_at) in [(7, HOUR[0]), (0, HOUR[1])] {
+        office.rooms.state().age = age;
+        office.look_despite_warnings().await;
+        assert_eq!(office.starts_at(&id).await, starts_at);
+    }
 }
 
 async fn a_move_whose_response_shows_an_ended_booking_is_not_done(case: &Case) {
@@ -238,21 +272,26 @@ async fn a_move_whose_response_shows_an_ended_booking_is_not_done(case: &Case) {
 }
 
 async fn a_cancelled_predecessor_gives_no_204(case: &Case) {
-    let office = Office::open(case).await;
-    let id = office.confirmed().await;
-    office.rooms.lag();
-    office.rooms.on("PATCH", Then::Empty(204));
-    office.until_it_waits(|| office.change(&id, &later())).await;
-    let successor = changed(&office.rooms.state().rows[0], json!({"id": 1}));
-    office.rooms.state().rows.push(successor);
-    office.rooms.decide(0, "cancelled");
-    office.service.delete(&id).await.expect_problem(503, "outcome-pending");
-    office.rooms.state().search = None;
-    eventually("the successor is cancelled", async || {
-        office.look().await;
-        (office.rooms.states() == ["cancelled", "cancelled"]).then_some(())
-    })
-    .await;
+    let mut office = Office::open(case).await;
+    // Staff have extended the second, so it shows neither the old values nor the new ones.
+    for (row, until) in [(0, HOUR[1]), (2, "2099-01-05T11:30:00Z")] {
+        office.key = case.key();
+        let id = office.confirmed().await;
+        office.rooms.set(row, json!({"until": until}));
+        office.rooms.lag();
+        office.rooms.on("PATCH", Then::Empty(204));
+        office.until_it_waits(|| office.change(&id, &later())).await;
+        let successor = changed(&office.rooms.state().rows[row], json!({"id": row + 1}));
+        office.rooms.state().rows.push(successor);
+        office.rooms.decide(row, "cancelled");
+        office.service.delete(&id).await.expect_problem(503, "outcome-pending");
+        office.rooms.state().search = None;
+        eventually("the successor is cancelled", async || {
+            office.look().await;
+            (office.rooms.states()[row..] == ["cancelled", "cancelled"]).then_some(())
+        })
+        .await;
+    }
 }
 
 async fn a_move_does_not_trust_a_search_that_may_lag_behind_the_approval(case: &Case) {

@@ -20,6 +20,7 @@ tests!(
         an_operator_who_is_refused_takes_no_wish_of_the_caller_back,
         a_move_that_vanishes_between_two_lookups_is_not_withdrawn,
         another_account_withdraws_nothing,
+        no_withdrawal_relies_on_a_cached_search,
     ]
 );
 
@@ -231,4 +232,16 @@ async fn a_move_that_vanishes_between_two_lookups_is_not_withdrawn(case: &Case) 
     })
     .await;
     assert_eq!((office.status(&id).await, office.rooms.calls("DELETE")), ("confirmed".into(), 0));
+}
+
+/// Its id may belong to a stranger by now.
+async fn no_withdrawal_relies_on_a_cached_search(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.waiting().await;
+    office.rooms.state().age = 7;
+    office.service.delete(&id).await.expect_problem(503, "outcome-pending");
+    office.look_despite_warnings().await;
+    assert_eq!(office.rooms.calls("DELETE"), 0);
+    office.rooms.state().age = 0;
+    office.service.delete(&id).until_final().await.expect_no_content();
 }

@@ -1,6 +1,8 @@
 //! Looks a booking up. "Absent" lets the engine book again, so it needs a response that is complete
 //! and in which every row could be read.
 
+use std::time::Duration;
+
 use serde_json::Value;
 
 use super::rows::{Owner, Row};
@@ -33,13 +35,19 @@ impl RestBookingSystem {
         context: &Context<'_>,
         needed: &[&str],
     ) -> Result<Vec<Row>, Unanswered> {
-        self.find_younger_than(self.mapping.absent_after, context, needed).await
+        let age = match (context.has_reservation, context.changed_to) {
+            // The booking may have had the values of this change before.
+            (true, Some(_)) => Duration::ZERO,
+            (true, None) => self.mapping.absent_after,
+            (false, _) => Duration::MAX,
+        };
+        self.find_younger_than(age, context, needed).await
     }
 
-    /// As [`Self::find_all`]. A cache may have kept the search for a reservation's booking for `age`.
+    /// As [`Self::find_all`]. A cache may have kept the search for `age`.
     pub(super) async fn find_younger_than(
         &self,
-        age: std::time::Duration,
+        age: Duration,
         context: &Context<'_>,
         needed: &[&str],
     ) -> Result<Vec<Row>, Unanswered> {
@@ -48,9 +56,7 @@ impl RestBookingSystem {
             .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
             .await?;
         let reference = self.form_of(context.reference);
-        if context.has_reservation {
-            response.age.is_within(age).map_err(Unanswered::Unknown)?;
-        }
+        response.age.is_within(age).map_err(Unanswered::Unknown)?;
         let is_fresh = || match context.has_reservation {
             true => Ok(()),
             false => response.age.proves_absence(context.quiet_for_ms).map_err(Unanswered::Unknown),

@@ -485,9 +485,14 @@ impl Adapter for RestBookingSystem {
     }
 
     fn habits(&self) -> Habits {
-        let (lags_for, decides_later) =
-            (self.mapping.absent_after, self.mapping.booking.may_be_pending);
-        Habits { holds: false, asks_first: true, repeats_changes: true, lags_for, decides_later }
+        Habits {
+            holds: false,
+            asks_first: true,
+            repeats_changes: true,
+            lags_for: self.mapping.absent_after,
+            decides_later: self.mapping.booking.may_be_pending,
+            sets_end: self.can_change("ends_at"),
+        }
     }
 }
 

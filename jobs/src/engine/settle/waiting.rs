@@ -102,7 +102,10 @@ impl Attempt<'_> {
             self.list_old_wish(details).await;
             return Continue(false);
         };
-        let row = booking.as_ref().map(|booking| self.row_for(booking, details));
+        let is_late = began.refusal_is_trusted(self.timing());
+        let is_predecessor = seen.may_be_predecessor(self.before.is_some(), is_late);
+        let shown = booking.as_ref().filter(|_| !is_predecessor);
+        let row = shown.map(|booking| self.row_for(booking, details));
         let Some(mut row) = row.or_else(|| self.waiting.as_deref().cloned()) else {
             return Break(Left::Waits);
         };
@@ -172,11 +175,12 @@ impl Attempt<'_> {
                 let may_lag = context.was_changed && context.is_recent && !self.is_answered();
                 // A manager may approve a new quantity for another hour, or a move for fewer people.
                 let set = context.members_to_set(details);
+                let end_follows =
+                    set.contains(&"starts_at") && !self.settler.booking().habits().sets_end;
                 let is_altered =
                     booking.shown.differences(details).iter().any(|name| match *name {
                         "note" => false,
-                        // A system may move the end with the start.
-                        "ends_at" => !set.iter().any(|member| member.ends_with("_at")),
+                        "ends_at" if end_follows => false,
                         _ => !set.contains(name),
                     });
                 let seen = match context.compare(&booking.shown) {

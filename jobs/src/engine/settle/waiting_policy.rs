@@ -33,6 +33,17 @@ pub enum Seen {
     Absent,
 }
 
+impl Seen {
+    /// A change may have replaced this booking, and the search may not show that yet. So nobody
+    /// cancels it, and the key keeps the id that it has.
+    #[must_use]
+    pub const fn may_be_predecessor(self, is_change: bool, is_late: bool) -> bool {
+        is_change
+            && !is_late
+            && matches!(self, Self::BookedUntold | Self::BookedAsBefore | Self::BookedOtherwise)
+    }
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Next {
     Wait,
@@ -92,13 +103,10 @@ impl Waiting {
             Seen::Booked => Next::Confirm,
             Seen::BookedUntold if self.is_late => Next::Confirm,
             Seen::BookedAsBefore if self.is_late => Next::Refuse,
-            // The change may have replaced this booking, and the search may not show that yet.
-            Seen::BookedAsBefore | Seen::BookedUntold if self.is_change => Next::Wait,
+            _ if seen.may_be_predecessor(self.is_change, self.is_late) => Next::Wait,
             _ if self.is_unwanted => Next::Withdraw,
-            Seen::BookedOtherwise if self.is_late || !self.is_change => Next::AskPerson,
-            Seen::Pending | Seen::BookedUntold | Seen::BookedAsBefore | Seen::BookedOtherwise => {
-                Next::Wait
-            }
+            Seen::BookedOtherwise => Next::AskPerson,
+            Seen::Pending | Seen::BookedUntold | Seen::BookedAsBefore => Next::Wait,
         }
     }
 

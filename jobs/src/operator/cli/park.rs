@@ -10,7 +10,7 @@ use entity::tables::operator_action::OperatorAction;
 
 use super::{Command, operator_name};
 
-/// After a restore: stop all unsettled creations and changes, and leave them to a person
+/// After a restore: leave the unsettled creations and changes to a person, except bookings that wait for approval
 #[derive(Debug, Args)]
 pub struct Park {
     /// The reason, for the audit
