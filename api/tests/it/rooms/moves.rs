@@ -19,7 +19,7 @@ tests!(
         a_change_that_is_approved_with_another_member_altered_is_listed,
         a_new_time_that_is_approved_with_the_other_one_altered_is_listed,
         a_search_that_lags_does_not_replace_the_id_of_a_move,
-        a_cached_search_confirms_no_move,
+        a_cached_search_confirms_a_move_only_if_it_followed_the_send,
         a_move_whose_response_shows_an_ended_booking_is_not_done,
         a_cancelled_predecessor_gives_no_204,
         a_move_without_a_body_does_not_delay_the_next_change,
@@ -237,28 +237,33 @@ async fn a_new_time_that_is_approved_with_the_other_one_altered_is_listed(case: 
 
 /// The system replaces the booking at each change.
 async fn a_search_that_lags_does_not_replace_the_id_of_a_move(case: &Case) {
-    let office = Office::open(case).await;
-    let id = office.confirmed().await;
-    office.rooms.lag();
-    office.rooms.on("PATCH", Then::Set(json!({"id": 1})));
-    office.until_it_waits(|| office.change(&id, &later())).await;
-    office.look().await;
-    office.rooms.decide(0, "refused");
-    office.rooms.state().search = None;
-    office.look().await;
-    assert_eq!(office.status(&id).await, "cancelled");
+    let mut office = Office::open(case).await;
+    // Staff have moved the second to the hour that the caller asks for.
+    for (row, edit) in [json!({}), json!({"from": HOUR[1], "until": HOUR[2]})].iter().enumerate() {
+        office.key = case.key();
+        let id = office.confirmed().await;
+        office.rooms.set(row, edit.clone());
+        office.rooms.lag();
+        office.rooms.on("PATCH", Then::Set(json!({"id": row + 10, "state": "pending"})));
+        office.until_it_waits(|| office.change(&id, &later())).await;
+        office.look().await;
+        office.rooms.decide(row, "refused");
+        office.rooms.state().search = None;
+        office.look().await;
+        assert_eq!(office.status(&id).await, "cancelled");
+    }
 }
 
-async fn a_cached_search_confirms_no_move(case: &Case) {
+async fn a_cached_search_confirms_a_move_only_if_it_followed_the_send(case: &Case) {
     let office = Office::open(case).await;
     let id = office.moving().await;
-    office.rooms.state().age = 7;
+    office.rooms.state().age = 500;
     office.rooms.decide(0, "booked");
-    for (age, starts_at) in [(7, HOUR[0]), (0, HOUR[1])] {
-        office.rooms.state().age = age;
-        office.look_despite_warnings().await;
-        assert_eq!(office.starts_at(&id).await, starts_at);
-    }
+    office.look_despite_warnings().await;
+    assert_eq!(office.starts_at(&id).await, HOUR[0]);
+    case.database.execute("UPDATE waiting_key SET since_ms = since_ms - 510000").await;
+    office.look().await;
+    assert_eq!(office.starts_at(&id).await, HOUR[1]);
 }
 
 async fn a_move_whose_response_shows_an_ended_booking_is_not_done(case: &Case) {

@@ -113,7 +113,7 @@ impl RestBookingSystem {
         Ok(Sent::Done { status, result: Applied::to(Some(booking_id)) })
     }
 
-    pub(super) fn can_change(&self, member: &str) -> bool {
+    fn can_change(&self, member: &str) -> bool {
         self.mapping.change.iter().flat_map(|(_, members)| members).any(|name| name == member)
     }
 

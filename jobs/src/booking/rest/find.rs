@@ -36,8 +36,12 @@ impl RestBookingSystem {
         needed: &[&str],
     ) -> Result<Vec<Row>, Unanswered> {
         let age = match (context.has_reservation, context.changed_to) {
-            // The booking may have had the values of this change before.
-            (true, Some(_)) => Duration::ZERO,
+            // Only a search after the send counts: the booking may have had these values before.
+            // Caches round down.
+            (true, Some(_)) => {
+                let quiet_ms = u64::try_from(context.quiet_for_ms - 1000).unwrap_or(0);
+                Duration::from_millis(quiet_ms).min(self.mapping.absent_after)
+            }
             (true, None) => self.mapping.absent_after,
             (false, _) => Duration::MAX,
         };

@@ -491,7 +491,7 @@ impl Adapter for RestBookingSystem {
             repeats_changes: true,
             lags_for: self.mapping.absent_after,
             decides_later: self.mapping.booking.may_be_pending,
-            sets_end: self.can_change("ends_at"),
+            sets_end: self.mapping.change.iter().any(|(call, _)| call.sends.has("ends_at")),
         }
     }
 }

@@ -171,8 +171,13 @@ impl Attempt<'_> {
             Lookup::Held => (Seen::Pending, None),
             Lookup::Found(booking) => {
                 let context = self.context(Some(details), &|| true);
-                // The search may still show the booking as it was before the last change.
-                let may_lag = context.was_changed && context.is_recent && !self.is_answered();
+                // The search may still show the booking as it was before the last change, or the one
+                // that this change has replaced.
+                let has_id = |id: &str| is_same_id(id, &booking.booking_id);
+                let is_replaced = self.before.as_ref().is_some_and(|old| has_id(&old.booking_id))
+                    && self.waiting.as_ref().is_some_and(|row| !has_id(&row.booking_id));
+                let may_lag = is_replaced
+                    || (context.was_changed && context.is_recent && !self.is_answered());
                 // A manager may approve a new quantity for another hour, or a move for fewer people.
                 let set = context.members_to_set(details);
                 let end_follows =
