@@ -2,7 +2,7 @@
 
 use super::{HOUR, Office, later};
 use crate::support::prelude::*;
-use crate::support::rooms::Then;
+use crate::support::rooms::{MAPPING, Then};
 
 tests!(
     both [
@@ -24,6 +24,7 @@ tests!(
         a_cancelled_predecessor_gives_no_204,
         a_move_without_a_body_does_not_delay_the_next_change,
         a_move_does_not_trust_a_search_that_may_lag_behind_the_approval,
+        an_end_that_is_sent_is_compared_although_no_caller_can_change_it,
     ]
 );
 
@@ -320,4 +321,17 @@ async fn a_move_without_a_body_does_not_delay_the_next_change(case: &Case) {
     office.look().await;
     let next = office.service.patch(&id, &case.key(), "*", &json!({"note": "n"}));
     assert_eq!(next.until_final().await.json()["starts_at"], HOUR[1]);
+}
+
+async fn an_end_that_is_sent_is_compared_although_no_caller_can_change_it(case: &Case) {
+    let mapping = MAPPING.replace(r#""starts_at", "ends_at","#, r#""starts_at","#);
+    assert_ne!(mapping, MAPPING);
+    std::fs::write(case.folder().join("rooms.toml"), mapping).unwrap();
+    let office = Office::open(case).await;
+    let (id, earlier) = (office.confirmed().await, json!({"starts_at": "2099-01-05T09:00:00Z"}));
+    office.until_it_waits(|| office.change(&id, &earlier)).await;
+    office.rooms.set(0, json!({"state": "booked", "until": HOUR[0]}));
+    office.let_the_wait_pass().await;
+    office.look().await;
+    assert_eq!(office.listed().await, ["approved_otherwise"]);
 }
