@@ -47,6 +47,8 @@ pub struct Context<'a> {
     /// For this long, no request can have made the booking. An absence that a cache has kept for a
     /// shorter time still holds.
     pub(crate) quiet_for_ms: i64,
+    /// A worker asks what has become of its send, so a search from before that send tells nothing.
+    pub(crate) settles_key: bool,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -84,6 +86,7 @@ impl<'a> Context<'a> {
             past: None,
             named: &CHANGEABLE,
             quiet_for_ms: 0,
+            settles_key: false,
             lease_lasts: &|| true,
         }
     }

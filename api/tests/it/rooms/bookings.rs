@@ -20,6 +20,7 @@ tests!(
         a_refresh_cancels_a_booking_that_a_manager_has_rejected,
         an_octo_booking_waits_and_can_be_withdrawn,
         a_cached_search_counts_only_if_it_is_young_enough,
+        a_cached_search_gives_no_204_after_a_refused_cancellation,
     ]
 );
 
@@ -228,4 +229,18 @@ async fn a_cached_search_counts_only_if_it_is_young_enough(case: &Case) {
     case.database.execute("UPDATE waiting_key SET since_ms = since_ms - 5000").await;
     office.look().await;
     assert_eq!(office.status(&waiting).await, "rejected");
+}
+
+/// Staff have cancelled the booking and restored it. One node of a cache has the copy in between.
+async fn a_cached_search_gives_no_204_after_a_refused_cancellation(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    let copy = changed(&office.rooms.state().rows[0], json!({"state": "cancelled"}));
+    office.rooms.state().cache_after_failure = Some((300, vec![copy]));
+    office.rooms.on("DELETE", Then::Fail(409));
+    assert_ne!(office.service.delete(&id).await.status, 204);
+    eventually("it is refused", async || (office.rooms.calls("DELETE") > 0).then_some(())).await;
+    office.until_idle().await;
+    assert_ne!(office.status(&id).await, "cancelled");
+    assert_eq!(office.rooms.states(), ["booked"]);
 }

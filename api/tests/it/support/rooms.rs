@@ -79,6 +79,8 @@ pub struct State {
     pub finds_left: Option<u8>,
     /// The header `Age` of every response.
     pub age: u64,
+    /// After the next [`Then::Fail`], a cache answers searches with this `Age` and these rows.
+    pub cache_after_failure: Option<(u64, Vec<Value>)>,
     script: BTreeMap<&'static str, VecDeque<Then>>,
     methods: Vec<String>,
 }
@@ -163,6 +165,9 @@ impl State {
         self.methods.push(method.into());
         let then = self.script.get_mut(method).and_then(VecDeque::pop_front);
         if let Some(Then::Fail(status)) = then {
+            if let Some((age, rows)) = self.cache_after_failure.take() {
+                (self.age, self.search) = (age, Some(rows));
+            }
             return (status, json!({"error": true}));
         }
         let last = target.rsplit(['/', '=']).next().unwrap();

@@ -35,14 +35,15 @@ impl RestBookingSystem {
         context: &Context<'_>,
         needed: &[&str],
     ) -> Result<Vec<Row>, Unanswered> {
-        let age = match (context.has_reservation, context.changed_to) {
-            // Only a search after the send counts: the booking may have had these values before.
+        let follows_send = context.settles_key || context.changed_to.is_some();
+        let age = match (context.has_reservation, follows_send) {
+            // Only a search after the send counts: the booking may have looked the same before.
             // Caches round down.
-            (true, Some(_)) => {
+            (true, true) => {
                 let quiet_ms = u64::try_from(context.quiet_for_ms - 1000).unwrap_or(0);
                 Duration::from_millis(quiet_ms).min(self.mapping.absent_after)
             }
-            (true, None) => self.mapping.absent_after,
+            (true, false) => self.mapping.absent_after,
             (false, _) => Duration::MAX,
         };
         self.find_younger_than(age, context, needed).await

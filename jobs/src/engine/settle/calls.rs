@@ -161,7 +161,8 @@ impl Attempt<'_> {
     pub(super) async fn look_up_after_quiet(&mut self, turn: Turn, quiet_for_ms: i64) -> Lookup {
         let began = BootInstant::now();
         let request = representation::stored_details(&self.record).ok();
-        let context = Context { quiet_for_ms, ..self.context(request.as_ref(), &|| true) };
+        let context =
+            Context { quiet_for_ms, settles_key: true, ..self.context(request.as_ref(), &|| true) };
         let result = turn.call(self.settler.booking().look_up(&context)).await;
         self.call_ended("look up", lookup_entry(&result), began);
         self.note_obstacle(result.fault()).await;
