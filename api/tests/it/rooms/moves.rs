@@ -25,6 +25,7 @@ tests!(
         a_move_without_a_body_does_not_delay_the_next_change,
         a_move_does_not_trust_a_search_that_may_lag_behind_the_approval,
         an_end_that_is_sent_is_compared_although_no_caller_can_change_it,
+        a_cached_search_from_within_the_wait_refuses_no_move,
     ]
 );
 
@@ -334,4 +335,26 @@ async fn an_end_that_is_sent_is_compared_although_no_caller_can_change_it(case: 
     office.let_the_wait_pass().await;
     office.look().await;
     assert_eq!(office.listed().await, ["approved_otherwise"]);
+}
+
+async fn a_cached_search_from_within_the_wait_refuses_no_move(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.lag();
+    office.until_it_waits(|| office.change(&id, &later())).await;
+    office.rooms.decide(0, "booked");
+    // The send was answered 700 s ago. The cache made its copy 200 s later, while the search lagged.
+    let send = "UPDATE idempotency_key SET maybe_sent_until_ms = maybe_sent_until_ms - 700000 \
+         WHERE state <> 'completed'";
+    case.database.execute(send).await;
+    let answer = "UPDATE waiting_key SET since_ms = since_ms - 700000, \
+         answered_until_ms = answered_until_ms - 700000";
+    case.database.execute(answer).await;
+    office.rooms.state().age = 500;
+    office.look_despite_warnings().await;
+
+    office.rooms.state().search = None;
+    office.rooms.state().age = 50;
+    office.look().await;
+    assert_eq!(office.starts_at(&id).await, HOUR[1]);
 }

@@ -148,7 +148,10 @@ impl Attempt<'_> {
 
     /// For how long no send can have arrived.
     fn quiet_for_ms(&self) -> i64 {
-        match self.waiting.as_ref().filter(|_| self.is_answered()) {
+        // After the wait, the old values refuse a change. A copy from within the wait may still lag.
+        let is_late_change =
+            self.before.is_some() && self.situation().refusal_is_trusted(self.timing());
+        match self.waiting.as_ref().filter(|_| self.is_answered() && !is_late_change) {
             Some(row) => self.now_ms() - row.since_ms,
             None => (self.situation().unknown_send_age_ms)
                 .map_or(0, |age| age - self.timing().settles_after_ms()),
