@@ -118,8 +118,9 @@ async fn a_refused_change_is_sent_again_while_an_earlier_send_may_take_effect() 
     let before = world.confirmed_reservation().await;
     let leased = world.claim_change(&before, 7).await;
     let worker = start_worker(world.settler(NEITHER), leased, Trigger::Request);
-    world.booking.respond(&[(500, "{}"), (409, "{}"), (429, "{}"), (204, "")]).await;
-    assert!(is_completed(&worker.await.unwrap(), 200));
+    let responses = [(500, "{}"), (409, "{}"), (429, "{}"), (204, "")];
+    let ends = async { assert!(is_completed(&worker.await.unwrap(), 200)) };
+    tokio::join!(world.booking.respond(&responses), ends);
     assert_eq!(world.booking.methods(), ["PATCH"; 4]);
 }
 

@@ -460,7 +460,8 @@ async fn the_bookings_of_the_sandbox_do_not_pass_as_those_of_a_mapping(case: &Ca
 async fn a_moved_booking_that_no_search_shows_yet_is_not_cancelled(case: &Case) {
     let server = JsonServer::start(case).await;
     let edits = [("absent_after = \"5s\"", "absent_after = \"1h\""), STATES];
-    let service = server.program(case, "api", &edits).start().await;
+    // A change that timed out would hold the refresh back too.
+    let service = server.program(case, "api", &edits).set("BOOKING_TIMEOUT", "10s").start().await;
     let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();
     case.age_reservations().await;
     assert_eq!(
