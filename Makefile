@@ -58,11 +58,11 @@ test-docs: build tools ## run the commands, cron lines and nginx.conf of the pag
 	.ci/links
 	.ci/readme README.md
 	.ci/readme README.ja.md
-	BOOKING_PROTOCOL=octo .ci/readme docs/octo.md
+	BOOKING_PROTOCOL=octo .ci/readme docs/connect/octo.md
 	.ci/needs 'command -v sqlite3' sqlite3 -- 'ls /usr/sbin/nginx || command -v nginx' nginx-light -- 'openssl version' openssl
 	.ci/nginx
 	bash -c 'source .ci/python && .ci/credentials'
-	.ci/with-postgres bash -c '.ci/readme docs/idempotency.md && .ci/readme docs/idempotency.ja.md'
+	.ci/with-postgres bash -c '.ci/readme docs/start/idempotency.md && .ci/readme docs/start/idempotency.ja.md'
 	.ci/with-postgres .ci/recipes
 	promtool check rules docs/monitoring/alerts.yaml
 	promtool test rules docs/monitoring/alerts.test.yaml
@@ -70,7 +70,7 @@ test-docs: build tools ## run the commands, cron lines and nginx.conf of the pag
 test-contract: ## run schemathesis against the server, on SQLite and on PostgreSQL (SECONDS_EACH=600 for longer)
 	.ci/contract
 
-test-clients: build ## run the clients' tests: helpers, generated SDKs, docs/try-it.md (KILLS=50 for longer)
+test-clients: build ## run the clients' tests: helpers, generated SDKs, docs/start/try-it.md (KILLS=50 for longer)
 	.ci/clients
 
 test-browser: build ## try Swagger UI and the TypeScript helper in Chromium (SCREENSHOTS=docs/images keeps pictures)
@@ -145,7 +145,7 @@ sbom: ## write target/sbom.json: all dependencies in the CycloneDX format
 	mv api/sbom.json target/sbom.json
 	rm -f entity/sbom.json jobs/sbom.json jobs/model/sbom.json migration/sbom.json migration/program/sbom.json
 
-planted: tools ## remove single guards in a copy, and see that a test notices each: docs/testing.md (SINCE=COMMIT)
+planted: tools ## remove single guards in a copy, and see that a test notices each: docs/develop/testing.md (SINCE=COMMIT)
 	.ci/with-postgres .ci/plant $(if $(SINCE),--since $(SINCE))
 
 # The parts run one after the other, also under -j. Make goes on after a part has failed, and names it.

@@ -1,4 +1,4 @@
-# Prometheus alert rules. docs/monitoring.md says what to do for each.
+# Prometheus alert rules. docs/operate/monitoring.md says what to do for each.
 groups:
   - name: reservation-api
     rules:

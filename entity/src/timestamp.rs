@@ -12,8 +12,8 @@ pub struct Timestamp(i64);
 pub struct NotATimestamp;
 
 impl Timestamp {
-    /// Reads RFC 3339 with any offset. Digits after the microseconds are ignored (contract, section
-    /// 3).
+    /// Reads RFC 3339 with any offset. Digits after the microseconds are ignored
+    /// (`docs/reference/http-api.md`).
     ///
     /// # Errors
     /// [`NotATimestamp`], also for a time outside the years 0000..9999 in UTC.

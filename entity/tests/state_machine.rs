@@ -1,5 +1,5 @@
-//! The table and the diagram in `docs/state-machine.md` say what `key_state` does, no more and no
-//! less.
+//! The table and the diagram in `docs/reference/recovery.md` say what `key_state` does, no more and
+//! no less.
 #![allow(clippy::expect_used, reason = "a test that cannot go on says so and stops")]
 
 use std::collections::BTreeMap;
@@ -103,11 +103,11 @@ fn differences(source: &str, said: &Moves, done: &Moves) -> Vec<String> {
 #[test]
 fn the_pages_say_what_the_code_does() {
     let done = moves_of_the_code();
-    let machine = page("docs/state-machine.md");
+    let machine = page("docs/reference/recovery.md");
     let mut faults =
-        differences("table of docs/state-machine.md", &moves_of_the_table(&machine), &done);
+        differences("table of docs/reference/recovery.md", &moves_of_the_table(&machine), &done);
     faults.extend(differences(
-        "diagram of docs/state-machine.md",
+        "diagram of docs/reference/recovery.md",
         &moves_of_the_diagram(&machine),
         &done,
     ));

@@ -2,7 +2,7 @@
 //! lapsed leases after an outage of the booking system, the other is expired keys. Each run also
 //! measures live requests without the backlog, so the ratio is comparable between machines.
 //!
-//! `make backlog` runs it. `docs/benchmarks.md` explains the tables.
+//! `make backlog` runs it. `docs/reference/benchmarks.md` explains the tables.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

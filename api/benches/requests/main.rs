@@ -1,8 +1,8 @@
 //! Requests per second, latency, processor time and memory of `api` on both databases, next to
 //! limits measured in the same run.
 //!
-//! `make bench` runs it; `docs/benchmarks.md` explains its tables. One machine runs load, server,
-//! database and booking system, so only ratios within one run mean something.
+//! `make bench` runs it; `docs/reference/benchmarks.md` explains its tables. One machine runs load,
+//! server, database and booking system, so only ratios within one run mean something.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

@@ -1,5 +1,4 @@
-//! Requests that meet a booking or a change which waits for approval (contract, section 5, "A booking
-//! that waits for approval").
+//! Requests that meet a booking or a change which waits for approval (`docs/api/approvals.md`).
 
 use std::sync::Arc;
 

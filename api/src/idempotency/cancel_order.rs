@@ -1,4 +1,4 @@
-//! `POST /reservations/cancel` (contract, section 3, "Cancel an order").
+//! `POST /reservations/cancel` (`docs/reference/http-api.md#cancel-an-order`).
 //!
 //! The order is closed first, in a commit of its own. From then on the release job finishes what
 //! this request cannot, even if its caller never returns.

@@ -1,5 +1,6 @@
-//! Answers a request that uses an idempotency key (contract, section 3, "Responses to a keyed
-//! request"). [`try_to_answer`] has the five steps, and each step has a file of its own.
+//! Answers a request that uses an idempotency key
+//! (`docs/reference/http-api.md#responses-to-a-keyed-request`). [`try_to_answer`] has the five
+//! steps, and each step has a file of its own.
 
 use std::sync::Arc;
 

@@ -1,4 +1,5 @@
-//! The header `Idempotency-Key`: exactly one valid key, or a problem (contract, section 3).
+//! The header `Idempotency-Key`: exactly one valid key, or a problem
+//! (`docs/reference/http-api.md#idempotency-key`).
 
 use poem::http::HeaderMap;
 use sfv::{BareItem, Item, Parser};

@@ -1,6 +1,6 @@
-//! `POST /reservations/ensure` is a creation whose key is the order number (contract, section 3,
-//! "Orders"). A reservation of the order outranks its key, a refusal gives way to another body, and
-//! a closed order is refused.
+//! `POST /reservations/ensure` is a creation whose key is the order number
+//! (`docs/reference/http-api.md#orders`). A reservation of the order outranks its key, a refusal
+//! gives way to another body, and a closed order is refused.
 //!
 //! So `flow` and `claim` replay no order by themselves, `stored` asks this module, and `outcome`
 //! shows no response that another worker has stored.

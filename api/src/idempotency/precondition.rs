@@ -1,5 +1,6 @@
 //! Step 2: the requirements of a new key on its reservation, on the storage, and on the rate of its
-//! account (contract, section 3). Only a new key is checked, so no replay is refused.
+//! account (`docs/reference/http-api.md#order-of-checks`). Only a new key is checked, so no replay
+//! is refused.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! Step 3: a request waits for its turn at the gate, *before* it claims its key (contract, section
-//! 3, "Waiting for a turn").
+//! Step 3: a request waits for its turn at the gate, *before* it claims its key
+//! (`docs/reference/http-api.md#waiting-for-a-slot`).
 //!
 //! Nothing is stored meanwhile. So a crash, a stop, or a caller who hangs up leaves no key behind
 //! whose outcome somebody must find out.

@@ -1,4 +1,4 @@
-//! The table of problems: code, status, retry advice and title (contract, section 3).
+//! The table of problems: code, status, retry advice and title (`docs/api/errors.md`).
 
 use poem::http::StatusCode;
 use poem_openapi::Enum;
@@ -204,7 +204,7 @@ mod tests {
 
     #[test]
     fn the_page_lists_every_code_with_its_status_and_advice() {
-        let rows: Vec<Vec<&str>> = include_str!("../../../docs/errors.md")
+        let rows: Vec<Vec<&str>> = include_str!("../../../docs/api/errors.md")
             .lines()
             .map(|line| line.split('|').collect())
             .collect();

@@ -16,7 +16,7 @@ pub(crate) async fn log(db: &Database, booking: &BookingArgs) -> Result<(), Infa
             roles = roles.join(", "),
             "other database roles may write to api_token, and so make tokens that reach every \
              guest; revoke their rights, or use a schema that they may not use \
-             (docs/postgresql.md#a-schema-of-its-own)"
+             (docs/operate/postgresql.md#a-schema-of-its-own)"
         ),
         Err(error) => tracing::warn!(%error, "cannot check which roles may write to api_token"),
     }

@@ -1,4 +1,4 @@
-//! A caller that follows `docs/clients.md`: it creates one key per intent, keeps it across its own
+//! A caller that follows `docs/api/keys.md`: it creates one key per intent, keeps it across its own
 //! crashes, and obeys `retry`.
 
 use std::time::{Duration, Instant};

@@ -74,7 +74,7 @@ pub enum Damage {
 }
 
 /// Every kind with its weight and its name in `FAULTS`. A kind with weight 0 runs only if it is
-/// named, because it can cause what `docs/guarantees.md` lists as a remaining risk.
+/// named, because it can cause what `docs/start/guarantees.md` lists as a remaining risk.
 pub fn all() -> Vec<(u64, &'static str, Fault)> {
     let mut all = vec![
         (6, "kill", Fault::Kill),

@@ -3,8 +3,8 @@
 //! After each storm the faults stop, and the test compares the bookings, the database and every
 //! response.
 //!
-//! `make chaos` runs a short storm on each database, or longer ones on request. `docs/testing.md`
-//! explains the checks and the results.
+//! `make chaos` runs a short storm on each database, or longer ones on request.
+//! `docs/develop/testing.md` explains the checks and the results.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

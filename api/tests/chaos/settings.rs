@@ -12,7 +12,7 @@ pub const WITH_A_QUEUE: &str = "api-2";
 pub const LEASE_MS: u64 = 1200;
 /// A pause lasts longer than a lease. Without deduplication, a process that is paused between its
 /// lease check and its send can book twice, if it sleeps until a 404 is believed.
-/// `docs/guarantees.md` lists this as a remaining risk, so no pause is that long. A pause, a
+/// `docs/start/guarantees.md` lists this as a remaining risk, so no pause is that long. A pause, a
 /// delayed connection, the queue (`capacity.rs`) and a late effect (`behaviour::LATEST_MS`) add up
 /// to 4220 ms (1700 + 800 + 720 + 1000). `BOOKING_TIMEOUT` + `ABSENT_AFTER` are 5700 ms.
 /// The difference allows for a slow machine.
@@ -25,7 +25,7 @@ pub const SILENCE_MS: (u64, u64) = (LEASE_MS, 4000);
 /// Only the responses of the database are late. They arrive after the others have settled the key.
 pub const DEAF_MS: (u64, u64) = (7000, 10_000);
 /// The largest step of the database's clock. The guarantees hold for steps of a fraction of a lease
-/// (`docs/guarantees.md`).
+/// (`docs/start/guarantees.md`).
 pub const STEP_MS: u64 = LEASE_MS * 3 / 10;
 /// How long a disk is full.
 pub const FULL_MS: (u64, u64) = (1000, 4000);

@@ -1,5 +1,5 @@
 //! Responses of the booking system. The client must classify each one as in the table of
-//! `docs/contract.md`, section 5.
+//! `docs/connect/protocol.md`.
 
 use super::runner::{bytes, fuzz};
 use entity::tables::reservation::Details;

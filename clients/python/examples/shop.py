@@ -6,7 +6,7 @@
 It commits an order, and then calls `ensure` with the order's number until the outcome is final. It stores no keys.
 A cancellation works alike: the shop commits the wish, and then calls `cancel_order`.
 These variables are optional: RESERVATION_URL, RESERVATION_TOKEN, SHOP_DATABASE.
-With WEBHOOK_SECRET, and the package standardwebhooks, it also receives webhooks under /webhooks (docs/webhooks.md).
+With WEBHOOK_SECRET, and the package standardwebhooks, it also receives webhooks under /webhooks (docs/api/webhooks.md).
 It then learns each outcome at once.
 """
 

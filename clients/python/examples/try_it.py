@@ -1,4 +1,4 @@
-"""Every scenario of docs/try-it.md. Arguments: the address of the server, and a folder for the intents."""
+"""Every scenario of docs/start/try-it.md. Arguments: the address of the server, and a folder for the intents."""
 
 import sys
 from pathlib import Path

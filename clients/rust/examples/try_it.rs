@@ -1,4 +1,4 @@
-//! Runs the scenarios of docs/try-it.md: `try_it URL FOLDER`.
+//! Runs the scenarios of docs/start/try-it.md: `try_it URL FOLDER`.
 
 use std::time::Duration;
 

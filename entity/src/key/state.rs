@@ -40,7 +40,7 @@ pub enum KeyState {
     OutcomeUnknown,
 }
 
-/// An event that moves a key, as in section 2 of the contract.
+/// An event that moves a key, as in `docs/reference/recovery.md`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, VariantArray)]
 pub enum Event {
     /// A request takes a fresh key, or a released one if it is the same request.

@@ -62,8 +62,8 @@ async fn repeating_a_claim_has_no_further_effect(fresh: Fresh) {
     }
 }
 
-/// The number of statements is a promise (`docs/benchmarks.md`). It also tells the order in which a
-/// claim inserts and reads.
+/// The number of statements is a promise (`docs/reference/benchmarks.md`). It also tells the order
+/// in which a claim inserts and reads.
 async fn a_claim_and_a_finalize_send_no_needless_statement(fresh: Fresh) {
     let (db, keys) = (&fresh.db, &fresh.keys);
     let is_postgres = fresh.raw.get_database_backend() == DatabaseBackend::Postgres;

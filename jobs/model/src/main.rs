@@ -1,6 +1,6 @@
 //! Checks the promises of the service for every order of events within small bounds.
 //!
-//! `docs/testing.md` explains the model. `runs.rs` contains the tests.
+//! `docs/develop/testing.md` explains the model. `runs.rs` contains the tests.
 #![expect(clippy::print_stdout, reason = "the tests print figures and counter-examples")]
 
 mod actions;

@@ -1,4 +1,4 @@
-//! The promises of the contract (section 1) as properties of states.
+//! The guarantees of `docs/start/guarantees.md` as properties of states.
 //!
 //! Promises 3 and 4 are about the future. So the checker removes the workers from each state and
 //! continues from there, once for each [`Future`]. The release job then runs once per tick, and

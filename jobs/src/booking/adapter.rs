@@ -1,7 +1,8 @@
-//! What an adapter does, and the classes of its results. `docs/adapters.md` shows how to write one.
+//! What an adapter does, and the classes of its results. `docs/develop/adapters.md` shows how to
+//! write one.
 //!
-//! Every response and every failure falls into exactly one class (contract, section 5). The engine
-//! decides by the class alone. A [`Fault`] says why, for the gate, the log and the caller.
+//! Every response and every failure falls into exactly one class (`docs/connect/protocol.md`). The
+//! engine decides by the class alone. A [`Fault`] says why, for the gate, the log and the caller.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Our own protocol (contract, section 5). Every failure and every status becomes exactly one
-//! class.
+//! Our own protocol (`docs/connect/protocol.md`). Every failure and every status becomes exactly
+//! one class.
 
 use async_trait::async_trait;
 use entity::extras::Extras;

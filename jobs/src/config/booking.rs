@@ -187,9 +187,9 @@ pub enum OctoEnvironment {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Protocol {
-    /// Our own REST protocol: docs/contract.md, section 5
+    /// Our own REST protocol: docs/connect/protocol.md
     Http,
-    /// The open standard of tours, activities and attractions: docs/octo.md
+    /// The open standard of tours, activities and attractions: docs/connect/octo.md
     Octo,
 }
 
@@ -204,7 +204,7 @@ pub enum OnAbsent {
 /// Parses `BOOKING_PROTOCOL`.
 fn protocol() -> impl TypedValueParser<Value = Protocol> {
     let rest = PossibleValue::new("rest")
-        .help("Any REST system, as BOOKING_MAPPING describes it: docs/connect.md");
+        .help("Any REST system, as BOOKING_MAPPING describes it: docs/connect/rest.md");
     let names =
         Protocol::value_variants().iter().filter_map(Protocol::to_possible_value).chain([rest]);
     PossibleValuesParser::new(names)

@@ -56,7 +56,7 @@ pub fn octo(
         (None, None) => {
             return Err(
                 "OCTO_ITEMS is not set: name the file that says what each item_code books \
-             (docs/octo.md)"
+             (docs/connect/octo.md)"
                     .into(),
             );
         }

@@ -1,5 +1,5 @@
 //! The gate: every call of this process to the booking system first waits here for its turn
-//! (`docs/rush.md`).
+//! (`docs/operate/rate-limits.md`).
 //!
 //! A call that waits here has no effect, and its caller can be told so. A call that waits in the
 //! booking system's queue may time out, and then nobody knows whether it booked.

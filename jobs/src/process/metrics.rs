@@ -1,4 +1,4 @@
-//! Counters of this process, and the text of `/metrics` (OpenMetrics). `docs/monitoring.md`
+//! Counters of this process, and the text of `/metrics` (OpenMetrics). `docs/reference/metrics.md`
 //! explains every metric.
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};

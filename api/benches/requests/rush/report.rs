@@ -1,4 +1,4 @@
-//! Prints the figures of a rush. `docs/benchmarks.md` explains the columns.
+//! Prints the figures of a rush. `docs/reference/benchmarks.md` explains the columns.
 
 use std::time::Duration;
 

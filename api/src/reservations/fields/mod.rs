@@ -57,9 +57,11 @@ mod tests {
         let schemas = &crate::openapi::document::document()["components"]["schemas"];
         let sandbox: Value =
             serde_json::from_str(include_str!("../../sandbox/openapi.json")).unwrap();
-        let contract =
-            std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/contract.md"))
-                .unwrap();
+        let contract = std::fs::read_to_string(concat!(
+            env!("CARGO_MANIFEST_DIR"),
+            "/../docs/reference/http-api.md"
+        ))
+        .unwrap();
         let in_table = |name| {
             contract
                 .lines()
@@ -85,7 +87,7 @@ mod tests {
                     include_str!("../../console/texts.js").contains(&format!(" {name}: [")),
                 ),
                 ("api/src/sandbox/openapi.json", is_sent("NewBooking") && is_sent("Booking")),
-                ("docs/contract.md", in_table(name)),
+                ("docs/reference/http-api.md", in_table(name)),
             ];
             lacking.extend(
                 places

@@ -1,5 +1,5 @@
-//! Reads and validates the fields of a create or change body. The limits are in section 3 of the
-//! contract.
+//! Reads and validates the fields of a create or change body. The limits are in
+//! `docs/reference/http-api.md#reservations`.
 
 use std::collections::BTreeMap;
 use std::sync::LazyLock;

@@ -534,7 +534,7 @@ async fn check(case: &Case, server: &JsonServer, edits: Edits<'_>) -> Exit {
 
 async fn the_file_of_the_page_passes_the_check(case: &Case) {
     let (server, file) = (JsonServer::start(case).await, case.folder().join("page.toml"));
-    let block = include_str!("../../../../docs/connect.md").split("```toml\n").nth(1).unwrap();
+    let block = include_str!("../../../../docs/connect/rest.md").split("```toml\n").nth(1).unwrap();
     std::fs::write(&file, block.split("```").next().unwrap()).unwrap();
     let setup = server
         .program(case, "reservation-ctl", &[])

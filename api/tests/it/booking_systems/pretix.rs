@@ -490,7 +490,7 @@ fn a_national_phone_number_stays_here() {
     });
 }
 
-/// `docs/guarantees.md` tells the desk how to notice both.
+/// `docs/support/staff-changes.md` tells the desk how to notice both.
 #[test]
 #[ignore = "needs pretix: run `make test-pretix`"]
 fn a_split_or_reactivated_order_outlives_the_cancellation() {
@@ -515,7 +515,7 @@ fn a_split_or_reactivated_order_outlives_the_cancellation() {
     });
 }
 
-/// `docs/guarantees.md` names this limit.
+/// `docs/support/staff-changes.md` names this limit.
 #[test]
 #[ignore = "needs pretix: run `make test-pretix`"]
 fn an_expired_order_can_be_paid_after_the_cancellation() {

@@ -121,8 +121,8 @@ async fn a_synchronous_standby_has_every_acknowledged_commit(case: &Case) {
     case.expect_no_orphans(&upstream, &services[1]).await;
 }
 
-/// `docs/guarantees.md` describes this limit of asynchronous replication: a request whose claim is
-/// lost may book again.
+/// `docs/start/guarantees.md` describes this limit of asynchronous replication: a request whose
+/// claim is lost may book again.
 async fn an_asynchronous_standby_may_miss_the_last_commits(case: &Case) {
     let cluster = Cluster::start(Replication::Asynchronous).await;
     let (upstream, services) = start_services(case, &cluster).await;

@@ -231,7 +231,7 @@ async fn an_empty_list_says_so_only_on_a_terminal(case: &Case) {
 }
 
 async fn the_manual_has_an_example_of_every_command(case: &Case) {
-    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/commands.md");
+    let page = concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/reference/commands.md");
     let page = std::fs::read_to_string(page).unwrap();
     let (mut commands, mut examples) = (vec![String::new()], 0);
     while let Some(command) = commands.pop() {

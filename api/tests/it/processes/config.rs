@@ -176,12 +176,15 @@ async fn a_misspelt_setting_stops_the_start(case: &Case) {
         .expect_refusal();
 }
 
-/// `--help` and the tables in `docs/settings.md` have the same settings and defaults.
+/// `--help` and the tables in `docs/reference/settings.md` have the same settings and defaults.
 async fn help_lists_every_setting(case: &Case) {
     let help = case.program("api").arguments(["--help"]).run().await;
     help.expect_success();
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/../docs/settings.md"))
-        .unwrap();
+    let page = std::fs::read_to_string(concat!(
+        env!("CARGO_MANIFEST_DIR"),
+        "/../docs/reference/settings.md"
+    ))
+    .unwrap();
     let name = |text: &str| {
         text.chars().take_while(|c| c.is_ascii_uppercase() || *c == '_').collect::<String>()
     };

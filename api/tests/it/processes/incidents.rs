@@ -1,5 +1,5 @@
-//! Plays the incidents of the runbook (`docs/monitoring.md`). The alert that the runbook names must
-//! fire, by our rules over real scrapes.
+//! Plays the incidents of the runbook (`docs/operate/monitoring.md`). The alert that the runbook
+//! names must fire, by our rules over real scrapes.
 
 use crate::support::prelude::*;
 use std::collections::BTreeMap;

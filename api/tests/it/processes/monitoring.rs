@@ -47,7 +47,7 @@ async fn every_metric_is_explained_and_every_name_exists(case: &Case) {
         .filter(|line| !line.starts_with('#'))
         .map(|line| format!("{line}\n"))
         .collect();
-    let (served, explained) = (names(&samples), names(&read("monitoring.md")));
+    let (served, explained) = (names(&samples), names(&read("reference/metrics.md")));
     assert_eq!(served, explained, "served and explained");
     for file in
         ["monitoring/alerts.yaml", "monitoring/dashboard.json", "monitoring/alerts.test.yaml"]

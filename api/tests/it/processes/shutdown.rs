@@ -253,7 +253,7 @@ async fn a_stopping_release_job_finishes_its_keys_and_takes_no_more(case: &Case)
     wait_until_completed(&service, &keys).await;
 }
 
-/// Contract, section 4: `DRAIN_DELAY`.
+/// `DRAIN_DELAY`, as `docs/reference/settings.md` describes it.
 async fn a_draining_service_still_accepts_requests(case: &Case) {
     let upstream = case.upstream().await;
     let service = case.api(&upstream).set("DRAIN_DELAY", "3s").start().await;

@@ -55,7 +55,7 @@ async fn other_roles_that_may_write_tokens_are_named(case: &Case) {
         match (&found[..], roles) {
             ([], None) => {}
             ([line], Some(roles)) if line.ends_with(&format!("roles=\"{roles}\"")) => {
-                assert!(line.contains("docs/postgresql.md#a-schema-of-its-own"), "{line}");
+                assert!(line.contains("docs/operate/postgresql.md#a-schema-of-its-own"), "{line}");
             }
             _ => panic!("{found:?} should name {roles:?}"),
         }

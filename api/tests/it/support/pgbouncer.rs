@@ -20,7 +20,7 @@ pub struct PgBouncer {
 
 impl PgBouncer {
     /// Starts it in front of `postgres://user@host:port`, with the settings of
-    /// `docs/postgresql.md`. `sessions` limits the server connections per database.
+    /// `docs/operate/postgresql.md`. `sessions` limits the server connections per database.
     pub async fn start(server: &str, pool_mode: &str, sessions: usize) -> Self {
         let (user, address) =
             server.trim_start_matches("postgres://").rsplit_once('@').expect("user@host:port");

@@ -1,5 +1,5 @@
 //! OCTO, the open standard of tours, activities and attractions (<https://docs.octo.travel>, and
-//! `docs/octo.md`).
+//! `docs/connect/octo.md`).
 //!
 //! A booking takes two steps: a hold, and its confirmation. Suppliers differ in what they answer to
 //! a repeated or late request, so after any doubt this adapter looks the booking up instead of

@@ -1,4 +1,4 @@
-//! Any REST system, as a mapping file describes it (`docs/mapping.md`).
+//! Any REST system, as a mapping file describes it (`docs/reference/mapping.md`).
 //!
 //! The file says what to send and how to read a response. It decides nothing that can book twice:
 //! this adapter compares the references, and whatever the file does not explain is unknown.

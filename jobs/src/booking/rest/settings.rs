@@ -65,7 +65,7 @@ impl FromArgMatches for RestArgs {
             (true, None) => {
                 return Err(wrong(
                     "BOOKING_MAPPING is not set: name the file that describes the system \
-                         (docs/connect.md)"
+                         (docs/connect/rest.md)"
                         .into(),
                 ));
             }

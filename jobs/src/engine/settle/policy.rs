@@ -1,4 +1,4 @@
-//! Decides what a worker may do next and what it may believe (contract, section 5).
+//! Decides what a worker may do next and what it may believe (`docs/reference/recovery.md`).
 //!
 //! These functions use no clock, no network and no database. The model check runs them over every
 //! order of events.

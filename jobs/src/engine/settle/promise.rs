@@ -1,5 +1,5 @@
 //! A 202 is a promise: the request is sent although its process stops or dies, or the booking
-//! system is away for a while (contract, section 3, "A 202 is a promise").
+//! system is away for a while (`docs/reference/http-api.md#accepted-requests`).
 //!
 //! While nothing can have had an effect, the key is marked as not sent, so any worker may send it.
 //! A worker commits "sending" at its turn. A request with a free turn is never marked. Once a send

@@ -1,6 +1,6 @@
-//! Decides what a worker does for a caller who is not there: one who has a 202 (contract, section 3,
-//! "A 202 is a promise"), or who has cancelled the order. As in `policy.rs`, these functions are
-//! pure, and the model check calls them.
+//! Decides what a worker does for a caller who is not there: one who has a 202
+//! (`docs/reference/http-api.md#accepted-requests`), or who has cancelled the order. As in
+//! `policy.rs`, these functions are pure, and the model check calls them.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
 //! Decides about a key whose request the booking system has, and about which it still decides
-//! (contract, section 5, "A booking that waits for approval").
+//! (`docs/api/approvals.md`).
 //!
 //! No step here sends the request again or releases the key. Like `policy.rs`, these functions use
 //! no clock, no network and no database, and the model check runs them.

@@ -31,7 +31,7 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
                 "the database is restored from {}\n{kept}\
                  it knows nothing newer than the backup, and erased names and deleted webhooks \
                  are back: before you start any process, run `reservation-ctl keys park`, and go on \
-                 with \"After a restore\" in docs/backups.md",
+                 with \"After a restore\" in docs/operate/backups.md",
                 file.display()
             ))
         }
