@@ -1,7 +1,7 @@
 //! All routes and the layers around them. From the outside in: security headers, CORS, root, host
 //! check, routes.
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use poem::error::MethodNotAllowedError;
 use poem::http::uri::Authority;
@@ -79,7 +79,7 @@ pub fn app(
     // Callers of a booking system that hangs fill theirs. Operators must get in all the same.
     let operator_memory = RequestMemory::new(OPERATOR_MEMORY, LIST_LIMIT_BYTES);
     let routes = Route::new()
-        .nest("/docs", swagger_ui::endpoint())
+        .nest("/docs", on_first_use(swagger_ui::endpoint))
         .at("/openapi.yaml", get(document::endpoint("application/yaml", document::yaml)))
         .at(
             "/openapi.json",
@@ -92,11 +92,11 @@ pub fn app(
         .at("/favicon.ico", get(icon))
         .nest(
             operator::PREFIX,
-            operator::service().into_endpoint().around(admit_operators).around(
+            on_first_use(operator::service).around(admit_operators).around(
                 move |operations, request| operator_memory.clone().limit(operations, request),
             ),
         )
-        .nest("/console", crate::console::endpoint())
+        .nest("/console", on_first_use(crate::console::endpoint))
         // The operations are nested at the root, so they also get the requests for `/` itself.
         .nest_no_strip(
             "/",
@@ -134,6 +134,19 @@ pub fn app(
     .around(add_security_headers)
     .around(move |root, request| close_while_stopping(settings.stopping.clone(), root, request))
     .map_to_response()
+}
+
+/// Builds a group of routes at its first request. poem compiles a regular expression for each
+/// route, which would otherwise take a third of the start.
+fn on_first_use<E>(build: fn() -> E) -> impl Endpoint<Output = Response>
+where
+    E: IntoEndpoint<Endpoint: 'static> + 'static,
+{
+    let routes = Arc::new(LazyLock::new(move || build().into_endpoint().map_to_response().boxed()));
+    poem::endpoint::make(move |request| {
+        let routes = Arc::clone(&routes);
+        async move { (**routes).call(request).await }
+    })
 }
 
 fn known_paths() -> Vec<KnownPath> {

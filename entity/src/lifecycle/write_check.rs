@@ -1,7 +1,6 @@
 //! Readiness: could a booking be stored right now, its claim and its outcome?
 
 use sea_orm::Value;
-use sha2::{Digest as _, Sha256};
 use uuid::Uuid;
 
 use super::Keys;
@@ -64,7 +63,7 @@ impl Keys {
         }
         let id = Uuid::new_v4().to_string();
         let digest: Value = KeyDigest::of("write-check", Operation::Create, &id).into();
-        let filling = incompressible(&id);
+        let filling = incompressible();
         let note: String =
             filling[..NOTE_CHARACTERS].iter().map(|byte| char::from(b'0' + byte % 64)).collect();
         let tx = self.db.begin().await?;
@@ -79,8 +78,15 @@ impl Keys {
     }
 }
 
-/// PostgreSQL compresses long values, so blanks would take no space.
-fn incompressible(seed: &str) -> Vec<u8> {
-    let blocks = (0..REQUEST_BYTES / 32).flat_map(|block| Sha256::digest(format!("{seed}{block}")));
-    blocks.collect()
+/// PostgreSQL compresses long values, so blanks would take no space. Xorshift is the cheapest
+/// filler that it cannot compress.
+fn incompressible() -> Vec<u8> {
+    let (mut filling, mut state) = (Vec::with_capacity(REQUEST_BYTES), 0x9e37_79b9_7f4a_7c15_u64);
+    while filling.len() < REQUEST_BYTES {
+        state ^= state << 13;
+        state ^= state >> 7;
+        state ^= state << 17;
+        filling.extend_from_slice(&state.to_le_bytes());
+    }
+    filling
 }
