@@ -26,7 +26,7 @@ CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
-.PHONY: release-checks
+.PHONY: release-checks test-all test-slow
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -34,11 +34,18 @@ help: ## list the targets
 build: ## build every binary
 	cargo build --workspace
 
-test: tools ## run the server's tests and a short storm, on SQLite and on PostgreSQL, and the browser tests (what is missing is installed on Debian)
+test: ## run the quick tests, on SQLite; they need only Rust and a C compiler
+	cargo test --workspace
+	@echo 'Left out: PostgreSQL, the slow tests and those that need other programs. `make test-all` runs them too.'
+
+test-all: test ## run `make test` and `make test-slow`
+	$(MAKE) test-slow
+
+test-slow: tools ## run what `make test` leaves out: PostgreSQL, model checker, simulations, chaos, browser (installs what is missing on Debian)
 	cargo build --workspace --bins --tests
 	.ci/with-postgres .ci/together --follow \
-		'.ci/test -- $(addprefix --skip ,$(COMPUTING)) && $(SHORT_STORM) && timeout --foreground 10m .ci/browser' \
-		'nice -n 19 .ci/test -q --tests -- $(COMPUTING)'
+		'.ci/test --tests -- --ignored $(addprefix --skip ,$(COMPUTING)) && $(SHORT_STORM) && timeout --foreground 10m .ci/browser' \
+		'nice -n 19 .ci/test -q --tests -- --ignored $(COMPUTING)'
 
 tools:
 	@.ci/needs 'ls /usr/lib/postgresql/*/bin/initdb || command -v initdb' postgresql \
@@ -108,7 +115,7 @@ bench-short: build ## run both benchmarks for seconds and unoptimised, and count
 
 chaos: build ## break everything at random and compare (SECONDS=60 MAX_FAULTS=1000 SEED=7 DB=sqlite FAULTS=kill,pause PROGRAMS=../old/target/debug)
 	CHAOS_SECONDS=$(or $(SECONDS),$(if $(MAX_FAULTS),600,60)) CHAOS_MAX_FAULTS=$(MAX_FAULTS) CHAOS_SEED=$(SEED) CHAOS_FAULTS=$(FAULTS) \
-		CHAOS_PROGRAMS=$(abspath $(PROGRAMS)) $(if $(filter sqlite,$(DB)),,.ci/with-postgres) cargo test -q -p api --test chaos -- --nocapture --test-threads=1 $(DB)
+		TEST_PROGRAMS=$(abspath $(PROGRAMS)) $(if $(filter sqlite,$(DB)),,.ci/with-postgres) cargo test -q -p api --test chaos -- --nocapture --test-threads=1 $(DB)
 
 accepted: build ## 1,000 requests with 202 through a deploy, a crash and six outages (ten minutes; needs PostgreSQL's server programs)
 	cargo test -q -p api --test chaos accepted -- --ignored --nocapture

@@ -38,8 +38,7 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-      - run: cargo test --locked
-      - run: cargo test --locked --workspace --exclude api
+      - run: make test
 
   compat:
     runs-on: ubuntu-latest

@@ -8,6 +8,8 @@ use sea_orm::{
     QueryResult, Statement,
 };
 
+pub const SQLITE_FILE: &str = "reservations.db";
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Engine {
     Sqlite,
@@ -47,7 +49,7 @@ impl Database {
         match engine {
             Engine::Sqlite => Self {
                 engine,
-                server: format!("sqlite://{}", folder.join("reservations.db").display()),
+                server: format!("sqlite://{}", folder.join(SQLITE_FILE).display()),
                 name: String::new(),
                 idle: Mutex::default(),
             },
@@ -57,15 +59,24 @@ impl Database {
 
     /// Creates a database on this PostgreSQL server.
     pub async fn create_on(server: String) -> Self {
+        // A template with open connections cannot be copied. Nobody can connect to template0.
+        Self::from_template(server, "template0").await
+    }
+
+    /// Copies a PostgreSQL database to which no session is connected.
+    pub async fn copy(&self) -> Self {
+        Self::from_template(self.server.clone(), &self.name).await
+    }
+
+    async fn from_template(server: String, template: &str) -> Self {
         let database = Self {
             engine: Engine::Postgres,
             server,
             name: format!("test_{}", uuid::Uuid::new_v4().simple()),
             idle: Mutex::default(),
         };
-        // A template with open connections cannot be copied. Nobody can connect to template0.
         database
-            .run_as_admin(&format!("CREATE DATABASE {} TEMPLATE template0", database.name))
+            .run_as_admin(&format!("CREATE DATABASE {} TEMPLATE {template}", database.name))
             .await;
         database
     }

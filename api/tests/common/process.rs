@@ -140,11 +140,11 @@ fn limit_files(process: u32, full: bool) -> bool {
     set.expect("prlimit (Debian: util-linux)").success()
 }
 
-/// The path of one of our binaries, in the folder `PROGRAMS` of `make chaos` or else as built.
+/// The path of one of our binaries, in the folder `TEST_PROGRAMS` or else as built.
 /// Cargo provides only the path of `api`; the others are in the same folder.
 pub fn binary(name: &str) -> PathBuf {
     let built = Path::new(env!("CARGO_BIN_EXE_api")).with_file_name(name);
-    let other = std::env::var_os("CHAOS_PROGRAMS").filter(|folder| !folder.is_empty());
+    let other = std::env::var_os("TEST_PROGRAMS").filter(|folder| !folder.is_empty());
     let path = other.map_or(built, |folder| Path::new(&folder).join(name));
     assert!(
         path.exists(),

@@ -100,27 +100,32 @@ fn assert_mutation_breaks(mutation: Mutation, settings: Settings, promise: &'sta
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_promises_hold_with_deduplication_and_lookup() {
     let missing = assert_promises_hold(Settings { operator: true, ..BOTH });
     assert_eq!(missing, [], "these events never happened in the model");
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_promises_hold_with_deduplication_alone() {
     assert_promises_hold(Settings { operator: true, ..DEDUPLICATION });
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_promises_hold_with_lookup_alone() {
     assert_promises_hold(Settings { operator: true, ..LOOKUP });
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_promises_hold_with_neither() {
     assert_promises_hold(Settings { operator: true, ..NEITHER });
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_promises_hold_if_the_release_job_rebooks() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
         assert_promises_hold(Settings { rebook: true, ..settings });
@@ -128,12 +133,14 @@ fn the_promises_hold_if_the_release_job_rebooks() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_promises_hold_if_the_booking_system_forgets_keys() {
     assert_promises_hold(Settings { capabilities: DEDUPLICATION.capabilities, ..FORGETS });
     assert_promises_hold(FORGETS);
 }
 
 #[test]
+#[ignore = "slow"]
 fn an_order_has_one_booking_in_all_lives_of_its_key() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
         assert_promises_hold(Settings { order: true, operator: true, ..settings });
@@ -141,6 +148,7 @@ fn an_order_has_one_booking_in_all_lives_of_its_key() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_broken_rule_of_an_order_breaks_a_promise() {
     let order = Settings { order: true, ..BOTH };
     assert_mutation_breaks(Mutation::ReservationCheckedBeforeClaim, order, ONE_BOOKING);
@@ -149,6 +157,7 @@ fn every_broken_rule_of_an_order_breaks_a_promise() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_request_that_got_202_is_booked_once_also_beside_the_version_before() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
         assert_promises_hold(Settings { marks: true, operator: true, ..settings });
@@ -156,6 +165,7 @@ fn a_request_that_got_202_is_booked_once_also_beside_the_version_before() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_broken_rule_of_the_mark_breaks_a_promise() {
     for (mutation, settings, promise) in [
         (Mutation::SendingNotCommitted, NEITHER, ONE_BOOKING),
@@ -171,6 +181,7 @@ fn every_broken_rule_of_the_mark_breaks_a_promise() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_202_is_booked_once_after_an_unknown_send() {
     let resent = |settings| Settings { marks: true, resends: true, references: 1, ..settings };
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
@@ -185,6 +196,7 @@ const fn cancelled(settings: Settings) -> Settings {
 }
 
 #[test]
+#[ignore = "slow"]
 fn no_booking_of_a_cancelled_order_stands() {
     for settings in [BOTH, DEDUPLICATION, LOOKUP, NEITHER] {
         assert_promises_hold(Settings { operator: true, ..cancelled(settings) });
@@ -192,6 +204,7 @@ fn no_booking_of_a_cancelled_order_stands() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_202_that_is_sent_again_leaves_no_booking_of_a_cancelled_order() {
     for settings in [LOOKUP, DEDUPLICATION] {
         assert_promises_hold(Settings { resends: true, operator: true, ..cancelled(settings) });
@@ -199,6 +212,7 @@ fn a_202_that_is_sent_again_leaves_no_booking_of_a_cancelled_order() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_broken_rule_of_a_cancelled_order_breaks_its_promise() {
     for mutation in [
         Mutation::ClosingCheckedBeforeClaim,
@@ -210,6 +224,7 @@ fn every_broken_rule_of_a_cancelled_order_breaks_its_promise() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_broken_rule_breaks_a_promise() {
     assert_mutation_breaks(Mutation::FinalizeWithoutToken, LOOKUP, NO_ORPHAN);
     assert_mutation_breaks(Mutation::UnclaimAfterUnknownSend, BOTH, NO_ORPHAN);
@@ -232,6 +247,7 @@ fn every_broken_rule_breaks_a_promise() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn every_broken_assumption_breaks_a_promise() {
     let paused = |settings| Settings { pause_before_send: i8::MAX, ..settings };
     assert_promise_breaks(

@@ -111,7 +111,7 @@ async fn a_killed_migration_is_never_half_applied(case: &Case) {
 /// Five processes start on an empty database, and one of them is killed during its start.
 async fn other_processes_start_while_one_dies_during_its_migration(case: &Case) {
     for round in 0..6 {
-        let fresh = Case::new(case.engine).await;
+        let fresh = Case::empty(case.engine).await;
         let upstream = fresh.upstream().await;
         let killed = fresh.api(&upstream).spawn();
         let services: Vec<_> = (0..4).map(|_| fresh.api(&upstream).spawn()).collect();

@@ -10,7 +10,7 @@ use futures_util::{StreamExt, stream};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
-tests!(both[a_crash_at_any_point_and_again_there_books_once]);
+tests!(both[a_crash_at_any_point_and_again_there_books_once: "slow"]);
 
 /// The number of scenarios that run at the same time. They mostly wait for leases, so they need
 /// little CPU.

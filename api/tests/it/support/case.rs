@@ -22,6 +22,10 @@ fn limit() -> Duration {
     Duration::from_secs(60 * minutes)
 }
 
+/// These modules test first starts and upgrades, so their databases begin empty. Every other test
+/// gets a copy of a migrated one.
+const FIRST_STARTS: [&str; 3] = ["::databases::", "::processes::", "::command_line::"];
+
 pub struct Case {
     pub engine: Engine,
     pub database: Database,
@@ -47,7 +51,8 @@ fn run_boxed(engine: Engine, name: &str, test: Test) {
         .build()
         .expect("a runtime");
     runtime.block_on(async {
-        let case = Case::new(engine).await;
+        let begins_empty = FIRST_STARTS.iter().any(|module| name.contains(module));
+        let case = Case::create(engine, begins_empty).await;
         let outcome = AssertUnwindSafe(async {
             tokio::time::timeout(limit(), test(&case))
                 .await
@@ -70,9 +75,22 @@ fn run_boxed(engine: Engine, name: &str, test: Test) {
 }
 
 impl Case {
+    /// A further case, with a migrated database.
     pub async fn new(engine: Engine) -> Self {
+        Self::create(engine, false).await
+    }
+
+    /// A further case, with a database that no program has opened.
+    pub async fn empty(engine: Engine) -> Self {
+        Self::create(engine, true).await
+    }
+
+    async fn create(engine: Engine, begins_empty: bool) -> Self {
         let folder = TempDir::with_prefix("reservation-test-").expect("a folder");
-        let database = Database::create(engine, folder.path()).await;
+        let database = match begins_empty {
+            true => Database::create(engine, folder.path()).await,
+            false => Database::create_migrated(engine, folder.path()).await,
+        };
         Self {
             engine,
             database,

@@ -53,6 +53,10 @@ impl Database {
         Self { database: database::Database::create(engine, folder).await, link: OnceCell::new() }
     }
 
+    pub async fn create_migrated(engine: Engine, folder: &Path) -> Self {
+        Self { database: super::template::copy(engine, folder).await, link: OnceCell::new() }
+    }
+
     pub async fn remove(&self) {
         self.database.remove().await;
         if self.engine == Engine::Postgres {

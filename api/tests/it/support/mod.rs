@@ -18,6 +18,7 @@ pub mod real_systems;
 pub mod receiver;
 pub mod rooms;
 pub mod service;
+mod template;
 pub mod upstream;
 mod upstream_answers;
 pub use crate::common::wait;
@@ -42,6 +43,7 @@ pub use crate::common::database::Engine;
 ///
 /// Plain `cargo test` ignores what needs PostgreSQL or another program. Name that program for one
 /// test as `a: "needs promtool"`, or for all before the lists, as `"needs promtool":`.
+/// Mark a test that takes over five seconds alone in the same way, as `a: "slow"`.
 macro_rules! tests {
     ($needs:literal: $($lists:tt)*) => { tests!(@lists [$needs] $($lists)*); };
     (

@@ -8,7 +8,7 @@ use std::sync::LazyLock;
 /// Builds them beside `api`, unless the programs come from another folder. All tests wait for that,
 /// so no compiler runs beside a test.
 pub fn build_once() {
-    if std::env::var_os("CHAOS_PROGRAMS").is_some_and(|folder| !folder.is_empty()) {
+    if std::env::var_os("TEST_PROGRAMS").is_some_and(|folder| !folder.is_empty()) {
         return;
     }
     static BUILD: LazyLock<Output> = LazyLock::new(|| command().output().expect("cargo runs"));

@@ -58,6 +58,7 @@ fn nearly_all(what: &str, judge: impl Fn(u64) -> (f64, f64, f64, String)) {
 }
 
 #[test]
+#[ignore = "slow"]
 fn after_an_incident_the_gate_is_never_worse_than_a_restart() {
     nearly_all("as good as a restart", |seed| {
         let dice = &mut Dice::seed_from_u64(seed);
@@ -89,6 +90,7 @@ fn after_an_incident_the_gate_is_never_worse_than_a_restart() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn a_failure_stays_where_it_is() {
     nearly_all("as good as without the failure", |seed| {
         let dice = &mut Dice::seed_from_u64(seed);
@@ -137,6 +139,7 @@ fn served(what: &str, world: &World, is_meant: impl Fn(&Caller) -> bool) -> (f64
 }
 
 #[test]
+#[ignore = "slow"]
 fn callers_go_at_full_speed_after_an_outage() {
     for (failure, lasts, count, over) in [
         (Failure::Gateway(1.0), 5.0, 60, 15.0),
@@ -161,6 +164,7 @@ fn callers_go_at_full_speed_after_an_outage() {
 /// A rolling deploy, and other times in which only some calls fail. A new process answers these
 /// callers after 2 s.
 #[test]
+#[ignore = "slow"]
 fn callers_go_at_full_speed_soon_after_a_partial_outage() {
     for (failure, lasts) in
         [(Failure::Gateway(0.33), 30.0), (Failure::Gateway(0.6), 20.0), (Failure::BrownOut, 40.0)]
@@ -181,6 +185,7 @@ fn callers_go_at_full_speed_soon_after_a_partial_outage() {
 
 /// A floor for the limit, or a quick return after every fall, would fail here.
 #[test]
+#[ignore = "slow"]
 fn a_tight_proxy_is_used_and_leaves_few_unknown_outcomes() {
     for (proxy_allows, processes, takes, count, within, may_be_unknown) in [
         (10, 1, 0.5, 300, 32.0, 40.0),
@@ -208,6 +213,7 @@ fn a_tight_proxy_is_used_and_leaves_few_unknown_outcomes() {
 
 /// Tickets that the proxy refuses take a turn, but no place at the proxy.
 #[test]
+#[ignore = "slow"]
 fn tickets_do_not_hide_a_tight_proxy() {
     for (count, others_take) in [(400, 0.05), (400, 0.2), (2000, 0.05), (2000, 0.2)] {
         let tickets = evenly(count, 2.0..42.0, Caller { wish: Wish::Ticket, ..GUEST });
@@ -223,6 +229,7 @@ fn tickets_do_not_hide_a_tight_proxy() {
 
 /// The load that the system served a moment ago must not excuse its errors for long.
 #[test]
+#[ignore = "slow"]
 fn a_proxy_that_becomes_tight_is_kept_to() {
     for calls in [2, 6] {
         let world = World {
@@ -237,6 +244,7 @@ fn a_proxy_that_becomes_tight_is_kept_to() {
 
 /// Here the limit is seldom full, and the errors come one by one.
 #[test]
+#[ignore = "slow"]
 fn a_tight_proxy_is_kept_to_on_an_ordinary_day() {
     for (proxy_allows, processes) in [(2, 1), (5, 1), (5, 2)] {
         let dice = &mut Dice::seed_from_u64(1);
@@ -256,6 +264,7 @@ fn a_tight_proxy_is_kept_to_on_an_ordinary_day() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn stray_errors_do_not_throttle_a_rush_that_is_sold_out() {
     let callers = vec![Caller { wish: Wish::SoldOut, ..GUEST }; 3000];
     let incident = Some((Failure::Gateway(0.01), 0.0..300.0));
@@ -264,6 +273,7 @@ fn stray_errors_do_not_throttle_a_rush_that_is_sold_out() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn many_cancellations_or_tickets_do_not_open_the_gate_for_the_next_sale() {
     for wish in [Wish::Cancellation, Wish::Ticket] {
         let many = vec![Caller { wish, ..GUEST }; 800];
@@ -276,6 +286,7 @@ fn many_cancellations_or_tickets_do_not_open_the_gate_for_the_next_sale() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn calls_that_time_out_in_a_queue_lower_the_limit_for_good() {
     for (wish, takes, count, within, may_be_unknown) in [
         (Wish::Cancellation, 1.5, 24, 60.0, 12.0),
@@ -292,6 +303,7 @@ fn calls_that_time_out_in_a_queue_lower_the_limit_for_good() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn tickets_slow_neither_bookings_nor_the_tickets_of_another_account() {
     let ticket = Caller { wish: Wish::Ticket, ..GUEST };
     let flaky = evenly(180, 0.0..30.0, Caller { fails: Some(Failure::Gateway(0.2)), ..ticket });

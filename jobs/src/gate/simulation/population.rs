@@ -134,6 +134,7 @@ impl System {
 }
 
 #[test]
+#[ignore = "slow"]
 fn typical_systems_are_used_in_full_and_lose_few_calls() {
     let (quick, half) = (About(0.2), Between(0.4, 0.6));
     let steady = |takes, rate| system(WIDE, takes, Steady(rate, 120.0));
@@ -194,6 +195,7 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn nearly_all_systems_drawn_at_random_meet_the_goals() {
     for (is_wide, may_be_slow, may_lose) in [(true, 3, 0), (false, 11, 5)] {
         let runs: Vec<_> = seeds().map(|seed| System::draw(seed, is_wide).judge(seed)).collect();

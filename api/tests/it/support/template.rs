@@ -1,0 +1,40 @@
+//! A database that is migrated once per run. Copying it is far cheaper than migrating anew.
+
+use std::path::Path;
+use std::process::Command;
+
+use tokio::sync::OnceCell;
+
+use super::Engine;
+use crate::common::database::{Database, SQLITE_FILE};
+use crate::common::process::binary;
+
+/// Creates a migrated database: a file in the folder, or a database on the server of the run.
+pub async fn copy(engine: Engine, folder: &Path) -> Database {
+    static SQLITE: OnceCell<Vec<u8>> = OnceCell::const_new();
+    static POSTGRES: OnceCell<Database> = OnceCell::const_new();
+    match engine {
+        Engine::Sqlite => {
+            let bytes = SQLITE.get_or_init(migrated_file).await;
+            std::fs::write(folder.join(SQLITE_FILE), bytes).unwrap();
+            Database::create(engine, folder).await
+        }
+        Engine::Postgres => POSTGRES.get_or_init(|| migrated(engine, folder)).await.copy().await,
+    }
+}
+
+async fn migrated_file() -> Vec<u8> {
+    let folder = tempfile::tempdir().unwrap();
+    let database = migrated(Engine::Sqlite, folder.path()).await;
+    database.execute("PRAGMA wal_checkpoint(TRUNCATE)").await;
+    std::fs::read(folder.path().join(SQLITE_FILE)).unwrap()
+}
+
+async fn migrated(engine: Engine, folder: &Path) -> Database {
+    let database = Database::create(engine, folder).await;
+    let mut migrate = Command::new(binary("migration"));
+    migrate.args(["up", "--database-acquire-timeout=60s", "--database-url", &database.url(None)]);
+    let output = migrate.output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    database
+}
