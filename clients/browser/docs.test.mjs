@@ -6,6 +6,7 @@ import { launch } from "./chromium.mjs";
 import { freePort, startProxy, startService, TOKEN } from "./service.mjs";
 
 const CREATE = "#operations-Reservations-createReservation";
+const KEY = "#operations-Reservations-getIdempotencyKey";
 const CHANGE = "#operations-Reservations-changeReservation";
 const ENSURE = "#operations-Reservations-ensureReservation";
 const TICKET = "#operations-Reservations-getBooking";
@@ -63,7 +64,7 @@ async function setBody(page, change, operation = CREATE) {
 async function execute(page, operation = CREATE) {
   const clear = page.locator(`${operation} .btn-clear`);
   if (await clear.isVisible()) await clear.click(); // otherwise this would read the previous response
-  const responded = page.waitForResponse((response) => new URL(response.url()).pathname.includes("/reservations"));
+  const responded = page.waitForResponse((response) => /\/(reservations|idempotency-keys)/.test(response.url()));
   await page.click(`${operation} .btn.execute`);
   const response = await responded;
   const shown = page.locator(`${operation} .live-responses-table`);
@@ -91,7 +92,7 @@ async function pictureOfResponse(page, name) {
 }
 
 test("the steps suggested on the page work", async () => {
-  const service = await startService();
+  const service = await startService({ SHUTDOWN_GRACE: "1s" }); // the last booking never ends
   try {
     const { page, faults } = await open(`${service.url}/docs`);
     await picture(page, "docs-light");
@@ -119,6 +120,9 @@ test("the steps suggested on the page work", async () => {
     assert.match(other.text, /key-reused/);
     assert.match(other.text, /\/quantity/);
 
+    await tryItOut(page, KEY);
+    assert.match((await execute(page, KEY)).text, new RegExp(`${key}.*"completed"`, "s"));
+
     await page.click(`${CREATE} .new-key`);
     assert.notEqual(await keyInput(page).inputValue(), key);
     await setBody(page, { item_code: "SLOW-8" });
@@ -134,6 +138,12 @@ test("the steps suggested on the page work", async () => {
     const settled = await execute(page);
     assert.equal(settled.status, 201);
     assert.match(settled.text, /idempotent-replayed: true/);
+
+    await page.click(`${CREATE} .new-key`);
+    await setBody(page, { item_code: "SLOW-600" });
+    await prefer.fill("respond-async");
+    assert.equal((await execute(page)).status, 202);
+    assert.match((await execute(page, KEY)).text, new RegExp(`${await keyInput(page).inputValue()}.*"in_progress"`, "s"));
 
     assert.deepEqual(faults, []);
     await page.close();
@@ -198,7 +208,9 @@ test("the first screen shows the operations, and their errors are folded", async
   try {
     for (const viewport of [{ width: 1280, height: 800 }, { width: 390, height: 844 }]) {
       const { page } = await open(`${service.url}/docs`, { viewport });
-      const { y, height } = await page.locator(CREATE).boundingBox();
+      const order = await page.locator(".opblock").evaluateAll((all) => all.map(({ id }) => `#${id}`));
+      assert.deepEqual(order.slice(0, 6), [CREATE, KEY, CHANGE, TICKET, ENSURE, CANCEL]);
+      const { y, height } = await page.locator(ENSURE).boundingBox();
       assert.ok(y + height <= viewport.height, `the fifth operation ends at ${y + height}`);
       await authorize(page);
       await tryItOut(page);

@@ -10,18 +10,29 @@ ui.addEventListener('click', ({ target }) => {
   setTimeout(() => operation?.querySelector('.execute')?.scrollIntoView({ block: 'nearest' }));
 }, true);
 
-// The last reservation that a response showed, by the names of the fields that it fills in.
-let last = {};
+// The last reservation and key, by the names of the fields that they fill in.
+const last = {};
 let lastOrder;
 const filledIn = new Set();
 function remember(response) {
   if (response.ok && response.body?.id && response.headers.etag) {
-    last = { id: response.body.id, 'If-Match': response.headers.etag };
+    Object.assign(last, { id: response.body.id, 'If-Match': response.headers.etag });
     lastOrder = response.body.client_reference ?? lastOrder;
     [...Object.values(last), lastOrder].forEach((value) => value && filledIn.add(value));
     ui.dispatchEvent(new Event('reservation'));
   }
   return response;
+}
+
+// The key comes from the request, so that its state can be read before the response arrives.
+function rememberKey(request) {
+  const key = request.method === 'POST' && request.headers['Idempotency-Key'];
+  if (key) {
+    last.key = key.replace(/^"([\w-]+)"$/, '$1');
+    filledIn.add(last.key);
+    ui.dispatchEvent(new Event('reservation'));
+  }
+  return request;
 }
 
 // Wraps the input of each parameter. Its description is the name of the parameter.
@@ -76,8 +87,8 @@ const folds = () => ({
 });
 
 // The order of the steps. The other operations follow.
-const FIRST = ['ensureReservation', 'getBooking', 'changeReservation', 'cancelOrder',
-  'createReservation'];
+const FIRST = ['createReservation', 'getIdempotencyKey', 'changeReservation', 'getBooking',
+  'ensureReservation', 'cancelOrder'];
 const place = (entry) => FIRST.indexOf(entry.getIn(['operation', 'operationId'])) + 1 || 99;
 
 // An order number is used up for good, so each visit gets its own.
@@ -100,6 +111,9 @@ fetch(`${root}openapi.json`).then((response) => response.json()).then((spec) => 
   spec.info.description =
     `<details><summary>${summary} Read how.</summary>\n\n${more.join(' ')}\n\n</details>`;
   renumberOrders(spec);
+  // Only this page regroups the operation: generated SDKs name their classes after the tags.
+  spec.paths['/idempotency-keys/{key}'].get.tags = ['Reservations'];
+  spec.tags.find(({ name }) => name === 'Idempotency').description = 'Read how the server treats keys.';
   for (const path of Object.values(spec.paths)) {
     for (const operation of Object.values(path)) {
       for (const parameter of operation.parameters || []) {
@@ -112,7 +126,7 @@ fetch(`${root}openapi.json`).then((response) => response.json()).then((spec) => 
     }
   }
   SwaggerUIBundle({
-    domNode: ui, spec, plugins: [fields, folds], responseInterceptor: remember,
+    domNode: ui, spec, plugins: [fields, folds], requestInterceptor: rememberKey, responseInterceptor: remember,
     operationsSorter: (one, other) => place(one) - place(other),
     deepLinking: true, persistAuthorization: true, displayRequestDuration: true,
   });
