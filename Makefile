@@ -65,6 +65,7 @@ test-docs: build tools ## run the commands, cron lines and nginx.conf of the pag
 	.ci/links
 	.ci/readme README.md
 	.ci/readme README.ja.md
+	.ci/readme docs/operate/jobs.md
 	BOOKING_PROTOCOL=octo .ci/readme docs/connect/octo.md
 	.ci/needs 'command -v sqlite3' sqlite3 -- 'ls /usr/sbin/nginx || command -v nginx' nginx-light -- 'openssl version' openssl
 	.ci/nginx
@@ -129,6 +130,7 @@ package: ## build the Debian package (needs cargo-deb; it is installed)
 	target/release/jobs --write-manual target/manual
 	target/release/migration --write-manual target/manual
 	target/release/reservation-ctl --write-manual target/manual
+	.ci/links --copy-to target/manual/doc
 	cargo deb -p api --no-build --no-strip
 
 test-package: package ## install, upgrade and remove the package on a server in a container (needs root on Debian)
