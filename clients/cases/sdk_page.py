@@ -1,0 +1,53 @@
+"""Follows docs/api/sdks.md as printed, in an empty folder, and runs its programs through a faulty proxy.
+
+python sdk_page.py
+"""
+
+import re
+import subprocess
+import tempfile
+from pathlib import Path
+
+import proxy as p
+from service import ROOT, Service
+
+PRINTED_URL = "http://127.0.0.1:8000"
+#: Longer than any delay of a loop that ignores Retry-After.
+RETRY_AFTER = 2
+
+
+def shell(script: str, folder: Path) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(["bash", "-ec", script], cwd=folder, capture_output=True, text=True, timeout=900)
+
+
+def follow(language: str, service: Service, folder: Path) -> None:
+    section = (ROOT / "docs/api/sdks.md").read_text().split(f"\n## {language}\n")[1].split("\n## ")[0]
+    generate, program, run_twice = re.findall(r"```\w+\n(.*?)```", section, re.DOTALL)
+    (name,) = re.findall(r"Save this as `(.+)`", section)
+    done = shell(generate.replace(PRINTED_URL, service.url), folder)
+    assert done.returncode == 0, done
+
+    def run(*faults: p.Fault) -> tuple[subprocess.CompletedProcess[str], list[p.Seen]]:
+        with p.Proxy(service.port, list(faults)) as proxy:
+            (folder / name).write_text(program.replace(PRINTED_URL, proxy.url))
+            return shell(run_twice, folder), proxy.seen
+
+    running = p.problem(409, "key-in-progress", "same_key", RETRY_AFTER)
+    done, seen = run(running, p.cut_after, p.problem(409, "outcome-unknown", "ask"), p.text_502, p.html_200, p.empty_201)
+    booked = [event["booking"]["reference"] for event in service.events("booked")]
+    assert len(booked) == 1 and done.stdout == f"confirmed {booked[0]}\n" * 2, (booked, done)
+    assert seen[1].at - seen[0].at >= RETRY_AFTER, f"{language} ignores Retry-After"
+
+    done, seen = run(p.problem(422, "booking-rejected", "never"))
+    assert done.returncode != 0 and "booking-rejected" in done.stderr and len(seen) == 1, done
+    print(f"{language}: the page's program waits, books once, and stops at a refusal", flush=True)
+
+
+def main() -> None:
+    for language in ["Python", "TypeScript"]:
+        with Service() as service, tempfile.TemporaryDirectory() as folder:
+            follow(language, service, Path(folder))
+
+
+if __name__ == "__main__":
+    main()
