@@ -1,5 +1,18 @@
 //! Measures what a support desk waits for in a large database, and what its reads and the
 //! nightly commands cost bookings.
+//!
+//! A quick request is timed 101 times and a scan three times, alternating with its baseline. `inf`
+//! marks a request that is refused or takes two minutes. With several `--server`, the run first
+//! compares their rates for each `--workload`.
+//!
+//! The console's day, and the search for an id or an order number, should take at most 5 times as
+//! long as a client's page. Beside 20 scanning lists, a search for a name should take at most 3
+//! times as long as alone. Beside those and 5 searches, a booking should take at most twice as
+//! long.
+//!
+//! Each nightly command runs once while four callers book every 10 ms, and no booking may fail. The
+//! erasure by age hits one reservation in 400. The commands are `pg_dump` and the `reservation-ctl`
+//! beside `api`, and the backup needs as much space as the database.
 
 use std::cell::Cell;
 use std::time::{Duration, Instant};

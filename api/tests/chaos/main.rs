@@ -5,6 +5,15 @@
 //!
 //! `make chaos` runs a short storm on each database, or longer ones on request.
 //! `docs/develop/testing.md` explains the checks and the results.
+//!
+//! A storm runs four worlds, one for each kind of booking system, with 16 callers each. An operator
+//! settles unknown keys by what the booking system shows. That system has a few workers and a short
+//! queue, and responds with 429 when it is full.
+//!
+//! A third of the reservations are orders, which are repeated while their keys expire, or cancelled
+//! at a random moment. Some callers ask for a 202, and then stay away or delete the reservation.
+//! Each 202 must end booked, refused, cancelled or listed, and no booking may be active after a
+//! 204.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,

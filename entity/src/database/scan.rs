@@ -2,6 +2,9 @@
 //! bookings always find a connection. Clients and operators have a share each.
 //!
 //! A turn is one batch. A caller who leaves drops its future: its batch ends, and no other begins.
+//!
+//! The journal, the closed orders and a filtered list of completed keys are each read in one turn,
+//! however large they are. A pool of fewer than 4 connections has one share for everybody.
 
 use std::sync::Arc;
 

@@ -1,6 +1,18 @@
 //! Checks the promises of the service for every order of events within small bounds.
 //!
-//! `docs/develop/testing.md` explains the model. `runs.rs` contains the tests.
+//! `docs/develop/testing.md` says how to run it. `runs.rs` contains the tests.
+//!
+//! Clients retry. Workers pause, vanish or lose their lease between any two steps. Calls take
+//! effect late or never, a proxy sends a copy, lookups answer late, retention ends, and an operator
+//! decides truthfully. The guarantees must hold in every state, even if all workers vanish then.
+//! `mutations.rs` breaks each rule and each assumption, and requires a counter-example.
+//!
+//! The bounds are two workers, two requests, one vanished worker, one lost response and two lives
+//! of the key. An order adds a request with another body, and allows one booking in all lives.
+//!
+//! `unsent.rs` adds an unsent request with a 202, which must be booked without its caller.
+//! `closing.rs` cancels an order at any moment. `holds.rs` models systems that hold first and
+//! confirm later, and `waiting.rs` a booking that waits for approval.
 #![expect(clippy::print_stdout, reason = "the tests print figures and counter-examples")]
 
 mod actions;

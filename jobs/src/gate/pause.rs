@@ -4,6 +4,15 @@
 //! An open breaker is a *pause*. It lets single calls through as *probes*, and ends when one is
 //! answered. So a wrong `Retry-After` costs little, and the queue never runs into a system that is
 //! still down.
+//!
+//! The time between probes doubles, up to `BOOKING_TIMEOUT`, or twice that after a 429, and never
+//! exceeds `Retry-After`. After five seconds of 502, for example, probes go out 1, 3 and 7 s after
+//! the fifth failure. "Pending" and "exists" are answers, not failures.
+//!
+//! Repetitions of a request have their own probes and count as no further failures, so a few
+//! requests that always fail do not block their item. Failed reads (tickets and refreshes) block
+//! only the reads of their account. For reads and cancellations, only timeouts count as failures in
+//! a row, and they block no new booking.
 
 use std::collections::HashMap;
 use std::time::Duration;

@@ -1,5 +1,9 @@
 //! Gives turns by the queue, the limit, the pace and the pauses together. It uses no clock, so the
 //! tests run minutes of a rush in a moment.
+//!
+//! A few hanging items cannot block the others. If one item holds all 8 turns, four other items may
+//! each make one call beyond an automatic limit. This holds while at most half as many items as the
+//! limit have calls in flight.
 
 use std::collections::HashMap;
 use std::time::Duration;
