@@ -3,7 +3,7 @@ openapi: "3.0.0"
 info:
   contact:
     name: "The maintainers of the Reservation API"
-  description: "Reservations that can be retried safely. To create or change one, send an `Idempotency-Key`. Create one key for each operation that you intend, before its first attempt. Send the same request with the same key until you get a final response. The operation is carried out once, and every retry gets the same bytes.\n\nIf you have order numbers, `POST /reservations/ensure` is simpler: it books each `client_reference` once, for good, and that takes the place of the key.\n\nErrors are `application/problem+json` (RFC 9457). Their member `retry` says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: correct the request. Its key is not used up.\n- `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a new one.\n\nTimes in responses are RFC 3339 in UTC. They have a fraction of a second only if it is not zero, so one response may have both `15:00:00Z` and `20:02:13.667Z`.\n\nEvery response has a `Request-Id`. Name it when you report a problem."
+  description: "Reservations that can be retried safely. To create or change one, send an `Idempotency-Key`. Create one key for each operation that you intend, before its first attempt. Send the same request with the same key until you get a final response. The operation is carried out once, and every retry gets the same bytes.\n\nIf you have order numbers, `POST /reservations/ensure` is simpler: it books each `client_reference` once, with no time limit, and needs no key.\n\nErrors are `application/problem+json` (RFC 9457). Their `retry` field says what to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the same request again.\n- `corrected`: correct the request. Its key is not used up.\n- `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n- `ask`: the outcome is unknown. Ask again with this key, and do not create a new one.\n\nTimes in responses are RFC 3339 in UTC. They have a fraction of a second only if it is not zero, so one response may have both `15:00:00Z` and `20:02:13.667Z`.\n\nEvery response has a `Request-Id`. Quote it when you report a problem."
   license:
     name: "MIT"
     url: "https://opensource.org/license/mit"
@@ -274,7 +274,7 @@ paths:
             minLength: 1
             type: "string"
         -
-          description: "Greatest number of reservations on a page, 1 to 100; 20 if absent."
+          description: "Maximum number of reservations on a page, 1 to 100; 20 if absent."
           in: "query"
           name: "limit"
           required: false
@@ -496,7 +496,7 @@ paths:
               schema:
                 type: "string"
             Location:
-              description: "Address of the reservation."
+              description: "URL of the reservation."
               schema:
                 type: "string"
             Preference-Applied:
@@ -531,7 +531,7 @@ paths:
               schema:
                 type: "string"
             Location:
-              description: "Address of the reservation."
+              description: "URL of the reservation."
               schema:
                 type: "string"
             Preference-Applied:
@@ -799,7 +799,7 @@ paths:
         - "Reservations"
   /reservations/cancel:
     post:
-      description: "The counterpart of `ensure`: it needs only the order number, and works whatever has become\nof the order. **204 means that no booking of this order stands, and that `ensure` will\nnever make one.** Send the same request until you get a final response. If a booking is\nstill under way, the service cancels it when it shows, even if you do not come back.\n\nA `POST /reservations` with this `client_reference` counts too, once it has its 202 or has\nreached the booking system. One that you send or retry later still books, and so may one\nthat still waits for its turn without a 202. Then cancel the order again.\n\nThe number is closed for good, even if no order has it yet. A mistyped number gets 204 too."
+      description: "The counterpart of `ensure`: it needs only the order number, and works in any state\nof the order. **204 means that the order has no active booking, and that `ensure` will\nnever make one.** Send the same request until you get a final response. If a booking is\nstill in progress, the service cancels it when it appears, even if you stop retrying.\n\nA `POST /reservations` with this `client_reference` is cancelled too, once it has a 202 or has\nreached the booking system. One that you send or retry later still books, and so may one\nthat is still queued without a 202. Then cancel the order again.\n\nThe number is closed permanently, even if no order has it. A mistyped number gets 204 too."
       operationId: "cancelOrder"
       requestBody:
         content:
@@ -809,7 +809,7 @@ paths:
         required: true
       responses:
         "204":
-          description: "No booking of this order stands, and `ensure` will never make one."
+          description: "The order has no active booking, and `ensure` will never make one."
         "400":
           content:
             "application/problem+json":
@@ -882,7 +882,7 @@ paths:
                   "$ref": "#/components/examples/reservation-busy"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`reservation-busy`: a change is not finished. The service goes on; retry."
+          description: "`reservation-busy`: a change is not finished. The order is closed; retry."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -928,7 +928,7 @@ paths:
                   "$ref": "#/components/examples/booking-rejected"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-rejected`: the booking system refused to cancel, so the booking stands."
+          description: "`booking-rejected`: the booking system refused to cancel. The booking is active."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -978,7 +978,7 @@ paths:
                   "$ref": "#/components/examples/booking-system-misconfigured"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-misconfigured`: the service goes on; retry."
+          description: "`booking-system-misconfigured`: the service keeps trying; retry."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -1002,7 +1002,7 @@ paths:
                   "$ref": "#/components/examples/storage-unavailable"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`outcome-pending`, `booking-system-unavailable`, `booking-system-busy`: the order is closed, and the service goes on; retry. `storage-unavailable`: retry."
+          description: "`outcome-pending`, `booking-system-unavailable`, `booking-system-busy`: the order is closed, and the service keeps trying; retry. `storage-unavailable`: retry."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -1052,7 +1052,7 @@ paths:
               schema:
                 type: "string"
             Location:
-              description: "Address of the reservation."
+              description: "URL of the reservation."
               schema:
                 type: "string"
             Preference-Applied:
@@ -1087,7 +1087,7 @@ paths:
               schema:
                 type: "string"
             Location:
-              description: "Address of the reservation."
+              description: "URL of the reservation."
               schema:
                 type: "string"
             Preference-Applied:
@@ -1122,7 +1122,7 @@ paths:
               schema:
                 type: "string"
             Location:
-              description: "Address of the reservation."
+              description: "URL of the reservation."
               schema:
                 type: "string"
             Preference-Applied:
@@ -1274,7 +1274,7 @@ paths:
                   "$ref": "#/components/examples/reference-reused"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`reference-reused`: the order has a reservation, or a request under way, with other values. `booking-rejected`: the booking system refused; a corrected order may book. Or the order was cancelled."
+          description: "`reference-reused`: the order is already booked, or in progress, with other values. `booking-rejected`: the booking system refused; a corrected order may book. Or the order was cancelled."
           headers:
             Idempotent-Replayed:
               description: "`true` if this response was stored for an earlier request; absent from the first response."
@@ -1758,7 +1758,7 @@ paths:
       tags:
         - "Reservations"
     patch:
-      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\n**Send only the members that you want to change: null erases a value.** Some generated clients send null for every\nmember that you did not set, such as `ChangeReservation.from_dict` of openapi-generator's Python client."
+      description: "Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that\nyou want to change. It is not checked again for a replay.\n\n**Send only the fields that you want to change: null erases a value.** Some generated clients send null for every\nfield that you did not set, such as `ChangeReservation.from_dict` of openapi-generator's Python client."
       operationId: "changeReservation"
       parameters:
         -
@@ -1847,7 +1847,7 @@ paths:
               schema:
                 type: "string"
             Location:
-              description: "Address of the reservation."
+              description: "URL of the reservation."
               schema:
                 type: "string"
             Preference-Applied:
@@ -2366,7 +2366,7 @@ paths:
           schema:
             type: "string"
         -
-          description: "`changes`: also take over the quantity, the times and the id that the booking system shows."
+          description: "`changes`: also copy the quantity, the times and the id that the booking system shows."
           in: "query"
           name: "follow"
           required: false
@@ -2518,7 +2518,7 @@ paths:
                   "$ref": "#/components/examples/booking-system-misconfigured"
               schema:
                 "$ref": "#/components/schemas/Problem"
-          description: "`booking-system-misconfigured`: the booking system does not accept the lookup, or answers none."
+          description: "`booking-system-misconfigured`: the booking system does not accept the lookup, or has no lookups."
           headers:
             Link:
               description: "`<.../problems/{code}>; rel=\"describedby\"`: a page that explains the problem."
@@ -3062,7 +3062,7 @@ components:
       type: "object"
     ChangeReservation:
       additionalProperties: false
-      description: "A change of a reservation, with at least one member. An absent member keeps its value, and null erases it, so check that your client does not send null for members that you did not set."
+      description: "A change of a reservation, with at least one field. An omitted field keeps its value, and null erases it, so check that your client does not send null for fields that you did not set."
       example:
         note: "two of us"
         quantity: 2
@@ -3123,7 +3123,7 @@ components:
       type: "object"
     CreateReservation:
       additionalProperties: false
-      description: "A new reservation. An optional member may be absent or null; both mean the same."
+      description: "A new reservation. An optional field may be absent or null; both mean the same."
       example:
         client_reference: "order-17"
         ends_at: "2030-01-02T11:00:00+09:00"
@@ -3160,7 +3160,7 @@ components:
           additionalProperties:
             maxLength: 500
             type: "string"
-          description: "Up to 50 pairs of texts of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later."
+          description: "Up to 50 key-value pairs of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later."
           maxProperties: 50
           nullable: true
           type: "object"
@@ -3193,14 +3193,14 @@ components:
       type: "object"
     CurrentBooking:
       additionalProperties: true
-      description: "A booking as the booking system shows it now. A member that it does not show is absent."
+      description: "A booking as the booking system shows it now. Fields that it does not show are omitted."
       properties:
         booking_id:
           description: "The id in the booking system."
           type: "string"
         details:
           additionalProperties: {}
-          description: "Tickets, vouchers or links of a confirmed booking. The members depend on the booking system."
+          description: "Tickets, vouchers or links of a confirmed booking. The fields depend on the booking system."
           type: "object"
         ends_at:
           description: "The booked end."
@@ -3218,7 +3218,7 @@ components:
           allOf:
             -
               "$ref": "#/components/schemas/BookingStatus"
-          description: "Its state there."
+          description: "The state in the booking system."
       required:
         - "booking_id"
         - "status"
@@ -3226,7 +3226,7 @@ components:
       type: "object"
     EnsureReservation:
       additionalProperties: false
-      description: "The reservation of an order. An optional member may be absent or null; both mean the same."
+      description: "The reservation of an order. An optional field may be absent or null; both mean the same."
       example:
         client_reference: "order-18"
         ends_at: "2030-01-02T11:00:00+09:00"
@@ -3237,7 +3237,7 @@ components:
         starts_at: "2030-01-02T10:00:00+09:00"
       properties:
         client_reference:
-          description: "Identifies the order within your account, for good; 1 to 255 Unicode characters without control characters. It is compared exactly: `0017` and `17` are different orders."
+          description: "Permanently identifies the order within your account; 1 to 255 Unicode characters without control characters. It is compared exactly: `0017` and `17` are different orders."
           maxLength: 255
           minLength: 1
           type: "string"
@@ -3262,7 +3262,7 @@ components:
           additionalProperties:
             maxLength: 500
             type: "string"
-          description: "Up to 50 pairs of texts of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later."
+          description: "Up to 50 key-value pairs of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later."
           maxProperties: 50
           nullable: true
           type: "object"
@@ -3395,7 +3395,7 @@ components:
       description: "How this server treats idempotency keys."
       properties:
         client_reference:
-          description: "Reservations have the member `client_reference`. Earlier releases refuse it, and their policy lacks this member."
+          description: "Reservations have the field `client_reference`. Earlier releases refuse it, and their policy lacks this field."
           type: "boolean"
         fingerprint:
           allOf:
@@ -3406,7 +3406,7 @@ components:
           description: "Name of the request header that carries the key."
           type: "string"
         key_max_length:
-          description: "Greatest length of a key, decoded."
+          description: "Maximum length of a key, decoded."
           format: "int32"
           type: "integer"
         key_syntax:
@@ -3473,10 +3473,10 @@ components:
             "$ref": "#/components/schemas/FieldError"
           type: "array"
         instance:
-          description: "Address of the reservation that the problem is about."
+          description: "URL of the reservation that the problem is about."
           type: "string"
         mismatch:
-          description: "Only with `key-reused` and `reference-reused`: JSON Pointers to the members that differ from the first request."
+          description: "Only with `key-reused` and `reference-reused`: JSON Pointers to the fields that differ from the first request."
           items:
             type: "string"
           type: "array"
@@ -3509,7 +3509,7 @@ components:
           description: "Short name of the problem, in English, or in Japanese if `Accept-Language` prefers it."
           type: "string"
         type:
-          description: "Address of a page that explains this problem: `/problems/{code}`."
+          description: "URL of a page that explains this problem: `/problems/{code}`."
           type: "string"
       required:
         - "type"
@@ -3521,7 +3521,7 @@ components:
       title: "Problem"
       type: "object"
     ProblemCode:
-      description: "The member `code`, and the last segment of `type`."
+      description: "The field `code`, and the last segment of `type`."
       enum:
         - "key-missing"
         - "key-malformed"
@@ -3555,7 +3555,7 @@ components:
       description: "The result of a refresh."
       properties:
         differences:
-          description: "With `differs`, the members that the booking system shows otherwise, such as `quantity` or `status`.\nWith `changed`, those that were taken over."
+          description: "With `differs`, the fields that differ in the booking system, such as `quantity` or `status`.\nWith `changed`, those that were updated."
           items:
             type: "string"
           type: "array"
@@ -3568,7 +3568,7 @@ components:
           allOf:
             -
               "$ref": "#/components/schemas/RefreshResult"
-          description: "`same`: the booking stands as it is stored here. `cancelled`: the reservation is cancelled, by this request or before. `differs` and\n`not_found` have changed nothing; a person should look at them.\nOnly with `follow=changes`: `changed`, the reservation has taken over other values."
+          description: "`same`: the booking matches the reservation. `cancelled`: the reservation is cancelled, by this request or before. `differs` and\n`not_found` have changed nothing; a person should look at them.\nOnly with `follow=changes`: `changed`, the reservation was updated from the booking."
       required:
         - "result"
         - "differences"
@@ -3576,7 +3576,7 @@ components:
       title: "Refresh"
       type: "object"
     RefreshFollow:
-      description: "What a refresh takes over besides a cancellation."
+      description: "What a refresh copies besides a cancellation."
       enum:
         - "changes"
       type: "string"
@@ -3633,7 +3633,7 @@ components:
         metadata:
           additionalProperties:
             type: "string"
-          description: "The caller's own pairs of texts. Absent if the request had none."
+          description: "The caller's own key-value pairs. Absent if the request had none."
           type: "object"
         note:
           description: "Free text."
@@ -3723,7 +3723,7 @@ components:
         data:
           "$ref": "#/components/schemas/WebhookEventData"
         timestamp:
-          description: "Its time."
+          description: "Event time."
           format: "date-time"
           type: "string"
         type:
@@ -3755,7 +3755,7 @@ components:
         - "key_id"
       type: "object"
     WebhookEventType:
-      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: nothing was booked, and you may send the request again.\n- `reservation.outcome_unknown`: nobody knows yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
+      description: "What happened. A later version may add values.\n\n- `reservation.confirmed`: it is booked.\n- `reservation.changed`: the change took effect.\n- `reservation.cancelled`: the cancellation took effect.\n- `reservation.rejected`: the booking system refused what `operation` names.\n- `reservation.not_booked`: nothing was booked, and you may send the request again.\n- `reservation.outcome_unknown`: the outcome is not known yet. Wait for the next event.\n- `webhook.test`: somebody tests the webhook."
       enum:
         - "reservation.confirmed"
         - "reservation.changed"

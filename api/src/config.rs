@@ -137,7 +137,7 @@ pub struct HttpArgs {
         global = true
     )]
     pub idle_timeout: Duration,
-    /// Memory for all requests under way, such as 256MiB; more requests get 429
+    /// Memory for all requests in progress, such as 256MiB; more requests get 429
     #[arg(
         long,
         env,
@@ -168,7 +168,7 @@ pub struct HttpArgs {
         global = true
     )]
     pub answer_cache: CacheSize,
-    /// Most new keys per account, such as 100/s or 600/m; replays do not count
+    /// Rate limit for new keys per account, such as 100/s or 600/m; replays do not count
     #[arg(
         long,
         env,

@@ -18,7 +18,7 @@ pub struct Extras {
     /// It has at least one member.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub contact: Option<Contact>,
-    /// The caller's own pairs of texts.
+    /// The caller's own key-value pairs.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub metadata: BTreeMap<String, String>,
 }

@@ -14,7 +14,7 @@ use crate::{Due, connect};
 
 #[derive(Debug, Subcommand)]
 pub enum MigrationCommand {
-    /// Apply all pending migrations; many processes may do this at once
+    /// Apply all pending migrations; several processes may do this concurrently
     Up,
     /// List all migrations, and whether each is applied; also each index that is not built yet
     Status,

@@ -23,15 +23,16 @@ pub fn service() -> OpenApiService<Operations, ()> {
              its first attempt. Send the same request with the same key until you get a final \
              response. The operation is carried out once, and every retry gets the same bytes.\n\n\
              If you have order numbers, `POST /reservations/ensure` is simpler: it books \
-             each `client_reference` once, for good, and that takes the place of the key.\n\n\
-             Errors are `application/problem+json` (RFC 9457). Their member `retry` says what \
+             each `client_reference` once, with no time limit, and needs no key.\n\n\
+             Errors are `application/problem+json` (RFC 9457). Their `retry` field says what \
              to do:\n\n- `same_key`: wait for the seconds in `Retry-After`, then send the \
              same request again.\n- `corrected`: correct the request. Its key is not used up.\n\
              - `new_key`: this key belongs to another request.\n- `never`: the refusal is final.\n\
              - `ask`: the outcome is unknown. Ask again with this key, and do not create a new \
              one.\n\nTimes in responses are RFC 3339 in UTC. They have a fraction of a second \
              only if it is not zero, so one response may have both `15:00:00Z` and \
-             `20:02:13.667Z`.\n\nEvery response has a `Request-Id`. Name it when you report a problem.",
+             `20:02:13.667Z`.\n\nEvery response has a `Request-Id`. Quote it when you report \
+             a problem.",
         )
         .contact(ContactObject::new().name("The maintainers of the Reservation API"))
         .license(LicenseObject::new("MIT").url("https://opensource.org/license/mit"))
@@ -92,7 +93,7 @@ fn add_order(document: &mut Value) {
     // The example of a creation would use this order up.
     order["example"]["client_reference"] = json!("order-18");
     order["description"] = json!(
-        "The reservation of an order. An optional member may be absent or null; both mean the same."
+        "The reservation of an order. An optional field may be absent or null; both mean the same."
     );
     order["required"] = order["required"]
         .as_array()
@@ -104,7 +105,7 @@ fn add_order(document: &mut Value) {
     if let Some(reference) = order["properties"]["client_reference"].as_object_mut() {
         reference.remove("nullable");
         reference["description"] = json!(
-            "Identifies the order within your account, for good; \
+            "Permanently identifies the order within your account; \
              1 to 255 Unicode characters without control characters. It is compared exactly: \
              `0017` and `17` are different orders."
         );

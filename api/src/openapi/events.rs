@@ -9,7 +9,7 @@ const TYPES: [(&str, &str); 7] = [
     ("reservation.cancelled", "the cancellation took effect."),
     ("reservation.rejected", "the booking system refused what `operation` names."),
     ("reservation.not_booked", "nothing was booked, and you may send the request again."),
-    ("reservation.outcome_unknown", "nobody knows yet. Wait for the next event."),
+    ("reservation.outcome_unknown", "the outcome is not known yet. Wait for the next event."),
     ("webhook.test", "somebody tests the webhook."),
 ];
 
@@ -39,7 +39,7 @@ pub(super) fn add_to(document: &mut Value) {
         "required": ["type", "timestamp", "data"],
         "properties": {
             "type": {"$ref": "#/components/schemas/WebhookEventType"},
-            "timestamp": {"type": "string", "format": "date-time", "description": "Its time."},
+            "timestamp": {"type": "string", "format": "date-time", "description": "Event time."},
             "data": {"$ref": "#/components/schemas/WebhookEventData"},
         },
     });

@@ -93,8 +93,8 @@ const OPERATIONS: &[(&str, &[Row])] = &[
             ),
             (
                 422,
-                "`reference-reused`: the order has a reservation, or a request under \
-                 way, with other values. `booking-rejected`: the booking system refused; \
+                "`reference-reused`: the order is already booked, or in progress, with \
+                 other values. `booking-rejected`: the booking system refused; \
                  a corrected order may book. Or the order was cancelled.",
             ),
             (502, "`booking-system-misconfigured`: this request booked nothing."),
@@ -108,17 +108,18 @@ const OPERATIONS: &[(&str, &[Row])] = &[
     (
         "cancelOrder",
         &[
-            (204, "No booking of this order stands, and `ensure` will never make one."),
-            (409, "`reservation-busy`: a change is not finished. The service goes on; retry."),
+            (204, "The order has no active booking, and `ensure` will never make one."),
+            (409, "`reservation-busy`: a change is not finished. The order is closed; retry."),
             (
                 422,
-                "`booking-rejected`: the booking system refused to cancel, so the booking stands.",
+                "`booking-rejected`: the booking system refused to cancel. The booking is active.",
             ),
-            (502, "`booking-system-misconfigured`: the service goes on; retry."),
+            (502, "`booking-system-misconfigured`: the service keeps trying; retry."),
             (
                 503,
                 "`outcome-pending`, `booking-system-unavailable`, `booking-system-busy`: the \
-                 order is closed, and the service goes on; retry. `storage-unavailable`: retry.",
+                 order is closed, and the service keeps trying; retry. `storage-unavailable`: \
+                 retry.",
             ),
         ],
     ),
@@ -195,7 +196,7 @@ const OPERATIONS: &[(&str, &[Row])] = &[
             (
                 502,
                 "`booking-system-misconfigured`: the booking system does not accept the lookup, or \
-                 answers none.",
+                 has no lookups.",
             ),
             (
                 503,
@@ -358,7 +359,7 @@ fn headers(
         (
             "Location",
             "string",
-            "Address of the reservation.",
+            "URL of the reservation.",
             matches!(status, 201 | 202) || (is_order && status == 200),
         ),
         (

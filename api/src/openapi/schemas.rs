@@ -106,7 +106,7 @@ pub struct IdempotencyPolicyBody {
     pub header: String,
     /// `lenient`: a quoted string (RFC 9651) or the bare key. `strict`: a quoted string only.
     pub key_syntax: String,
-    /// Greatest length of a key, decoded.
+    /// Maximum length of a key, decoded.
     pub key_max_length: i32,
     /// Parts of the scope of a key. The same key in another scope is another key.
     pub scope: Vec<String>,
@@ -118,7 +118,7 @@ pub struct IdempotencyPolicyBody {
     pub stored: Vec<String>,
     /// How the server decides whether two requests are the same.
     pub fingerprint: FingerprintPolicyBody,
-    /// Reservations have the member `client_reference`. Earlier releases refuse it, and their policy lacks this member.
+    /// Reservations have the field `client_reference`. Earlier releases refuse it, and their policy lacks this field.
     pub client_reference: Option<bool>,
 }
 

@@ -125,7 +125,7 @@ impl ReservationsApi {
         starts_from: Query<Timestamp>,
         /// Only reservations that start before this time.
         starts_before: Query<Timestamp>,
-        /// Greatest number of reservations; 100 if absent, at most 500.
+        /// Maximum number of reservations; 100 if absent, at most 500.
         limit: param::Query<Option<u32>>,
         /// `next_cursor` of the previous page.
         cursor: Query<Cursor>,

@@ -36,7 +36,7 @@ pub struct DeliveryBody {
 #[oai(rename = "SendAgain", deny_unknown_fields)]
 pub struct SendAgainBody {
     webhook: i64,
-    /// Greatest age of the events, in seconds.
+    /// Maximum age of the events, in seconds.
     since_s: u32,
 }
 

@@ -6,7 +6,7 @@ use strum::{EnumString, IntoStaticStr, VariantArray};
 
 use crate::problem::language::Language;
 
-/// The member `code`, and the last segment of `type`.
+/// The field `code`, and the last segment of `type`.
 #[derive(
     Debug, Clone, Copy, PartialEq, Eq, Hash, Enum, EnumString, IntoStaticStr, VariantArray,
 )]

@@ -9,7 +9,7 @@ use crate::problem::{Code, FieldError, Retry};
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "Problem")]
 pub struct ProblemBody {
-    /// Address of a page that explains this problem: `/problems/{code}`.
+    /// URL of a page that explains this problem: `/problems/{code}`.
     #[oai(rename = "type")]
     pub kind: String,
     /// Short name of the problem, in English, or in Japanese if `Accept-Language` prefers it.
@@ -23,11 +23,11 @@ pub struct ProblemBody {
     pub code: Code,
     /// Advice for the caller.
     pub retry: Retry,
-    /// Address of the reservation that the problem is about.
+    /// URL of the reservation that the problem is about.
     pub instance: Option<String>,
     /// Only with `request-invalid`: every error that was found.
     pub errors: Option<Vec<FieldError>>,
-    /// Only with `key-reused` and `reference-reused`: JSON Pointers to the members that differ from the first request.
+    /// Only with `key-reused` and `reference-reused`: JSON Pointers to the fields that differ from the first request.
     pub mismatch: Option<Vec<String>>,
     /// Only with `reference-reused`, and only if the order has one: its reservation as it is now.
     pub reservation: Option<ReservationBody>,

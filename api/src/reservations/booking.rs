@@ -42,13 +42,13 @@ pub enum BookingStatus {
     Rejected,
 }
 
-/// A booking as the booking system shows it now. A member that it does not show is absent.
+/// A booking as the booking system shows it now. Fields that it does not show are omitted.
 #[derive(Serialize, Object)]
 #[oai(rename = "CurrentBooking")]
 pub struct BookingBody {
     /// The id in the booking system.
     booking_id: String,
-    /// Its state there.
+    /// The state in the booking system.
     status: BookingStatus,
     /// The booked quantity.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -59,7 +59,7 @@ pub struct BookingBody {
     /// The booked end.
     #[serde(skip_serializing_if = "Option::is_none")]
     ends_at: Option<DateTime<Utc>>,
-    /// Tickets, vouchers or links of a confirmed booking. The members depend on the booking system.
+    /// Tickets, vouchers or links of a confirmed booking. The fields depend on the booking system.
     #[serde(skip_serializing_if = "Option::is_none")]
     details: Option<BTreeMap<String, Value>>,
 }

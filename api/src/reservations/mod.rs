@@ -87,16 +87,16 @@ impl ReservationsApi {
 
     /// Cancel an order
     ///
-    /// The counterpart of `ensure`: it needs only the order number, and works whatever has become
-    /// of the order. **204 means that no booking of this order stands, and that `ensure` will
+    /// The counterpart of `ensure`: it needs only the order number, and works in any state
+    /// of the order. **204 means that the order has no active booking, and that `ensure` will
     /// never make one.** Send the same request until you get a final response. If a booking is
-    /// still under way, the service cancels it when it shows, even if you do not come back.
+    /// still in progress, the service cancels it when it appears, even if you stop retrying.
     ///
-    /// A `POST /reservations` with this `client_reference` counts too, once it has its 202 or has
+    /// A `POST /reservations` with this `client_reference` is cancelled too, once it has a 202 or has
     /// reached the booking system. One that you send or retry later still books, and so may one
-    /// that still waits for its turn without a 202. Then cancel the order again.
+    /// that is still queued without a 202. Then cancel the order again.
     ///
-    /// The number is closed for good, even if no order has it yet. A mistyped number gets 204 too.
+    /// The number is closed permanently, even if no order has it. A mistyped number gets 204 too.
     #[oai(path = "/reservations/cancel", method = "post", operation_id = "cancelOrder")]
     async fn cancel_order(
         &self,
@@ -112,8 +112,8 @@ impl ReservationsApi {
     /// Changes the quantity, the period or the note, in the booking system and here. `If-Match` names the version that
     /// you want to change. It is not checked again for a replay.
     ///
-    /// **Send only the members that you want to change: null erases a value.** Some generated clients send null for every
-    /// member that you did not set, such as `ChangeReservation.from_dict` of openapi-generator's Python client.
+    /// **Send only the fields that you want to change: null erases a value.** Some generated clients send null for every
+    /// field that you did not set, such as `ChangeReservation.from_dict` of openapi-generator's Python client.
     #[oai(path = "/reservations/:id", method = "patch", operation_id = "changeReservation")]
     async fn change(
         &self,
@@ -165,7 +165,7 @@ impl ReservationsApi {
         caller: Caller,
         /// Id of the reservation.
         id: Path<String>,
-        /// `changes`: also take over the quantity, the times and the id that the booking system shows.
+        /// `changes`: also copy the quantity, the times and the id that the booking system shows.
         follow: Query<Follow>,
     ) -> Result<RefreshBody> {
         Ok(refresh::refresh(request, &caller, &id.0, follow.0).await?)
@@ -223,7 +223,7 @@ impl ReservationsApi {
         /// Only reservations with exactly this `client_reference`; upper and lower case differ.
         #[oai(validator(min_length = 1, max_length = 255))]
         client_reference: Query<ClientReference>,
-        /// Greatest number of reservations on a page, 1 to 100; 20 if absent.
+        /// Maximum number of reservations on a page, 1 to 100; 20 if absent.
         #[oai(
             default = "read::default_limit",
             validator(minimum(value = "1"), maximum(value = "100"))

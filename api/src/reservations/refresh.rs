@@ -36,7 +36,7 @@ pub enum RefreshResult {
     Changed,
 }
 
-/// What a refresh takes over besides a cancellation.
+/// What a refresh copies besides a cancellation.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Enum)]
 #[oai(rename = "RefreshFollow", rename_all = "snake_case")]
 pub(super) enum Follow {
@@ -55,12 +55,12 @@ impl QueryValue for Follow {
 #[derive(Debug, Serialize, Object)]
 #[oai(rename = "Refresh")]
 pub struct RefreshBody {
-    /// `same`: the booking stands as it is stored here. `cancelled`: the reservation is cancelled, by this request or before. `differs` and
+    /// `same`: the booking matches the reservation. `cancelled`: the reservation is cancelled, by this request or before. `differs` and
     /// `not_found` have changed nothing; a person should look at them.
-    /// Only with `follow=changes`: `changed`, the reservation has taken over other values.
+    /// Only with `follow=changes`: `changed`, the reservation was updated from the booking.
     pub(crate) result: RefreshResult,
-    /// With `differs`, the members that the booking system shows otherwise, such as `quantity` or `status`.
-    /// With `changed`, those that were taken over.
+    /// With `differs`, the fields that differ in the booking system, such as `quantity` or `status`.
+    /// With `changed`, those that were updated.
     pub(crate) differences: Vec<String>,
     /// The reservation after the refresh.
     reservation: ReservationBody,

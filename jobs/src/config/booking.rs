@@ -54,7 +54,7 @@ impl CertificateArgs {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Booking system")]
 pub struct BookingArgs {
-    /// Base address of the booking system; without it `api` starts its sandbox
+    /// Base URL of the booking system; without it `api` starts its sandbox
     #[arg(long, env, value_name = "URL", hide_env_values = true)]
     #[arg(value_parser = base_address, global = true)]
     pub booking_url: Option<Url>,
@@ -85,7 +85,7 @@ pub struct BookingArgs {
     #[arg(long, env, value_name = "DURATION", default_value = "2s")]
     #[arg(value_parser = duration, global = true)]
     pub booking_connect_timeout: Duration,
-    /// Calls to the booking system that one process makes at once: auto finds the system's
+    /// Concurrent calls to the booking system, per process: auto finds the system's
     /// capacity; or a number, or off
     #[arg(long, env, value_name = "LIMIT", default_value = "auto", global = true)]
     pub booking_concurrency: Concurrency,
@@ -112,7 +112,7 @@ pub struct BookingArgs {
     #[arg(long, env, value_name = "DURATION", default_value = "25s")]
     #[arg(value_parser = duration, global = true)]
     pub answer_within: Duration,
-    /// Keys that the release job of one process works on at once
+    /// Keys that the release job of one process works on concurrently
     #[arg(long, env, value_name = "NUMBER", default_value_t = 8)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=1000), global = true)]
     pub recovery_calls: u32,

@@ -22,7 +22,7 @@ pub struct DatabaseArgs {
     #[arg(default_value = "sqlite://data/reservations.db?mode=rwc")]
     #[arg(hide_env_values = true, global = true)]
     pub database_url: String,
-    /// Connections to the database at most
+    /// Maximum number of database connections
     #[arg(long, env, value_name = "NUMBER", default_value_t = 16)]
     #[arg(value_parser = clap::value_parser!(u32).range(1..=1000), global = true)]
     pub database_pool: u32,

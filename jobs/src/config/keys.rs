@@ -19,7 +19,7 @@ pub struct KeyArgs {
     #[arg(long, env, value_name = "DURATION", default_value = "24h")]
     #[arg(value_parser = duration, global = true)]
     pub key_retention: Duration,
-    /// Base address as callers see it, including a sub-path; set it alike in every process
+    /// Base URL as callers see it, including a sub-path; use the same one in every process
     #[arg(long, env, value_name = "URL", hide_env_values = true)]
     #[arg(value_parser = base_address, global = true)]
     pub public_url: Option<Url>,

@@ -71,7 +71,7 @@ pub struct ReservationBody {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[oai(skip_serializing_if_is_none)]
     pub contact: Option<ContactBody>,
-    /// The caller's own pairs of texts. Absent if the request had none.
+    /// The caller's own key-value pairs. Absent if the request had none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub metadata: Option<BTreeMap<String, String>>,
     /// Id that the booking system gave the booking; null until it is booked.

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use chrono::{DateTime, FixedOffset};
 use poem_openapi::{Object, types::Example};
 
-/// A new reservation. An optional member may be absent or null; both mean the same.
+/// A new reservation. An optional field may be absent or null; both mean the same.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "CreateReservation", deny_unknown_fields, skip_serializing_if_is_none, example)]
 pub struct CreateReservationBody {
@@ -34,7 +34,7 @@ pub struct CreateReservationBody {
     /// How to reach the person who reserves. The booking system gets it. It cannot be changed later.
     #[oai(nullable)]
     pub contact: Option<NewContactBody>,
-    /// Up to 50 pairs of texts of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later.
+    /// Up to 50 key-value pairs of your own, which the booking system may get. A name has 1 to 40 Unicode characters without control characters, and a value up to 500. They cannot be changed later.
     #[oai(nullable, validator(max_properties = 50, max_length = 500))]
     pub metadata: Option<BTreeMap<String, String>>,
 }
@@ -68,7 +68,7 @@ impl Example for CreateReservationBody {
     }
 }
 
-/// A change of a reservation, with at least one member. An absent member keeps its value, and null erases it, so check that your client does not send null for members that you did not set.
+/// A change of a reservation, with at least one field. An omitted field keeps its value, and null erases it, so check that your client does not send null for fields that you did not set.
 #[derive(Debug, Clone, Object)]
 #[oai(rename = "ChangeReservation", deny_unknown_fields, skip_serializing_if_is_none, example)]
 pub struct ChangeReservationBody {

@@ -46,7 +46,7 @@ pub struct ListFormat {
     /// Name of the column with the booking ids, if it is not `booking_id`
     #[arg(long, value_name = "NAME")]
     pub booking_id_column: Option<String>,
-    /// Status of a booking that stands, if it is another word than `confirmed`
+    /// Status of an active booking, if it is not `confirmed`
     #[arg(long, value_name = "WORD")]
     pub confirmed_status: Option<String>,
 }

@@ -72,7 +72,7 @@ pub struct Settle {
     /// Settle the keys; without this, nothing changes
     #[arg(long, requires = "reason")]
     apply: bool,
-    /// The reason, for the audit
+    /// The reason, for the audit log
     #[arg(long, value_parser = NonEmptyStringValueParser::new())]
     reason: Option<String>,
 }

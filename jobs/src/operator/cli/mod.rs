@@ -33,7 +33,7 @@ use crate::booking::is_booking_id;
 
 #[derive(Debug, clap::Args)]
 pub struct Action {
-    /// The reason, for the audit
+    /// The reason, for the audit log
     #[arg(long, value_parser = clap::builder::NonEmptyStringValueParser::new())]
     reason: String,
     /// Only say what would happen

@@ -22,7 +22,7 @@ pub struct Refresh {
     /// Only say what would happen
     #[arg(long)]
     dry_run: bool,
-    /// Also take over the quantity, the times and the id that the booking system shows
+    /// Also copy the quantity, the times and the id that the booking system shows
     #[arg(long)]
     follow_changes: bool,
 }

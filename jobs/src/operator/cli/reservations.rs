@@ -75,10 +75,10 @@ pub struct Filters {
     /// Only those in this state: confirmed or cancelled
     #[arg(long, value_parser = status)]
     status: Option<Status>,
-    /// Number of reservations at most
+    /// Maximum number of reservations
     #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
     limit: u32,
-    /// Go on where the page before has ended
+    /// Continue after the previous page
     #[arg(long)]
     cursor: Option<Cursor>,
 }

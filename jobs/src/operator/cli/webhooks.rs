@@ -20,10 +20,10 @@ pub enum WebhookCommand {
         /// Account whose events it gets
         #[arg(long, value_parser = account)]
         account: String,
-        /// Its address: https, or on this machine
+        /// Its URL: https, or on this machine
         #[arg(value_parser = sender::check)]
         url: String,
-        /// The name in the address may lead to a private address
+        /// Allow a host that resolves to a private IP address
         #[arg(long)]
         allow_private: bool,
     },
@@ -34,12 +34,12 @@ pub enum WebhookCommand {
         /// Number of the webhook, from `list`
         id: i64,
     },
-    /// Print a new secret; the old one signs as well for another day
+    /// Print a new secret; for one more day, events are signed with both
     Rotate {
         /// Number of the webhook, from `list`
         id: i64,
     },
-    /// Switch on a webhook that answered 410
+    /// Enable a webhook that was disabled by a 410
     Enable {
         /// Number of the webhook, from `list`
         id: i64,
@@ -57,7 +57,7 @@ pub enum WebhookCommand {
         /// Only events that were not delivered
         #[arg(long)]
         undelivered: bool,
-        /// Number of events at most
+        /// Maximum number of events
         #[arg(long, default_value_t = 100)]
         limit: usize,
     },
@@ -69,7 +69,7 @@ pub enum WebhookCommand {
         /// All events of this webhook, with --since
         #[arg(long, value_name = "ID", requires = "since")]
         webhook: Option<i64>,
-        /// Greatest age of the events, such as 2h
+        /// Maximum age of the events, such as 2h
         #[arg(long, value_name = "DURATION", value_parser = duration, requires = "webhook")]
         since: Option<Duration>,
     },
