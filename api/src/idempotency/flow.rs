@@ -16,7 +16,7 @@ use super::response::KeyedResponse;
 use super::stored::{self, Stored};
 use super::turn::{self, Waited};
 use super::wait_policy::WaitPolicy;
-use super::{approval, order, outcome, problems};
+use super::{approval_detail, order, outcome, problems};
 use crate::problem::{Code, Problem};
 pub use crate::released::respond;
 use crate::state::Service;
@@ -41,7 +41,7 @@ pub(crate) async fn answer(
             Err(problem) => {
                 count_conflict(service, &problem);
                 let problem = in_the_words_of(&request.intent, problem);
-                return Err(Box::pin(approval::tell(service, request, problem)).await);
+                return Err(Box::pin(approval_detail::tell(service, request, problem)).await);
             }
         },
     };

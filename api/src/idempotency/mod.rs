@@ -5,6 +5,7 @@
 
 mod accepted;
 pub(crate) mod approval;
+pub(crate) mod approval_detail;
 pub mod cache;
 pub(crate) mod cancel_order;
 mod claim;

@@ -20,7 +20,7 @@ use serde_json::Value;
 
 use crate::auth::Caller;
 use crate::found::Found;
-use crate::idempotency::approval::tell_busy;
+use crate::idempotency::approval_detail::tell_busy;
 use crate::idempotency::precondition::is_settled;
 use crate::idempotency::problems::{reservation_busy, unanswered};
 use crate::problem::{Code, Problem};

@@ -173,12 +173,13 @@ fn new_workers(settings: &Settings, state: &State, actions: &mut Vec<Action>) {
             KeyState::Completed | KeyState::OutcomeUnknown => false,
         },
     };
-    let is_outranked = settings.order && state.has_reservation() && !state.found_no_reservation;
+    let order_has_reservation =
+        settings.order && state.has_reservation() && !state.found_no_reservation;
     // A closed order stops claims, but no takeover.
     let is_closed = state.order.is_closed()
         && !state.found_open
         && state.key.is_none_or(|key| key.state == KeyState::Released);
-    if may_request && !is_outranked && !is_closed && state.budget.requests > 0 {
+    if may_request && !order_has_reservation && !is_closed && state.budget.requests > 0 {
         actions.push(Action::Request);
     }
     let Some(key) = &state.key else { return };

@@ -1,10 +1,10 @@
 //! A third, small model: a creation that waits for approval. A room decides at any time, staff may
 //! move the request out of the search, a second send may still arrive, and the caller may withdraw.
 //!
-//! `waiting_policy.rs` decides every step. The steps are written again here, after
-//! `jobs/src/engine/settle/waiting.rs`. A worker may vanish after any call.
+//! `approval_policy.rs` decides every step. The steps are written again here, after
+//! `jobs/src/engine/settle/approval.rs`. A worker may vanish after any call.
 
-use jobs::engine::settle::waiting_policy::{Next, Seen, Waiting, Withdrawn};
+use jobs::engine::settle::approval_policy::{Next, Seen, Waiting, Withdrawn};
 use stateright::{Checker, Model, Property};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]

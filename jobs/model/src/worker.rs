@@ -5,9 +5,12 @@
 
 use entity::key::KeyState;
 use entity::lifecycle::Origin;
-use jobs::booking::adapter::Fault;
-use jobs::engine::settle::policy::{Leave, Situation, Step, Trigger, backoff_ms};
-use jobs::engine::settle::promise_policy::{AfterNoEffect, Demand, Effects, Facts, Stop, Verdict};
+use jobs::booking::Refusal;
+use jobs::booking::adapter::{Fault, Sent};
+use jobs::engine::settle::accepted_policy::{
+    AfterNoEffect, Effects, RetryContext, SendConditions, Stop, Verdict,
+};
+use jobs::engine::settle::policy::{Leave, Reading, Situation, Step, Trigger, backoff_ms};
 
 use crate::actions::Reply;
 use crate::booking;
@@ -26,7 +29,7 @@ fn ticks(ms: i64) -> i16 {
         .unwrap_or(i16::MAX)
 }
 
-/// Like `Attempt::trigger`.
+/// Like `Creation::trigger_if_wanted`.
 const fn trigger(worker: &Worker) -> Trigger {
     match worker.kind {
         Kind::Request => Trigger::Request,
@@ -34,9 +37,9 @@ const fn trigger(worker: &Worker) -> Trigger {
     }
 }
 
-/// Like `Attempt::verdict`, for a send. Returns the outcome if nobody wants it.
+/// Like `wanted::verdict`, for a send. Returns the outcome if nobody wants it.
 fn unless_wanted(settings: &Settings, worker: &Worker, state: &State) -> Option<Outcome> {
-    let demand = Demand {
+    let demand = SendConditions {
         trigger: match trigger(worker) {
             Trigger::Request => Trigger::Request,
             Trigger::Recovery { .. } => Trigger::Recovery { rebook: settings.rebook },
@@ -44,7 +47,7 @@ fn unless_wanted(settings: &Settings, worker: &Worker, state: &State) -> Option<
         is_marked: worker.may_be_marked,
         is_promised: worker.is_promised && !settings.breaks(Mutation::MarkedKeyReleased),
         is_closed: state.order.is_closed(),
-        is_outranked: settings.order && state.has_reservation(),
+        order_has_reservation: settings.order && state.has_reservation(),
     };
     match demand.verdict(Step::Send, &situation(settings, worker, state), &settings.timing()) {
         Verdict::Go => None,
@@ -99,8 +102,8 @@ fn if_not_found(settings: &Settings, worker: &Worker, state: &State) -> IfNotFou
     IfNotFound { certain: rules.absence_is_certain(&began), then }
 }
 
-/// Like `Attempt::decide_facts`.
-fn facts(worker: &Worker, state: &State, is_overdue: bool) -> Facts {
+/// Like `Attempt::retry_context`.
+fn facts(worker: &Worker, state: &State, is_overdue: bool) -> RetryContext {
     let origin = match state.key.map(|key| key.state) {
         _ if worker.is_first => Origin::First,
         Some(KeyState::OutcomeUnknown) => Origin::Recheck,
@@ -108,7 +111,7 @@ fn facts(worker: &Worker, state: &State, is_overdue: bool) -> Facts {
     };
     // The two differ only with a mutation.
     let has_no_effect = worker.is_untouched && worker.maybe_sent.is_none();
-    Facts {
+    RetryContext {
         origin,
         trigger: trigger(worker),
         effects: if has_no_effect { Effects::None } else { Effects::Any },
@@ -138,7 +141,7 @@ pub fn stop(settings: &Settings, worker: &Worker, state: &State, is_overdue: boo
     }
 }
 
-/// Like `Attempt::next_step`.
+/// Like `Creation::next_step`.
 fn after_inconclusive(settings: &Settings, worker: Worker, state: &State, retries: bool) -> Worker {
     let next = situation(settings, &worker, state).after_inconclusive(trigger(&worker));
     let next = if worker.kind == Kind::Request && !retries { Step::Stop } else { next };
@@ -244,21 +247,29 @@ pub fn send_returns(
     if reply == (Reply::Refused { copy_books: true }) {
         booking::book(settings, state, worker.reference);
     }
+    let busy = Fault::Busy { retry_after_s: 1 };
+    let sent = match reply {
+        Reply::Booked => Sent::Done { status: 201, result: () },
+        Reply::Refused { .. } => Sent::Refused(Refusal::with_status(409)),
+        Reply::NoEffect => Sent::NoEffect(busy.clone()),
+        Reply::Unknown { .. } => Sent::Unknown(Fault::TimedOut),
+    };
+    let reading = Reading::of(&sent, believes_refusal, may_unclaim);
+    let worker = if reading == Reading::InDoubt { Worker { maybe_sent, ..worker } } else { worker };
     match reply {
+        _ if reading == Reading::Inconclusive => {
+            after_inconclusive(settings, worker, state, retries)
+        }
         Reply::Booked => {
             booking::book(settings, state, worker.reference);
             end(Outcome::Booked)
         }
         // `maybe_sent` matters only if the lookup is inconclusive.
-        Reply::Refused { .. }
-            if believes_refusal
-                && rules(settings).looks_up_after_refusal(settings.capabilities) =>
-        {
+        Reply::Refused { .. } if rules(settings).looks_up_after_refusal(settings.capabilities) => {
             look_up_after_refusal(Worker { maybe_sent, ..worker })
         }
-        Reply::Refused { .. } if believes_refusal => end(Outcome::Rejected),
-        Reply::NoEffect if may_unclaim => {
-            let busy = Fault::Busy { retry_after_s: 1 };
+        Reply::Refused { .. } => end(Outcome::Rejected),
+        Reply::NoEffect => {
             match facts(&worker, state, !retries).after_no_effect(&busy) {
                 AfterNoEffect::Unclaim => end(Outcome::Unclaim),
                 AfterNoEffect::Stop => enter(settings, worker, Step::Stop, state),
@@ -268,14 +279,11 @@ pub fn send_returns(
                 }
             }
         }
-        Reply::Refused { .. } | Reply::NoEffect => {
-            after_inconclusive(settings, worker, state, retries)
-        }
         Reply::Unknown { takes_effect } => {
             if takes_effect {
                 booking::leave_under_way(state, worker.reference, left);
             }
-            after_inconclusive(settings, Worker { maybe_sent, ..worker }, state, retries)
+            after_inconclusive(settings, worker, state, retries)
         }
     }
 }

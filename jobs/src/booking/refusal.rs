@@ -51,6 +51,11 @@ impl Refusal {
         Self { detail, reason: Some(Reason::Other), ..Self::with_status(200) }
     }
 
+    pub(crate) fn withdrawn() -> Self {
+        let detail = Some("The reservation was cancelled before it was booked.".into());
+        Self { detail, ..Self::default() }
+    }
+
     /// What the response of the booking system says about its refusal.
     #[must_use]
     pub fn said(status: u16, code: Option<&str>, text: Option<&str>) -> Self {

@@ -8,72 +8,19 @@ use entity::key::{Fingerprint, KeyDigest, Operation, Record, State, StoredRespon
 use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, Precondition, Transition,
 };
-use entity::tables::failed_cancellation::{self, Failure, REFUSED};
 use entity::tables::reservation::Reservation;
 use serde::Deserialize;
 use tokio::time::timeout;
 use uuid::Uuid;
 
 use super::representation;
+pub use super::settle::Cancelled;
 use super::settle::policy::Trigger;
-use super::settle::{Ended, Outcome, Promise, Settler};
+use super::settle::{Promise, Settler};
 use crate::booking::adapter::Fault;
 use crate::booking::{Reason, Refusal};
 use crate::gate::{Lane, Priority};
 use crate::process::boot_clock::{BootInstant, millis};
-
-/// How a cancellation ended.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Cancelled {
-    Done,
-    Refused(Refusal),
-    /// No cancellation reached the booking system.
-    NotSent(Fault),
-    /// The reservation has changed since it was read, or a change of it is not settled.
-    Busy,
-    /// The outcome is not known yet. The release job goes on.
-    Pending,
-}
-
-impl Cancelled {
-    pub(super) fn of(Ended { outcome, unclaimed_for, .. }: &Ended) -> Self {
-        match outcome {
-            Outcome::Completed(_) => Self::Done,
-            Outcome::CancellationRefused(refusal) => Self::Refused(refusal.clone()),
-            Outcome::Unclaimed(why) => {
-                Self::NotSent(unclaimed_for.clone().unwrap_or_else(|| (*why).into()))
-            }
-            Outcome::Released | Outcome::Pending | Outcome::LeaseLost => Self::Pending,
-        }
-    }
-
-    /// `None` unless the booking certainly stands.
-    pub(crate) fn failure(&self) -> Option<Failure> {
-        let (cause, detail) = match self {
-            Self::Done | Self::Pending => return None,
-            Self::Refused(refusal) => {
-                (REFUSED, refusal.reason_text.clone().or_else(|| refusal.detail.clone()))
-            }
-            Self::Busy => ("reservation_busy", None),
-            Self::NotSent(Fault::NoConnection(_)) => ("no_connection", None),
-            Self::NotSent(Fault::Busy { .. } | Fault::NoTurn { .. }) => {
-                ("booking_system_busy", None)
-            }
-            Self::NotSent(Fault::NotAccepted { status } | Fault::LoginRefused { status, .. }) => {
-                ("call_not_accepted", Some(status.to_string()))
-            }
-            Self::NotSent(why) => ("other", Some(why.to_string())),
-        };
-        Some(Failure { cause: cause.into(), detail })
-    }
-}
-
-impl Refusal {
-    pub(super) fn withdrawn() -> Self {
-        let detail = Some("The reservation was cancelled before it was booked.".into());
-        Self { detail, ..Self::default() }
-    }
-}
 
 /// The key under which a reservation is cancelled, whoever asks for it. `DELETE` is idempotent by
 /// itself, so the reservation's id serves as its key.
@@ -200,16 +147,5 @@ impl Settler {
             .run_claim(leased, sent_at, Trigger::Request, Some(place), Promise::default())
             .await;
         Ok(Cancelled::of(&ended))
-    }
-
-    /// Returns the `end` of a cancellation, once a failure is in the history of its reservation. A
-    /// crash just before loses the note, and nothing else.
-    pub(super) async fn noted(&self, id: &str, end: Cancelled) -> Cancelled {
-        if let Some(failure) = end.failure()
-            && let Err(error) = failed_cancellation::note(self.keys().db(), id, failure).await
-        {
-            tracing::warn!(%error, reservation = id, "cannot note why a cancellation failed");
-        }
-        end
     }
 }

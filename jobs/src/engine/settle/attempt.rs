@@ -3,41 +3,34 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use entity::extras::Extras;
 use entity::key::{Marks, Operation, Record};
 use entity::lifecycle::{Lease, LeasedKey, Origin};
-use entity::tables::attempt_journal::Entry;
 use entity::tables::reservation::Reservation;
-use entity::tables::reservation_past::Past;
 use entity::tables::waiting_key;
 use tokio::time::{Instant, timeout};
 
+use super::accepted::{AcceptedRequest, LEAVE_FOR, Promise};
 use super::heartbeat::LiveLease;
+use super::outcome::Outcome;
 use super::policy::{self, Leave, Situation, Timing, Trigger};
-use super::promise::{LEAVE_FOR, Promise, PromiseState};
+use super::settler::{SettleSettings, Settler};
 use super::slots::Item;
-use super::{Outcome, SettleSettings, Settler};
-use crate::booking::adapter::{Fault, FaultClass};
+use crate::booking::adapter::Fault;
 use crate::engine::representation::{self, UnreadableRequest};
 use crate::gate::{Kind, Lane, Place, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
-use crate::process::telemetry::REQUEST_ID;
 
+/// The state that creations, changes and approvals share. Each of them borrows it.
 pub(super) struct Attempt<'a> {
     pub(super) settler: &'a Settler,
     pub(super) record: Arc<Record>,
     pub(super) origin: Origin,
     pub(super) lease: Lease,
-    /// The release job always has `rebook`, because `wanted.rs` decides that before each send.
     pub(super) trigger: Trigger,
     pub(super) live_lease: &'a LiveLease,
     /// The reservation that this key changes or cancels, once its claim or this attempt has read
     /// it.
     pub(super) before: Option<Arc<Reservation>>,
-    /// The changes of that reservation. Read only if the lookups of this booking system may lag.
-    pub(super) past: Option<Past>,
-    /// Those of the reservation that this key creates.
-    pub(super) extras: Extras,
     pub(super) started: BootInstant,
     /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn at `place`.
     answer_from: BootInstant,
@@ -45,26 +38,16 @@ pub(super) struct Attempt<'a> {
     pub(super) place: Option<Place>,
     /// A request that lines up again goes before those that came after this time.
     pub(super) arrived: Instant,
-    pub(super) promise: PromiseState,
-    /// When this attempt began its last request to the booking system that may have had an effect.
-    pub(super) last_sent: Option<BootInstant>,
-    /// No booking exists under the current reference, and no earlier request can still make one: a
-    /// lookup showed this, or the reference is new.
-    pub(super) absent: bool,
+    pub(super) accepted: AcceptedRequest,
+    /// When this attempt began its last call that may have had an effect. It guards against a
+    /// second booking, so only [`Attempt::record_call`] sets it.
+    last_sent: Option<BootInstant>,
     /// The latest reference that replaced a spent one.
     pub(super) replacement_reference: Option<String>,
-    /// This attempt has noted that reference.
-    pub(super) has_new_reference: bool,
-    /// The booking system answered a repetition of the current reference with 5xx.
-    pub(super) is_doubted: bool,
-    /// As the attempt found them, or has written them since.
+    /// The marks of the key, as the attempt found them or has written them since.
     pub(super) marks: Marks,
-    /// Once the booking system has shown the request as pending. On the heap, because most never are.
+    /// The row of a request that waits for approval. It is on the heap, because most have none.
     pub(super) waiting: Option<Box<waiting_key::Model>>,
-    /// The members that the `PATCH` of this key names.
-    pub(super) named: Vec<&'static str>,
-    /// The least time until the release job tries a change again.
-    pub(super) recheck_after_ms: i64,
     /// Why the call had no effect, once the attempt has tried to unclaim the key.
     pub(super) unclaimed_for: Option<Fault>,
     pub(super) pauses: u32,
@@ -88,183 +71,54 @@ impl<'a> Attempt<'a> {
             record,
             origin,
             lease,
-            trigger: match trigger {
-                Trigger::Request => trigger,
-                Trigger::Recovery { .. } => Trigger::Recovery { rebook: true },
-            },
+            trigger,
             live_lease,
             before,
-            past: None,
-            extras: Extras::NONE,
             started,
             answer_from: started,
             arrived: place.as_ref().map_or_else(Instant::now, Place::since),
-            promise: PromiseState::new(promise, origin, trigger),
+            accepted: AcceptedRequest::new(promise, origin),
             place,
             last_sent: None,
-            absent: false,
             replacement_reference: None,
-            has_new_reference: false,
-            is_doubted: false,
             marks: Marks::default(),
             waiting: None,
-            named: Vec::new(),
-            recheck_after_ms: 0,
             unclaimed_for: None,
             pauses: 0,
         }
     }
 
-    pub(super) async fn run(&mut self) -> Outcome {
-        if self.origin != Origin::First {
-            // A worker that does not know the marks must not send: it could leave one behind.
-            let Some(marks) = self.repeat(|| self.settler.keys().marks(&self.record)).await else {
-                return Outcome::Pending;
-            };
-            if marks.is_waiting {
-                let Some(row) = self.repeat(|| self.settler.keys().waiting(&self.record)).await
-                else {
-                    return Outcome::Pending;
-                };
-                self.waiting = row.map(Box::new);
-            }
-            self.marks = marks;
-            self.inherit_promise();
-        }
-        if let Some(before) = &self.before {
-            self.replacement_reference.clone_from(&before.booked_as);
-        } else if self.origin != Origin::First || self.record.operation != Operation::Create {
-            match self
-                .settler
-                .latest_reference(self.record.operation, &self.record.reservation_id)
-                .await
-            {
-                Ok(reference) => self.replacement_reference = reference,
-                Err(error) => {
-                    tracing::warn!(%error, "cannot read the booking's reference");
-                    return self.stop().await;
-                }
-            }
-        }
-        if self.trigger == Trigger::Request
-            && self.origin == Origin::TakeOver
-            && !self.situation().may_unclaim()
-        {
-            // The lease keeps further retries out meanwhile.
-            let pause = policy::pause_before_takeover(self.record.attempt)
-                .min(self.settings().answer_within / 4);
-            if !pause.is_zero() {
-                self.place = None;
-                tokio::time::sleep(pause).await;
-            }
-        }
-        match self.record.operation {
-            Operation::Create => self.create().await,
-            Operation::Change | Operation::Cancel => self.change().await,
-        }
+    /// Records a call that may have had an effect, or may still have one. The statement that ends
+    /// the attempt stores its time. After a crash, the end of the lease takes its place.
+    pub(super) fn record_call(&mut self, latest_start: BootInstant) {
+        self.last_sent = self.last_sent.max(Some(latest_start));
     }
 
-    /// Counts, logs and journals the end of the attempt.
-    pub(super) fn end(&self, outcome: &Outcome) {
-        let Record { operation, reference, attempt, .. } = &*self.record;
-        let trigger = if self.trigger == Trigger::Request { "request" } else { "release_job" };
-        self.settler.metrics().attempt_ended(*operation, outcome.name(), trigger);
-        let was_unknown = self.origin == Origin::Recheck && self.waiting.is_none();
-        self.settler.counts().ended(*operation, outcome, was_unknown);
-        // A decision may take days, and the lookup is in the journal.
-        if self.origin == Origin::Recheck && self.goes_on_waiting(outcome) {
-            return;
-        }
-        self.settler.0.journal.note(Entry {
-            request_id: REQUEST_ID.try_with(Clone::clone).ok(),
-            unclaimed: matches!(outcome, Outcome::Unclaimed(_)).then_some(self.lease.digest),
-            ..self.entry("attempt", (outcome.name().into(), None), self.started)
-        });
-        tracing::info!(
-            operation = operation.as_str(),
-            %reference,
-            attempt,
-            outcome = outcome.name(),
-            "attempt ended"
-        );
-        if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &self.unclaimed_for) {
-            self.log_unclaimed(why);
-            if *operation == Operation::Create {
-                let end = self.entry("attempt", (outcome.name().into(), None), self.started);
-                self.settler.journal().note_order(&self.record.account, &self.record.request, end);
-            }
-        }
+    /// The key now has the time of the last call. Storing it again would void `answered_until_ms`.
+    pub(super) fn call_was_stored(&mut self, maybe_sent_until_ms: Option<i64>) {
+        Arc::make_mut(&mut self.record).maybe_sent_until_ms = maybe_sent_until_ms;
+        self.last_sent.take();
+    }
+
+    pub(super) fn last_sent_ms_ago(&self) -> Option<i64> {
+        self.last_sent.map(BootInstant::elapsed_ms)
+    }
+
+    /// Whether the response to every call has named the pending booking.
+    pub(super) fn is_answered(&self) -> bool {
+        let answered_until_ms = self.waiting.as_ref().and_then(|row| row.answered_until_ms);
+        self.last_sent.is_none()
+            && answered_until_ms.is_some_and(|at| Some(at) == self.record.maybe_sent_until_ms)
+    }
+
+    /// Whether lookups can tell what the booking system has decided.
+    pub(super) fn awaits_decisions(&self) -> bool {
+        self.record.operation != Operation::Cancel
+            && (self.settings().capabilities.lookup || self.waiting.is_some())
     }
 
     pub(super) fn goes_on_waiting(&self, outcome: &Outcome) -> bool {
         self.waiting.is_some() && *outcome == Outcome::Pending
-    }
-
-    /// The caller may succeed with a retry. If all callers fail, an operator must learn why.
-    fn log_unclaimed(&self, why: &Fault) {
-        let reference = &self.record.reference;
-        let pass = |kind| self.settler.0.unclaimed_logs.pass(kind, BootInstant::now());
-        match why.class() {
-            FaultClass::Misconfigured if matches!(why, Fault::LoginRefused { .. }) => {
-                if let Some(left_out) = pass("login") {
-                    tracing::error!(
-                        %reference, %why, left_out,
-                        "the login failed; check [login] and its secrets. `reservation-ctl booking \
-                         check` shows the provider's explanation"
-                    );
-                }
-            }
-            FaultClass::Misconfigured if matches!(why, Fault::NotAccepted { status: 407 }) => {
-                if let Some(left_out) = pass("proxy") {
-                    tracing::error!(
-                        %reference, %why, left_out,
-                        "the proxy refuses our calls; check the user and the password in \
-                         BOOKING_PROXY"
-                    );
-                }
-            }
-            // Neither the address nor the token is wrong.
-            FaultClass::Misconfigured if !matches!(why, Fault::NotAccepted { .. }) => {
-                if let Some(left_out) = pass("not sent") {
-                    tracing::error!(%reference, %why, left_out, "a request was not sent");
-                }
-            }
-            // Only a rule of a mapping says this of a request that the system has understood.
-            FaultClass::Misconfigured
-                if matches!(why, Fault::NotAccepted { status: 400 | 422 }) =>
-            {
-                if let Some(left_out) = pass("wrong item") {
-                    tracing::error!(
-                        %reference, %why, left_out,
-                        "the booking system does not accept the request; check the item and the \
-                         secrets. `reservation-ctl booking check --book ITEM` shows its response"
-                    );
-                }
-            }
-            FaultClass::Misconfigured => {
-                if let Some(left_out) = pass("misconfigured") {
-                    tracing::error!(
-                        %reference, %why, left_out,
-                        "the booking system does not accept our calls; check BOOKING_URL and \
-                         BOOKING_TOKEN"
-                    );
-                }
-            }
-            FaultClass::Unavailable => {
-                if let Some(left_out) = pass("no connection") {
-                    tracing::warn!(
-                        %reference, %why, left_out, "a request could not be sent to the booking system"
-                    );
-                }
-            }
-            FaultClass::Busy { retry_after_s } => {
-                if let Some(left_out) = pass("busy") {
-                    tracing::warn!(
-                        %reference, retry_after_s, left_out, "the booking system is too busy"
-                    );
-                }
-            }
-        }
     }
 
     pub(super) fn settings(&self) -> &'a SettleSettings {
@@ -290,10 +144,7 @@ impl<'a> Attempt<'a> {
         let recorded =
             Situation::of(&self.record, self.started.elapsed_ms(), capabilities, self.timing());
         Situation {
-            unknown_send_age_ms: self
-                .last_sent
-                .map(BootInstant::elapsed_ms)
-                .or(recorded.unknown_send_age_ms),
+            unknown_send_age_ms: self.last_sent_ms_ago().or(recorded.unknown_send_age_ms),
             ..recorded
         }
     }
@@ -342,7 +193,7 @@ impl<'a> Attempt<'a> {
     pub(super) async fn begin_send(&mut self) -> bool {
         let may_send = self.remove_mark().await && self.has_time_to_send().await;
         if may_send {
-            self.send_begins();
+            self.accepted.effects = self.accepted.effects.with_send();
         }
         may_send
     }
@@ -392,13 +243,12 @@ impl<'a> Attempt<'a> {
             return outcome;
         }
         // An unknown key would wait far longer than this pause, and its caller would get an event.
-        if self.origin == Origin::TakeOver && self.promise.has_left_short_pause {
+        if self.origin == Origin::TakeOver && self.accepted.has_left_short_pause {
             return self.end_lease_in(LEAVE_FOR).await;
         }
-        let situation = self.situation();
         let repeatable = self.record.operation != Operation::Create;
-        match situation.leave(self.trigger, self.last_sent.is_some(), repeatable) {
-            Leave::MarkUnknown => self.mark_unknown(&situation).await,
+        match self.situation().leave(self.trigger, self.last_sent.is_some(), repeatable) {
+            Leave::MarkUnknown => self.mark_unknown(0).await,
             Leave::EndLease => self.end_lease().await,
         }
     }
@@ -411,35 +261,6 @@ impl<'a> Attempt<'a> {
             reference = %self.record.reference,
             "cannot settle this key; an operator must do it"
         );
-        let situation = self.situation();
-        self.mark_unknown(&situation).await
-    }
-
-    pub(super) fn note(
-        &self,
-        what: &'static str,
-        result: (String, Option<u16>),
-        began: BootInstant,
-    ) {
-        self.settler.0.journal.note(self.entry(what, result, began));
-    }
-
-    fn entry(
-        &self,
-        what: &'static str,
-        (result, status): (String, Option<u16>),
-        began: BootInstant,
-    ) -> Entry {
-        Entry {
-            reference: self.record.reference.clone(),
-            attempt: self.record.attempt,
-            what,
-            result,
-            status,
-            duration_ms: began.elapsed_ms(),
-            ended_ms_ago: 0,
-            request_id: None,
-            unclaimed: None,
-        }
+        self.mark_unknown(0).await
     }
 }

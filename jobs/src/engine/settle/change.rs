@@ -6,6 +6,7 @@
 
 use std::sync::Arc;
 
+use entity::extras::Extras;
 use entity::key::Operation;
 use entity::lifecycle::{Effect, Transition};
 use entity::tables::operator_action::OperatorAction;
@@ -13,24 +14,34 @@ use entity::tables::reservation::{self, Details, Reservation};
 use entity::tables::reservation_past::{self, CHANGEABLE};
 use serde_json::Value;
 
+use super::approval::{Approval, ApprovalOutcome};
+use super::approval_policy::Seen;
 use super::attempt::Attempt;
-use super::waiting::Left;
-use super::waiting_policy::Seen;
-use super::{Outcome, store};
+use super::calls::{Request, Write};
+use super::outcome::Outcome;
+use super::{counts, store};
 use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
-use crate::booking::shown::{Change, Shown};
-use crate::booking::{Booking, Refusal, Shows, is_same_id};
+use crate::booking::shown::{self, Shown};
+use crate::booking::{Booking, Context, Refusal, Shows, is_same_id};
 use crate::engine::representation;
-use crate::gate::{CallResult as _, Kind, Turn};
-use crate::process::boot_clock::BootInstant;
+use crate::gate::{CallResult as _, Kind};
+use crate::process::boot_clock::{BootInstant, millis};
+
+struct Change<'a, 'b> {
+    attempt: &'b mut Attempt<'a>,
+    request: Request<'b>,
+    /// `None` for a cancellation.
+    update: Option<Update<'b>>,
+}
 
 /// The values that a `PATCH` changes.
-struct Update {
+#[derive(Clone, Copy)]
+struct Update<'a> {
     /// The reservation without this change. The claim saw it confirmed, and no other change is
     /// possible until this key is settled.
-    before: Arc<Reservation>,
+    before: &'a Reservation,
     /// All values after the change.
-    details: Details,
+    details: &'a Details,
 }
 
 /// Result of sending the change once.
@@ -48,334 +59,308 @@ enum Round {
     Undecidable,
 }
 
-impl From<Left> for Round {
-    fn from(left: Left) -> Self {
-        match left {
-            Left::Ended(outcome) => Self::Ended(outcome),
-            Left::Held | Left::Waits => Self::Stop,
+pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
+    let (db, record) = (attempt.settler.keys().db(), Arc::clone(&attempt.record));
+    if attempt.before.is_none() {
+        match reservation::find(db, &record.account, &record.reservation_id).await {
+            Ok(found) => attempt.before = found.map(Arc::new),
+            Err(error) => tracing::warn!(%error, "cannot read the reservation to change"),
         }
     }
+    let (before, details) = (attempt.before.clone(), representation::stored_details(&record));
+    let update = match (&before, &details) {
+        // Only some adapters need the reservation, and they send nothing without it.
+        _ if record.operation == Operation::Cancel => None,
+        (Some(before), Ok(details)) => Some(Update { before, details }),
+        (_, Err(error)) => return attempt.stop_unreadable(error).await,
+        (None, Ok(_)) => return attempt.stop().await,
+    };
+    let mut past = None;
+    if !attempt.settler.booking().habits().lags_for.is_zero() {
+        past = attempt.repeat(|| reservation_past::of(db, &record.reservation_id)).await;
+        if past.is_none() {
+            return attempt.stop().await;
+        }
+    }
+    let patch = serde_json::from_slice::<Value>(&record.request).unwrap_or_default();
+    let named = Vec::from_iter(CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()));
+    let (details, extras) = (update.map(|update| update.details), Extras::NONE);
+    let request = Request { details, extras: &extras, named: &named, past: past.as_ref() };
+    Change { attempt, request, update }.run().await
 }
 
-impl Attempt<'_> {
-    pub(super) async fn change(&mut self) -> Outcome {
-        let change = match self.record.operation {
-            // Only some adapters need the reservation, and they send nothing without it.
-            Operation::Cancel => {
-                self.reservation().await;
-                None
-            }
-            Operation::Create | Operation::Change => {
-                match (representation::stored_details(&self.record), self.reservation().await) {
-                    (Ok(details), Some(before)) => Some(Update { before, details }),
-                    (Err(error), _) => return self.stop_unreadable(&error).await,
-                    (Ok(_), None) => return self.stop().await,
-                }
-            }
-        };
-        if !self.settler.booking().habits().lags_for.is_zero() {
-            let (db, id) = (self.settler.keys().db(), &self.record.reservation_id);
-            match self.repeat(|| reservation_past::of(db, id)).await {
-                Some(past) => self.past = Some(past),
-                None => return self.stop().await,
-            }
-        }
-        let patch = serde_json::from_slice::<Value>(&self.record.request).unwrap_or_default();
-        self.named = CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()).collect();
+impl Change<'_, '_> {
+    async fn run(&mut self) -> Outcome {
         loop {
-            let round = match self.instead_of_send(change.as_ref()).await {
+            let round = match self.instead_of_send().await {
                 Some(round) => round,
-                None => match self.turn_to_send().await {
-                    Some(turn) => self.round(turn, change.as_ref()).await,
-                    None => Round::Stop,
-                },
+                None => self.send().await,
             };
-            match round {
-                Round::Applied(applied) => {
-                    return match change {
-                        Some(Update { before, details }) => {
-                            self.store_change(before, details, applied).await
-                        }
-                        None => self.store_cancellation(&applied).await,
-                    };
-                }
-                Round::Stop => return self.stop().await,
-                Round::Refused(refusal) => return self.store_refusal(refusal).await,
-                Round::Ended(outcome) => return outcome,
-                Round::Undecidable => {
-                    let situation = self.situation();
-                    return self.mark_unknown(&situation).await;
-                }
-                Round::LinedUp => continue,
-                Round::Inconclusive => {}
-            }
-            if !self.pause().await {
-                return self.stop().await;
-            }
+            return match (round, self.update) {
+                (Round::Applied(applied), Some(update)) => self.store_change(update, applied).await,
+                (Round::Applied(applied), None) => self.store_cancellation(&applied).await,
+                (Round::Refused(refusal), _) => self.store_refusal(refusal).await,
+                (Round::Ended(outcome), _) => outcome,
+                (Round::Undecidable, _) => self.attempt.mark_unknown(0).await,
+                (Round::LinedUp, _) => continue,
+                (Round::Inconclusive, _) if self.attempt.pause().await => continue,
+                (Round::Inconclusive | Round::Stop, _) => self.attempt.stop().await,
+            };
         }
     }
 
     /// Finds out what has become of an earlier send, if the system decides later. `None`: the change
     /// may be sent.
-    async fn instead_of_send(&mut self, change: Option<&Update>) -> Option<Round> {
-        let Update { before, details } = change?;
-        if self.waiting.is_some() {
-            return Some(Box::pin(self.wait(details, None)).await.into());
+    async fn instead_of_send(&mut self) -> Option<Round> {
+        let (update, attempt) = (self.update?, &mut *self.attempt);
+        if attempt.waiting.is_some() {
+            return Some(self.wait(update, None, None).await);
         }
-        let decides_later = self.settler.booking().habits().decides_later;
-        if !decides_later || !self.awaits_decisions() || self.situation().may_unclaim() {
+        let decides_later = attempt.settler.booking().habits().decides_later;
+        if !decides_later || !attempt.awaits_decisions() || attempt.situation().may_unclaim() {
             return None;
         }
-        let Some(turn) = self.turn(Kind::Lookup).await else { return Some(Round::Stop) };
-        let found = self.look_up(turn).await;
+        let Some(turn) = attempt.turn(Kind::Lookup).await else { return Some(Round::Stop) };
+        let found = attempt.look_up(turn, self.request, 0).await;
         // The lookup of the adapter tells the cause of these, before it sends.
         if matches!(found, Lookup::Unknown(Fault::Missing | Fault::NotListedYet)) {
             return None;
         }
-        match self.read(found, details) {
+        match Approval::new(attempt, self.request, update.details).read(found) {
             None => Some(Round::Inconclusive),
             // A pending booking with the old values may have been pending all along.
-            Some((Seen::Pending, Some(booking))) if self.shows_change(&booking, details) => {
-                Some(Box::pin(self.wait(details, Some(booking))).await.into())
+            Some((Seen::Pending, Some(booking))) if self.shows_change(&booking) => {
+                Some(self.wait(update, Some(booking), None).await)
             }
             Some((Seen::Booked, Some(booking)))
-                if booking.shown.differences(details).is_empty() =>
+                if booking.shown.differences(update.details).is_empty() =>
             {
-                Some(Round::Applied(Applied::to(Some(booking.booking_id))))
+                Some(applied(booking))
             }
-            Some((Seen::Declined, _)) => Some(Round::Ended(self.lose_slot(before, false).await)),
+            Some((Seen::Declined, _)) => Some(self.lose_slot(update, false).await),
             Some(_) => None,
         }
     }
 
-    fn shows_change(&self, booking: &Booking, details: &Details) -> bool {
-        self.context(Some(details), &|| true).compare(&booking.shown) == Shows::Requested
+    fn shows_change(&self, booking: &Booking) -> bool {
+        self.attempt.context(self.request).compare(&booking.shown) == Shows::Requested
     }
 
-    async fn round(&mut self, turn: Turn, change: Option<&Update>) -> Round {
-        let (began, before) = (BootInstant::now(), self.situation());
-        let result = match change {
-            Some(change) => self.send_change(turn, &change.details).await,
-            None => self.send_cancellation(turn).await,
-        };
-        if let Some(fault) = result.fault() {
-            self.note_obstacle(Some(fault)).await;
+    /// Waits for approval, as [`Approval::wait`] describes.
+    async fn wait(
+        &mut self,
+        update: Update<'_>,
+        pending: Option<Booking>,
+        response: Option<(&Write, bool)>,
+    ) -> Round {
+        let approval = Approval::new(self.attempt, self.request, update.details);
+        match Box::pin(approval.wait(pending, response)).await {
+            ApprovalOutcome::Approved(booking) => applied(booking),
+            ApprovalOutcome::Refused => {
+                Round::Ended(self.attempt.reject(&Refusal::default()).await)
+            }
+            ApprovalOutcome::Lost => self.lose_slot(update, false).await,
+            ApprovalOutcome::Withdrawn => self.lose_slot(update, true).await,
+            ApprovalOutcome::Held | ApprovalOutcome::Waits => Round::Stop,
+            ApprovalOutcome::NotStored(outcome) => Round::Ended(outcome),
         }
-        let result = match (result, change) {
-            (Sent::Pending { booking, is_shown, .. }, Some(Update { details, .. })) => {
-                let wait = self.wait_after_response(details, (booking, is_shown), (began, &before));
-                return Box::pin(wait).await.into();
+    }
+
+    async fn send(&mut self) -> Round {
+        let (attempt, request) = (&mut *self.attempt, self.request);
+        let Some(turn) = attempt.turn_to_send().await else { return Round::Stop };
+        let (system, key) = (attempt.settler.booking(), attempt.record.reference.clone());
+        let (reply, write) = match request.details {
+            None => attempt.cancel(turn, request, &key).await,
+            Some(details) => {
+                let began = (BootInstant::now(), attempt.situation());
+                let context =
+                    Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(request) };
+                let reply = turn.call(system.change(&context, &key, details)).await;
+                attempt.end_write("change", began, reply)
             }
-            (Sent::Declined, Some(Update { before, .. })) => {
-                return Round::Ended(self.lose_slot(before, false).await);
-            }
-            // No change is sent to a booking that is pending, so the supplier decides about ours.
-            (
-                Sent::NoEffect(Fault::EarlierChangeUndecided),
-                Some(Update { before: old, details }),
-            ) if self.awaits_decisions() && !before.may_unclaim() => {
-                let booking =
-                    Booking { booking_id: old.booking_id.clone(), shown: Shown::default() };
-                return Box::pin(self.wait(details, Some(booking))).await.into();
-            }
-            (result, _) => result,
         };
-        match result {
-            Sent::Done { result, .. } => Round::Applied(result),
-            Sent::NoEffect(Fault::PendingBefore(is_pending)) => {
-                self.promise.sent_nothing();
-                self.marks.was_pending = is_pending;
-                let note = || self.settler.keys().note_was_pending(&self.lease, is_pending);
-                match self.repeat(note).await {
-                    Some(Transition::Applied) => Round::LinedUp,
-                    noted => Round::Ended(store::ended(noted, Outcome::Pending)),
-                }
+        if let Some(fault) = reply.fault() {
+            attempt.store_obstacle_of(Some(fault)).await;
+        }
+        match (reply, self.update) {
+            (Sent::Done { result, .. }, _) => Round::Applied(result),
+            (Sent::Pending { booking, is_shown, .. }, Some(update)) => {
+                self.wait(update, Some(booking), Some((&write, is_shown))).await
             }
-            Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
-                self.refused_or_applied(change, refusal, before.may_unclaim(), began).await
-            }
-            Sent::NoEffect(why) if before.may_unclaim() => {
-                self.after_no_effect(why).await.map_or(Round::LinedUp, Round::Ended)
-            }
-            Sent::NoEffect(why @ (Fault::OtherBooking | Fault::Missing)) => {
-                self.log_unknown("change", &why);
-                Round::Undecidable
-            }
-            Sent::Refused(_)
-            | Sent::Pending { .. }
-            | Sent::Declined
-            | Sent::Spent
-            | Sent::NoEffect(_) => Round::Inconclusive,
-            // An earlier copy had its time. What a lookup shows now is what the booking will show.
-            Sent::Unknown(Fault::NotShown)
-                if self.settings().capabilities.lookup
-                    && !before.may_unclaim()
-                    && before.refusal_is_trusted(self.timing()) =>
+            (Sent::Declined, Some(update)) => self.lose_slot(update, false).await,
+            // No change is sent to a booking that is pending, so the supplier decides about ours.
+            (Sent::NoEffect(Fault::EarlierChangeUndecided), Some(update))
+                if attempt.awaits_decisions() && !write.is_conclusive =>
             {
-                self.refused_or_applied(change, Refusal::not_made(), false, began).await
+                let booking_id = update.before.booking_id.clone();
+                self.wait(update, Some(Booking { booking_id, shown: Shown::default() }), None).await
             }
-            // Sending it again would change nothing.
-            Sent::Unknown(why @ Fault::NotShown) => {
-                self.last_sent = Some(began);
-                self.log_unknown("change", &why);
-                if self.settings().capabilities.lookup {
-                    // An earlier recheck would send once more, and so postpone the moment from
-                    // which a lookup decides.
-                    self.recheck_after_ms = self.timing().settles_after_ms();
+            (Sent::NoEffect(Fault::PendingBefore(is_pending)), _) => {
+                attempt.accepted.sent_nothing();
+                attempt.marks.was_pending = is_pending;
+                let store = || attempt.settler.keys().note_was_pending(&attempt.lease, is_pending);
+                match attempt.repeat(store).await {
+                    Some(Transition::Applied) => Round::LinedUp,
+                    stored => Round::Ended(store::ended(stored, Outcome::Pending)),
                 }
+            }
+            (Sent::Refused(refusal), _) if write.is_conclusive => {
+                self.refused_or_applied(refusal, &write).await
+            }
+            (Sent::NoEffect(why), _) if write.is_conclusive => {
+                attempt.after_no_effect(why).await.map_or(Round::LinedUp, Round::Ended)
+            }
+            (Sent::NoEffect(why @ (Fault::OtherBooking | Fault::Missing)), _) => {
+                attempt.log_unknown("change", &why);
                 Round::Undecidable
             }
-            Sent::Unknown(why) => {
-                self.last_sent = Some(self.latest_send(began));
-                self.log_unknown("change", &why);
+            // Sending it again would change nothing, and would postpone the moment from which a
+            // lookup decides.
+            (Sent::Unknown(Fault::NotShown), _) if attempt.settings().capabilities.lookup => {
+                Round::Ended(attempt.mark_unknown(attempt.timing().settles_after_ms()).await)
+            }
+            (Sent::Unknown(Fault::NotShown), _) => Round::Undecidable,
+            _ => Round::Inconclusive,
+        }
+    }
+
+    /// The refusal may answer a copy of our request, or a repetition of one that was applied. The
+    /// booking itself decides.
+    async fn refused_or_applied(&mut self, refusal: Refusal, write: &Write) -> Round {
+        let is_first = write.before.may_unclaim();
+        // Nothing was ever sent, so nothing was applied.
+        if refusal.status.is_none() && is_first {
+            return Round::Refused(refusal);
+        }
+        let Some(found) = self.attempt.look_up_after_refusal(self.request).await else {
+            return Round::Refused(refusal);
+        };
+        match (found, self.update) {
+            // A system may refuse a copy because it still decides about the first.
+            (Lookup::Pending(booking), Some(update))
+                if self.shows_change(&booking) || (!is_first && refusal.status.is_some()) =>
+            {
+                self.attempt.record_call(write.latest_start);
+                self.wait(update, Some(booking), None).await
+            }
+            (Lookup::Declined, Some(update)) => self.lose_slot(update, false).await,
+            (Lookup::Found(booking) | Lookup::Pending(booking), Some(update)) => {
+                match booking.shown.compare(&update.before.details, update.details) {
+                    shown::Change::Applied => applied(booking),
+                    shown::Change::Undecidable if !is_first => Round::Undecidable,
+                    // Nothing else was sent that could have had an effect, so the refusal holds.
+                    shown::Change::Undecidable | shown::Change::NotApplied => {
+                        Round::Refused(refusal)
+                    }
+                }
+            }
+            (Lookup::Found(_), None) => Round::Refused(refusal),
+            (
+                Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_),
+                update,
+            ) => update.map_or(Round::Applied(Applied::default()), |_| Round::Refused(refusal)),
+            (Lookup::Unknown(_) | Lookup::Held | Lookup::Pending(_) | Lookup::Declined, _) => {
+                if is_first {
+                    self.attempt.record_call(write.latest_start);
+                }
                 Round::Inconclusive
             }
         }
     }
 
-    /// The refusal may answer a copy of our request, or a repetition of one that was applied. The
-    /// booking itself decides. `first`: no inconclusive request was sent before.
-    async fn refused_or_applied(
-        &mut self,
-        change: Option<&Update>,
-        refusal: Refusal,
-        first: bool,
-        sent: BootInstant,
-    ) -> Round {
-        // Nothing was ever sent, so nothing was applied.
-        if refusal.status.is_none() && first {
-            return Round::Refused(refusal);
-        }
-        match (self.look_up_after_refusal().await, change) {
-            // A system may refuse a copy because it still decides about the first.
-            (Some(Lookup::Pending(booking)), Some(Update { details, .. }))
-                if self.shows_change(&booking, details) || (!first && refusal.status.is_some()) =>
-            {
-                self.last_sent = Some(sent);
-                return Box::pin(self.wait(details, Some(booking))).await.into();
-            }
-            (Some(Lookup::Declined), Some(Update { before, .. })) => {
-                return Round::Ended(self.lose_slot(before, false).await);
-            }
-            (None, _) | (Some(Lookup::Found(_)), None) => return Round::Refused(refusal),
-            (
-                Some(Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_)),
-                change,
-            ) => {
-                return if change.is_some() {
-                    Round::Refused(refusal)
-                } else {
-                    Round::Applied(Applied::default())
-                };
-            }
-            (Some(Lookup::Found(booking) | Lookup::Pending(booking)), Some(change)) => {
-                return match booking.shown.compare(&change.before.details, &change.details) {
-                    Change::Applied => Round::Applied(Applied::to(Some(booking.booking_id))),
-                    Change::NotApplied => Round::Refused(refusal),
-                    // Nothing else was sent that could have had an effect, so the refusal stands.
-                    Change::Undecidable if first => Round::Refused(refusal),
-                    Change::Undecidable => Round::Undecidable,
-                };
-            }
-            (
-                Some(Lookup::Unknown(_) | Lookup::Held | Lookup::Pending(_) | Lookup::Declined),
-                _,
-            ) => {}
-        }
-        if first {
-            self.last_sent = Some(sent);
-        }
-        Round::Inconclusive
-    }
-
     async fn store_cancellation(&mut self, applied: &Applied) -> Outcome {
+        let attempt = &mut *self.attempt;
         // After a request of ours, a system that deletes its bookings shows none.
-        if applied.was_absent && self.situation().may_unclaim() && !self.note_absence().await {
-            return self.stop().await;
+        if applied.was_absent && attempt.situation().may_unclaim() && !audit_absence(attempt).await
+        {
+            return attempt.stop().await;
         }
-        let (id, at_ms) = (self.record.reservation_id.clone(), self.record.created_at_ms);
-        self.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await
+        let (id, at_ms) = (attempt.record.reservation_id.clone(), attempt.record.created_at_ms);
+        attempt.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await
     }
 
-    pub(super) async fn store_change(
-        &mut self,
-        before: Arc<Reservation>,
-        details: Details,
-        applied: Applied,
-    ) -> Outcome {
-        let (id, at_ms) = (self.record.reservation_id.clone(), self.record.created_at_ms);
-        let busy_for_ms = self
-            .situation()
-            .delays_next_change_ms(self.timing(), self.settler.booking().habits().repeats_changes)
-            .filter(|_| !self.is_answered());
+    async fn store_change(&mut self, update: Update<'_>, applied: Applied) -> Outcome {
+        let (attempt, Update { before, details }) = (&mut *self.attempt, update);
+        let repeats_changes = attempt.settler.booking().habits().repeats_changes;
+        let delay = attempt.situation().delays_next_change_ms(attempt.timing(), repeats_changes);
+        let busy_for_ms = delay.filter(|_| !attempt.is_answered());
         // An earlier release may have claimed the key, without the reference.
-        let details =
-            Details { client_reference: before.details.client_reference.clone(), ..details };
+        let client_reference = before.details.client_reference.clone();
         let new_id = applied.booking_id.filter(|id| !is_same_id(id, &before.booking_id));
         let after = Reservation {
-            details,
+            details: Details { client_reference, ..details.clone() },
             booking_id: new_id.unwrap_or_else(|| before.booking_id.clone()),
             version: before.version + 1,
-            updated_at_ms: at_ms,
-            ..Arc::unwrap_or_clone(before)
+            updated_at_ms: attempt.record.created_at_ms,
+            ..before.clone()
         };
         let (response, version) = (representation::changed(&after), after.version);
-        let outcome = self.finalize(response, Effect::Change { after, busy_for_ms }).await;
-        if let (true, Outcome::Completed(_), Some(past)) =
-            (applied.was_unsent, &outcome, &self.past)
-            && let Err(error) =
-                reservation_past::forget_change(self.settler.keys().db(), &id, version, past).await
+        let outcome = attempt.finalize(response, Effect::Change { after, busy_for_ms }).await;
+        let (db, past) = (attempt.settler.keys().db(), self.request.past);
+        if let (true, Outcome::Completed(_), Some(past)) = (applied.was_unsent, &outcome, past)
+            && let Err(error) = reservation_past::forget_change(db, &before.id, version, past).await
         {
             tracing::warn!(%error, "cannot note that a change sent nothing; lookups may wait");
         }
         outcome
     }
 
-    /// Notes that a reservation is cancelled although its booking was not found. The note comes
-    /// first, so a crash leaves two notes rather than none. Returns false if it is not stored.
-    async fn note_absence(&self) -> bool {
-        let reservation = &self.record.reservation_id;
-        tracing::warn!(%reservation, "cancelling a reservation whose booking was not found");
-        let action = OperatorAction {
-            said: "booking not found".into(),
-            reason: "no cancellation was sent; check that the booking is gone".into(),
-            operator: format!("account {}", self.record.account),
-        };
-        let stored = action.note(self.settler.keys().db(), reservation, &self.record.account).await;
-        stored.inspect_err(|error| tracing::warn!(%error, "cannot write the audit")).is_ok()
-    }
-
-    /// The reservation before the change. `None`: it cannot be read now.
-    async fn reservation(&mut self) -> Option<Arc<Reservation>> {
-        if self.before.is_none() {
-            let found = reservation::find(
-                self.settler.keys().db(),
-                &self.record.account,
-                &self.record.reservation_id,
-            )
-            .await;
-            self.before = found
-                .inspect_err(
-                    |error| tracing::warn!(%error, "cannot read the reservation to change"),
-                )
-                .ok()
-                .flatten()
-                .map(Arc::new);
-        }
-        self.before.clone()
-    }
-
+    /// The key of a refused cancellation expires in the same statement, so that the next
+    /// cancellation is a new request.
     async fn store_refusal(&mut self, refusal: Refusal) -> Outcome {
-        match self.record.operation {
-            Operation::Cancel => self.refuse_cancellation(refusal).await,
-            Operation::Create | Operation::Change => {
-                let response = representation::rejected(
-                    &self.settings().public_base,
-                    &self.record.reservation_id,
-                    &refusal,
-                );
-                self.finalize(response, Effect::Refused).await
-            }
+        let Attempt { settler, record, lease, .. } = &*self.attempt;
+        let base = &settler.settings().public_base;
+        let response = representation::rejected(base, &record.reservation_id, &refusal);
+        if self.update.is_some() {
+            return self.attempt.finalize(response, Effect::Refused).await;
         }
+        let finalize = || settler.keys().finalize(lease, &response, &Effect::Refused, 0);
+        store::ended(self.attempt.store(finalize).await, Outcome::CancellationRefused(refusal))
     }
+
+    /// Stores the refusal of a change whose booking is gone, and cancels the reservation with it.
+    async fn lose_slot(&self, update: Update<'_>, was_withdrawn: bool) -> Round {
+        let (detail, operation) = match was_withdrawn {
+            true => (
+                "The reservation was cancelled while this change waited for approval.",
+                Operation::Cancel.as_str(),
+            ),
+            // Receivers take this operation for a booking that the booking system has ended.
+            false => (
+                "The booking system declined this change, and has given up the old booking with it. \
+                 The reservation is cancelled.",
+                "refreshReservation",
+            ),
+        };
+        let refusal = Refusal { detail: Some(detail.into()), ..Refusal::default() };
+        let Attempt { settler, lease, .. } = &*self.attempt;
+        let (settings, lost) = (settler.settings(), (update.before, self.attempt.now_ms()));
+        let response = representation::rejected(&settings.public_base, &update.before.id, &refusal);
+        let (keys, retention_ms) = (settler.keys(), millis(settings.retention));
+        let finalize = || keys.finalize_and_cancel(lease, &response, lost, operation, retention_ms);
+        let stored = self.attempt.store(finalize).await;
+        if was_withdrawn && stored == Some(Transition::Applied) {
+            settler.counts().add(counts::CANCELLATIONS);
+        }
+        Round::Ended(store::ended(stored, Outcome::Completed(response)))
+    }
+}
+
+fn applied(booking: Booking) -> Round {
+    Round::Applied(Applied::to(Some(booking.booking_id)))
+}
+
+/// Tells the audit log that a reservation is cancelled although its booking was not found. That
+/// comes first, so a crash leaves two entries rather than none. Returns false if it is not stored.
+async fn audit_absence(Attempt { settler, record, .. }: &Attempt<'_>) -> bool {
+    let reservation = &record.reservation_id;
+    tracing::warn!(%reservation, "cancelling a reservation whose booking was not found");
+    let action = OperatorAction {
+        said: "booking not found".into(),
+        reason: "no cancellation was sent; check that the booking is gone".into(),
+        operator: format!("account {}", record.account),
+    };
+    let stored = action.note(settler.keys().db(), reservation, &record.account).await;
+    stored.inspect_err(|error| tracing::warn!(%error, "cannot write the audit")).is_ok()
 }

@@ -12,7 +12,7 @@ use entity::key::Operation;
 use entity::tables::daily_count;
 use tokio_util::sync::CancellationToken;
 
-use super::Outcome;
+use super::outcome::Outcome;
 use crate::booking::Reason;
 
 const WRITE_EVERY: Duration = Duration::from_secs(1);

@@ -9,302 +9,328 @@ use entity::lifecycle::{Effect, Origin};
 use entity::tables::booking_reference;
 use entity::tables::reservation::{Details, Reservation};
 
-use super::Outcome;
+use super::accepted_policy::Verdict;
+use super::approval::{Approval, ApprovalOutcome};
 use super::attempt::Attempt;
-use super::policy::{Situation, Step};
-use super::promise_policy::Verdict;
-use super::waiting::Left;
+use super::calls::{Request, Write};
+use super::outcome::Outcome;
+use super::policy::{Situation, Step, Timing, Trigger};
+use super::wanted;
 use crate::booking::adapter::{Fault, Lookup, Sent};
-use crate::booking::{Booking, Created, Refusal};
+use crate::booking::{Booking, Context, Created, NewBooking, Refusal};
 use crate::engine::representation;
 use crate::gate::{Kind, Turn};
 use crate::process::boot_clock::BootInstant;
 
-impl Attempt<'_> {
-    pub(super) async fn create(&mut self) -> Outcome {
-        // Read from the record, so the first attempt and a recovery send the same bytes.
-        let details;
-        (details, self.extras) = match representation::stored_creation(&self.record) {
-            Ok(creation) => creation,
-            Err(error) => return self.stop_unreadable(&error).await,
-        };
-        self.is_doubted = self.may_doubt()
-            && self.marks.doubted_reference.as_deref() == Some(self.booking_reference());
-        let mut step = self.situation().begin(self.origin, self.trigger);
-        if self.waiting.is_some() {
-            step = Step::LookUp;
-        } else if self.promise.is_looked_up {
-            (step, self.absent) = (Step::Send, true);
+/// The outcome of the attempt, or its next step.
+type Next = ControlFlow<Outcome, Step>;
+
+struct Creation<'a, 'b> {
+    attempt: &'b mut Attempt<'a>,
+    details: &'b Details,
+    request: Request<'b>,
+    timing: &'a Timing,
+    /// The policy decides as if the booking were wanted. `wanted.rs` checks that before each call.
+    trigger_if_wanted: Trigger,
+    /// No booking exists under the current reference, and no earlier request can still make one: a
+    /// lookup showed this, or the reference is new.
+    absent: bool,
+    /// This attempt has replaced a spent reference.
+    has_new_reference: bool,
+    /// The booking system answered a repetition of the current reference with 5xx.
+    is_doubted: bool,
+}
+
+pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
+    // Read from the record, so the first attempt and a recovery send the same bytes.
+    let (details, extras) = match representation::stored_creation(&attempt.record) {
+        Ok(creation) => creation,
+        Err(error) => return attempt.stop_unreadable(&error).await,
+    };
+    let mut creation = Creation {
+        details: &details,
+        request: Request { details: Some(&details), extras: &extras, named: &[], past: None },
+        timing: attempt.timing(),
+        trigger_if_wanted: match attempt.trigger {
+            Trigger::Request => Trigger::Request,
+            Trigger::Recovery { .. } => Trigger::Recovery { rebook: true },
+        },
+        absent: false,
+        has_new_reference: false,
+        is_doubted: may_doubt(attempt)
+            && attempt.marks.doubted_reference.as_deref() == Some(attempt.booking_reference()),
+        attempt,
+    };
+    let mut next = creation.begin();
+    loop {
+        match next {
+            Break(outcome) => return outcome,
+            Continue(step) => next = creation.take(step).await,
         }
-        loop {
-            // Whatever the other rules say, a key that waits is neither sent again nor released.
-            if self.waiting.is_some() && !matches!(step, Step::Confirm | Step::Stop) {
-                step = match Box::pin(self.wait(&details, None)).await.into() {
-                    Break(outcome) => return outcome,
-                    Continue(next) => next,
-                };
-            }
-            let next = match (self.verdict(step, &details).await, step) {
-                (Verdict::Go, Step::LookUp) => self.look_up_booking(&details).await,
-                (Verdict::Go, Step::Send) => self.book(&details).await,
-                (Verdict::Go, Step::Confirm) => self.confirm(&details).await,
-                (Verdict::Go, Step::NewReference) => Continue(self.note_new_reference().await),
-                (Verdict::CancelHold, _) => self.cancel_hold(&Refusal::withdrawn()).await,
-                (Verdict::Withdraw, _) => return self.reject(&Refusal::withdrawn()).await,
-                (Verdict::Release, _) | (_, Step::Release) => return self.release().await,
-                (Verdict::Stop, _) | (_, Step::Stop) => return self.stop().await,
-            };
-            step = match next {
-                Break(outcome) => return outcome,
-                Continue(next) => next,
-            };
+    }
+}
+
+/// Only a system that makes holds can spend a reference, and only a lookup can tell that.
+fn may_doubt(attempt: &Attempt<'_>) -> bool {
+    attempt.settler.booking().habits().holds && attempt.settings().capabilities.lookup
+}
+
+impl Creation<'_, '_> {
+    fn begin(&mut self) -> Next {
+        if self.attempt.waiting.is_some() {
+            return Continue(Step::LookUp);
+        }
+        self.absent = self.attempt.accepted.is_looked_up;
+        Continue(match self.absent {
+            true => Step::Send,
+            false => self.attempt.situation().begin(self.attempt.origin, self.trigger_if_wanted),
+        })
+    }
+
+    async fn take(&mut self, step: Step) -> Next {
+        // Whatever the other rules say, a key that waits is neither sent again nor released.
+        if self.attempt.waiting.is_some() && !matches!(step, Step::Confirm | Step::Stop) {
+            return self.wait(None, None).await;
+        }
+        match (wanted::verdict(self.attempt, step, self.details).await, step) {
+            (Verdict::Go, Step::LookUp) => self.look_up().await,
+            (Verdict::Go, Step::Send) => self.book().await,
+            (Verdict::Go, Step::Confirm) => self.confirm().await,
+            (Verdict::Go, Step::NewReference) => Continue(self.store_new_reference().await),
+            (Verdict::CancelHold, _) => self.cancel_hold(&Refusal::withdrawn()).await,
+            (Verdict::Withdraw, _) => self.reject(&Refusal::withdrawn()).await,
+            (Verdict::Release, _) | (_, Step::Release) => Break(self.attempt.release().await),
+            (Verdict::Stop, _) | (_, Step::Stop) => Break(self.attempt.stop().await),
         }
     }
 
-    /// Looks up the booking. Each of these calls returns the outcome of the attempt, or its next
-    /// step.
-    async fn look_up_booking(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        let Some(turn) = self.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
+    async fn look_up(&mut self) -> Next {
+        let Some(turn) = self.attempt.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
         // The result is as old as the beginning of the lookup: a request may have arrived since.
-        let began = self.situation();
-        let settles_ms = self.timing().settles_after_ms();
+        let began = self.attempt.situation();
+        let settles_ms = self.timing.settles_after_ms();
         let quiet_for_ms = began.unknown_send_age_ms.map_or(0, |age| age - settles_ms);
-        match self.look_up_after_quiet(turn, quiet_for_ms).await {
+        match self.attempt.look_up(turn, self.request, quiet_for_ms).await {
             Lookup::NotFound => {
-                self.promise.is_looked_up = true;
-                self.absent = began.absence_is_certain(self.timing());
-                Continue(began.after_absent(self.is_doubted, self.trigger, self.timing()))
+                self.attempt.accepted.is_looked_up = true;
+                self.absent = began.absence_is_certain(self.timing);
+                Continue(began.after_absent(self.is_doubted, self.trigger_if_wanted, self.timing))
             }
             Lookup::Unknown(why) => {
-                self.log_unknown("look up", &why);
+                self.attempt.log_unknown("look up", &why);
                 if why == Fault::Undecided {
-                    self.found_undecided().await;
+                    self.attempt.found_undecided().await;
                 }
-                self.call_failed(&why);
-                Continue(if self.looks_up_again() { Step::LookUp } else { self.next_step().await })
+                self.attempt.call_failed(&why);
+                match self.attempt.retry_context().looks_up_again() {
+                    true => Continue(Step::LookUp),
+                    false => self.next_step().await,
+                }
             }
-            found => self.conclude(found, details, &began).await,
+            found => self.conclude(found, &began).await,
         }
     }
 
     /// Acts on a conclusive lookup.
-    async fn conclude(
-        &mut self,
-        found: Lookup,
-        details: &Details,
-        began: &Situation,
-    ) -> ControlFlow<Outcome, Step> {
-        self.promise.saw_effect();
+    async fn conclude(&mut self, found: Lookup, began: &Situation) -> Next {
+        self.attempt.accepted.saw_effect();
         match found {
-            Lookup::Found(booking) => Break(self.store_booking(details.clone(), booking).await),
-            Lookup::Pending(booking) => Box::pin(self.wait(details, Some(booking))).await.into(),
+            Lookup::Found(booking) => self.store_booking(booking).await,
+            Lookup::Pending(booking) => self.wait(Some(booking), None).await,
             Lookup::Held => Continue(Step::Confirm),
-            Lookup::Spent => Continue(began.after_spent(self.trigger, self.timing())),
+            Lookup::Spent => self.after_spent(began),
             // The supplier cancelled the hold, or one of our workers did after its confirmation was
             // refused.
             Lookup::Refused(_) | Lookup::HoldCancelled
-                if !began.refusal_is_trusted(self.timing()) =>
+                if !began.refusal_is_trusted(self.timing) =>
             {
                 Continue(Step::Stop)
             }
-            Lookup::Refused(refusal) => Break(self.reject(&refusal).await),
-            Lookup::HoldCancelled | Lookup::NotFound => {
-                Break(self.reject(&Refusal::default()).await)
-            }
+            Lookup::Refused(refusal) => self.reject(&refusal).await,
+            Lookup::HoldCancelled | Lookup::NotFound => self.reject(&Refusal::default()).await,
             Lookup::Unknown(_) | Lookup::Declined => Continue(Step::Stop),
+        }
+    }
+
+    fn after_spent(&self, began: &Situation) -> Next {
+        Continue(began.after_spent(self.trigger_if_wanted, self.timing))
+    }
+
+    /// Waits for approval. The `pending` booking comes from a lookup, or the response to a `write`.
+    async fn wait(&mut self, pending: Option<Booking>, write: Option<&Write>) -> Next {
+        let approval = Approval::new(self.attempt, self.request, self.details);
+        match Box::pin(approval.wait(pending, write.map(|write| (write, true)))).await {
+            ApprovalOutcome::Approved(booking) => self.store_booking(booking).await,
+            ApprovalOutcome::Refused | ApprovalOutcome::Lost => {
+                self.reject(&Refusal::default()).await
+            }
+            ApprovalOutcome::Withdrawn => self.reject(&Refusal::withdrawn()).await,
+            ApprovalOutcome::Held => Continue(Step::Confirm),
+            ApprovalOutcome::Waits => Continue(Step::Stop),
+            ApprovalOutcome::NotStored(outcome) => Break(outcome),
         }
     }
 
     /// Waits for the turn of a send or a confirmation, or returns the next step. The order may be
     /// cancelled during the wait.
-    async fn turn_if_wanted(&mut self, step: Step, details: &Details) -> Result<Turn, Step> {
-        let turn = self.turn(Kind::Send).await.ok_or(Step::Stop)?;
-        match self.verdict(step, details).await {
-            Verdict::Go if self.begin_send().await => Ok(turn),
+    async fn turn_if_wanted(&mut self, step: Step) -> Result<Turn, Step> {
+        let turn = self.attempt.turn(Kind::Send).await.ok_or(Step::Stop)?;
+        match wanted::verdict(self.attempt, step, self.details).await {
+            Verdict::Go if self.attempt.begin_send().await => Ok(turn),
             Verdict::Go | Verdict::Stop => Err(Step::Stop),
-            // The loop of `create` carries these out.
+            // `take` carries these out.
             Verdict::Release | Verdict::Withdraw | Verdict::CancelHold => Err(step),
         }
     }
 
+    fn new_booking<'c>(&'c self, context: &Context<'c>, used_before: bool) -> NewBooking<'c> {
+        let Context { reference, lease_lasts, .. } = *context;
+        let reservation_id = &self.attempt.record.reservation_id;
+        NewBooking { reference, reservation_id, details: self.details, used_before, lease_lasts }
+    }
+
     /// Sends the booking once.
-    async fn book(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        let turn = match self.turn_if_wanted(Step::Send, details).await {
+    async fn book(&mut self) -> Next {
+        let turn = match self.turn_if_wanted(Step::Send).await {
             Ok(turn) => turn,
             Err(next) => return Continue(next),
         };
         let began = BootInstant::now();
-        let before = self.situation();
+        let before = self.attempt.situation();
         if !before.may_send(self.absent) {
             return Continue(Step::Stop);
         }
         // `absent` is also set for a new reference, which was never used.
-        let used_before =
-            (self.absent || self.record.maybe_sent_until_ms.is_some()) && !self.has_new_reference;
+        let was_sent = self.attempt.record.maybe_sent_until_ms.is_some();
+        let used_before = (self.absent || was_sent) && !self.has_new_reference;
         let was_absent = std::mem::take(&mut self.absent);
-        match self.send_creation(turn, details, used_before).await {
+        let attempt = &*self.attempt;
+        let context =
+            Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(self.request) };
+        let new = self.new_booking(&context, used_before);
+        let reply = turn.call(attempt.settler.booking().create(&new, &context)).await;
+        let (reply, write) = self.attempt.end_write("book", (began, before), reply);
+        match reply {
             Sent::Done { result: Created::Booked(booking), .. } => {
-                Break(self.store_booking(details.clone(), booking).await)
+                self.store_booking(booking).await
             }
             Sent::Done { result: Created::Held, .. } => Continue(Step::Confirm),
-            Sent::Pending { booking, .. } => {
-                Box::pin(self.wait_after_response(details, (booking, true), (began, &before)))
-                    .await
-                    .into()
+            Sent::Pending { booking, .. } => self.wait(Some(booking), Some(&write)).await,
+            Sent::Spent => self.after_spent(&before),
+            Sent::Refused(refusal) if write.is_conclusive => {
+                let (reference, status) = (&self.attempt.record.reference, refusal.status);
+                tracing::info!(%reference, status, "the booking system refused");
+                self.refused_or_booked(&refusal, &write).await
             }
-            Sent::Spent => Continue(before.after_spent(self.trigger, self.timing())),
-            Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
-                tracing::info!(
-                    reference = %self.record.reference,
-                    status = refusal.status,
-                    "the booking system refused"
-                );
-                self.refused_or_booked(details, refusal, began, &before).await
+            Sent::NoEffect(why) if write.is_conclusive => {
+                self.attempt.after_no_effect(why).await.map_or(Continue(Step::Send), Break)
             }
-            Sent::NoEffect(why) if before.may_unclaim() => {
-                self.after_no_effect(why).await.map_or(Continue(Step::Send), Break)
-            }
-            Sent::NoEffect(why) if self.origin == Origin::Recheck => {
+            Sent::NoEffect(why) if self.attempt.origin == Origin::Recheck => {
                 // This send did nothing, so what the lookup showed still holds.
                 self.absent = was_absent;
-                Continue(if self.sends_again(&why) { Step::Send } else { Step::Stop })
+                self.attempt.call_failed(&why);
+                let sends_again = self.attempt.retry_context().sends_again();
+                Continue(if sends_again { Step::Send } else { Step::Stop })
             }
-            // An earlier request may still arrive there, so this response proves nothing.
-            Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => {
-                Continue(self.next_step().await)
-            }
+            Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => self.next_step().await,
             Sent::Unknown(why) => {
-                self.last_sent = Some(self.latest_send(began));
-                self.log_unknown("book", &why);
-                self.call_failed(&why);
+                self.attempt.call_failed(&why);
                 if used_before && matches!(why, Fault::Status { status: 500.., .. }) {
                     self.doubt_reference().await;
                 }
-                Continue(self.next_step().await)
+                self.next_step().await
             }
         }
-    }
-
-    /// Only a system that makes holds can spend a reference, and only a lookup can tell that.
-    fn may_doubt(&self) -> bool {
-        self.settler.booking().habits().holds && self.settings().capabilities.lookup
     }
 
     /// From now on, no worker asks for a booking under the current reference.
     async fn doubt_reference(&mut self) {
-        if self.may_doubt() {
+        let attempt = &*self.attempt;
+        if may_doubt(attempt) {
             self.is_doubted = true;
-            let (keys, reference) = (self.settler.keys(), self.booking_reference());
-            self.repeat(|| keys.doubt(&self.lease, reference)).await;
+            let (keys, reference) = (attempt.settler.keys(), attempt.booking_reference());
+            attempt.repeat(|| keys.doubt(&attempt.lease, reference)).await;
         }
     }
 
     /// A proxy or the HTTP client may have sent our request twice. Then the refusal answers the
-    /// second copy, and the first has booked. So a lookup decides; if it is inconclusive, the
-    /// refusal counts as no response.
-    async fn refused_or_booked(
-        &mut self,
-        details: &Details,
-        refusal: Refusal,
-        sent: BootInstant,
-        before: &Situation,
-    ) -> ControlFlow<Outcome, Step> {
+    /// second copy, and the first has booked. So a lookup decides.
+    async fn refused_or_booked(&mut self, refusal: &Refusal, write: &Write) -> Next {
         // Nothing was ever sent, so there is nothing to find.
-        if refusal.status.is_none() && before.may_unclaim() {
-            return Break(self.reject(&refusal).await);
+        if refusal.status.is_none() && write.before.may_unclaim() {
+            return self.reject(refusal).await;
         }
-        match self.look_up_after_refusal().await {
-            Some(Lookup::NotFound | Lookup::Spent) | None => Break(self.reject(&refusal).await),
-            Some(Lookup::Unknown(_)) => {
-                self.last_sent = Some(sent);
-                Continue(Step::Stop)
-            }
-            Some(found) => self.conclude(found, details, before).await,
+        match self.attempt.look_up_after_refusal(self.request).await {
+            Some(Lookup::NotFound | Lookup::Spent) | None => self.reject(refusal).await,
+            Some(Lookup::Unknown(_)) => self.stop_in_doubt(write),
+            Some(found) => self.conclude(found, &write.before).await,
         }
     }
 
+    /// The reply may answer a copy of our request, and no lookup tells. So it counts as no reply.
+    fn stop_in_doubt(&mut self, write: &Write) -> Next {
+        self.attempt.record_call(write.latest_start);
+        Continue(Step::Stop)
+    }
+
     /// Confirms the hold. From here on a hold exists, so the key is never unclaimed.
-    async fn confirm(&mut self, details: &Details) -> ControlFlow<Outcome, Step> {
-        let turn = match self.turn_if_wanted(Step::Confirm, details).await {
+    async fn confirm(&mut self) -> Next {
+        let turn = match self.turn_if_wanted(Step::Confirm).await {
             Ok(turn) => turn,
             Err(next) => return Continue(next),
         };
-        let (began, before) = (BootInstant::now(), self.situation());
-        let result = self.send_confirmation(turn, details).await;
-        let began = self.latest_send(began);
-        match result {
-            Sent::Done { result: booking, .. } => {
-                Break(self.store_booking(details.clone(), booking).await)
-            }
-            Sent::Pending { booking, .. } => {
-                Box::pin(self.wait_after_response(details, (booking, true), (began, &before)))
-                    .await
-                    .into()
-            }
+        let attempt = &*self.attempt;
+        let began = (BootInstant::now(), attempt.situation());
+        let context =
+            Context { lease_lasts: &|| attempt.lease_lasts(), ..attempt.context(self.request) };
+        let held = self.new_booking(&context, true);
+        let reply = turn.call(attempt.settler.booking().confirm(&held, &context)).await;
+        let (reply, write) = self.attempt.end_write("confirm", began, reply);
+        match reply {
+            Sent::Done { result: booking, .. } => self.store_booking(booking).await,
+            Sent::Pending { booking, .. } => self.wait(Some(booking), Some(&write)).await,
             Sent::Unknown(why) => {
-                self.last_sent = Some(began);
-                self.log_unknown("confirm", &why);
-                self.call_failed(&why);
-                Continue(self.next_step().await)
+                self.attempt.call_failed(&why);
+                self.next_step().await
             }
-            Sent::Refused(refusal) if before.refusal_is_trusted(self.timing()) => {
-                match self.look_up_after_refusal().await {
+            Sent::Refused(refusal) if write.is_conclusive => {
+                match self.attempt.look_up_after_refusal(self.request).await {
                     Some(Lookup::Held) => self.cancel_hold(&refusal).await,
-                    Some(Lookup::Unknown(_)) | None => {
-                        self.last_sent = Some(began);
-                        Continue(Step::Stop)
-                    }
-                    Some(found) => self.conclude(found, details, &before).await,
+                    Some(Lookup::Unknown(_)) | None => self.stop_in_doubt(&write),
+                    Some(found) => self.conclude(found, &write.before).await,
                 }
             }
-            Sent::Spent => match self.look_up_after_refusal().await {
-                Some(Lookup::NotFound | Lookup::Spent) => {
-                    Continue(before.after_spent(self.trigger, self.timing()))
-                }
-                Some(Lookup::Unknown(_) | Lookup::Held) | None => {
-                    // This may be the response to a copy of our request.
-                    self.last_sent = Some(began);
-                    Continue(Step::Stop)
-                }
-                Some(found) => self.conclude(found, details, &before).await,
+            Sent::Spent => match self.attempt.look_up_after_refusal(self.request).await {
+                Some(Lookup::NotFound | Lookup::Spent) => self.after_spent(&write.before),
+                Some(Lookup::Unknown(_) | Lookup::Held) | None => self.stop_in_doubt(&write),
+                Some(found) => self.conclude(found, &write.before).await,
             },
-            Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => {
-                Continue(self.next_step().await)
-            }
+            Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => self.next_step().await,
         }
     }
 
     /// Cancels a hold that will not be confirmed. Otherwise nobody else can book the place until
     /// the hold expires.
-    async fn cancel_hold(&mut self, refusal: &Refusal) -> ControlFlow<Outcome, Step> {
-        let Some(turn) = self.turn_to_send().await else { return Continue(Step::Stop) };
-        match self.send_cancellation(turn).await {
-            Sent::Done { .. } => Break(self.reject(refusal).await),
-            _ => {
-                self.last_sent = Some(BootInstant::now());
-                Continue(Step::Stop)
-            }
+    async fn cancel_hold(&mut self, refusal: &Refusal) -> Next {
+        let Some(turn) = self.attempt.turn_to_send().await else { return Continue(Step::Stop) };
+        let key = self.attempt.record.reference.clone();
+        match self.attempt.cancel(turn, Request { details: None, ..self.request }, &key).await {
+            (Sent::Done { .. }, _) => self.reject(refusal).await,
+            (_, write) => self.stop_in_doubt(&write),
         }
     }
 
-    /// Notes a new reference and returns the next step. The note is committed before the reference
-    /// is used, so every later worker finds it. One attempt does this once: a supplier that refuses
-    /// every reference must not get one hold after the other.
-    async fn note_new_reference(&mut self) -> Step {
+    /// Commits a new reference before it is used, so every later worker finds it. One attempt does
+    /// this once: a supplier that refuses every reference must not get one hold after the other.
+    async fn store_new_reference(&mut self) -> Step {
         if std::mem::replace(&mut self.has_new_reference, true) {
             return Step::Stop;
         }
-        let reference = uuid::Uuid::new_v4().to_string();
-        match booking_reference::note(
-            self.settler.keys().db(),
-            &self.lease,
-            &self.record.reservation_id,
-            &reference,
-        )
-        .await
-        {
+        let Attempt { settler, lease, record, .. } = &*self.attempt;
+        let (db, reference) = (settler.keys().db(), uuid::Uuid::new_v4().to_string());
+        match booking_reference::note(db, lease, &record.reservation_id, &reference).await {
             Ok(true) => {
-                self.replacement_reference = Some(reference);
+                self.attempt.replacement_reference = Some(reference);
                 (self.absent, self.is_doubted) = (true, false);
                 Step::Send
             }
@@ -316,35 +342,20 @@ impl Attempt<'_> {
         }
     }
 
-    pub(super) async fn reject(&mut self, refusal: &Refusal) -> Outcome {
-        let response =
-            representation::refusal_of(&self.record, &self.settings().public_base, refusal);
-        self.finalize(response, Effect::Refused).await
+    async fn next_step(&mut self) -> Next {
+        let next = self.attempt.situation().after_inconclusive(self.attempt.trigger);
+        Continue(if next == Step::Stop || self.attempt.pause().await { next } else { Step::Stop })
     }
 
-    async fn next_step(&mut self) -> Step {
-        let next = self.situation().after_inconclusive(self.trigger);
-        if next == Step::Stop || self.pause().await { next } else { Step::Stop }
+    async fn reject(&mut self, refusal: &Refusal) -> Next {
+        Break(self.attempt.reject(refusal).await)
     }
 
-    pub(super) async fn store_booking(&mut self, details: Details, booking: Booking) -> Outcome {
-        let (response, effect) = booked(
-            &self.settings().public_base,
-            &self.record,
-            (details, self.extras.clone()),
-            booking,
-        );
-        self.finalize(response, effect).await
-    }
-}
-
-impl From<Left> for ControlFlow<Outcome, Step> {
-    fn from(left: Left) -> Self {
-        match left {
-            Left::Ended(outcome) => Break(outcome),
-            Left::Held => Continue(Step::Confirm),
-            Left::Waits => Continue(Step::Stop),
-        }
+    async fn store_booking(&mut self, booking: Booking) -> Next {
+        let creation = (self.details.clone(), self.request.extras.clone());
+        let base = &self.attempt.settings().public_base;
+        let (response, effect) = booked(base, &self.attempt.record, creation, booking);
+        Break(self.attempt.finalize(response, effect).await)
     }
 }
 

@@ -16,10 +16,10 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 use uuid::Uuid;
 
+use super::counts::Counts;
+use super::outcome::Outcome;
 use crate::booking::Unknown;
 use crate::booking::adapter::{Fault, FaultClass, Lookup, Sent};
-use crate::engine::settle::Outcome;
-use crate::engine::settle::counts::Counts;
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::REQUEST_ID;
 

@@ -8,6 +8,8 @@ use std::time::Duration;
 use entity::key::Record;
 use entity::lifecycle::Origin;
 
+use crate::booking::adapter::Sent;
+
 /// What the booking system can do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Capabilities {
@@ -78,6 +80,32 @@ pub enum Leave {
     EndLease,
     /// The key becomes `outcome_unknown` until the next recheck.
     MarkUnknown,
+}
+
+/// What the reply to a write proves.
+#[doc(hidden)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Reading {
+    /// The worker acts on the reply.
+    Conclusive,
+    /// This call did nothing, but an earlier one may still take effect.
+    Inconclusive,
+    /// This call may have had an effect, or may still have one. The worker must record it.
+    InDoubt,
+}
+
+impl Reading {
+    /// Both flags come from the [`Situation`] in which the call began.
+    #[must_use]
+    pub const fn of<T>(reply: &Sent<T>, refusal_is_trusted: bool, may_unclaim: bool) -> Self {
+        match reply {
+            Sent::Unknown(_) | Sent::Pending { .. } => Self::InDoubt,
+            Sent::Refused(_) if !refusal_is_trusted => Self::Inconclusive,
+            Sent::NoEffect(_) if !may_unclaim => Self::Inconclusive,
+            Sent::Done { .. } | Sent::Refused(_) | Sent::NoEffect(_) => Self::Conclusive,
+            Sent::Declined | Sent::Spent => Self::Conclusive,
+        }
+    }
 }
 
 /// What is known about a key at one moment.

@@ -8,17 +8,15 @@ use backon::{ExponentialBuilder, Retryable};
 use entity::database::StoreError;
 use entity::key::{Operation, StoredResponse};
 use entity::lifecycle::{Effect, Origin, Transition};
-use entity::tables::reservation::Reservation;
 
-use super::Outcome;
 use super::attempt::Attempt;
-use super::counts;
-use super::policy::{self, Situation};
+use super::outcome::Outcome;
+use super::{approval_policy, counts, policy};
 use crate::booking::Refusal;
 use crate::booking::adapter::Fault;
 use crate::engine::representation;
 use crate::engine::retry::add_jitter_ms;
-use crate::process::boot_clock::{BootInstant, millis};
+use crate::process::boot_clock::millis;
 
 impl Attempt<'_> {
     /// Stores the final response and what it says about the reservation. Callers see the response
@@ -35,52 +33,17 @@ impl Attempt<'_> {
         ended(stored, Outcome::Completed(response))
     }
 
-    /// Stores the refusal of a change whose booking is gone, and cancels the reservation with it.
-    pub(super) async fn lose_slot(&mut self, lost: &Reservation, was_withdrawn: bool) -> Outcome {
-        let (detail, operation) = match was_withdrawn {
-            true => (
-                "The reservation was cancelled while this change waited for approval.",
-                Operation::Cancel.as_str(),
-            ),
-            // Receivers take this operation for a booking that the booking system has ended.
-            false => (
-                "The booking system declined this change, and has given up the old booking with it. \
-                 The reservation is cancelled.",
-                "refreshReservation",
-            ),
-        };
-        let refusal = Refusal { detail: Some(detail.into()), ..Refusal::default() };
-        let response = representation::rejected(&self.settings().public_base, &lost.id, &refusal);
-        let (keys, retention_ms) = (self.settler.keys(), millis(self.settings().retention));
-        let lost = (lost, self.now_ms());
-        let finalize =
-            || keys.finalize_and_cancel(&self.lease, &response, lost, operation, retention_ms);
-        let stored = self.store(finalize).await;
-        if was_withdrawn && stored == Some(Transition::Applied) {
-            self.settler.counts().add(counts::CANCELLATIONS);
-        }
-        ended(stored, Outcome::Completed(response))
-    }
-
-    /// Completes and expires the key in one statement, so that the next cancellation is a new
-    /// request.
-    pub(super) async fn refuse_cancellation(&mut self, refusal: Refusal) -> Outcome {
-        let response = representation::rejected(
-            &self.settings().public_base,
-            &self.record.reservation_id,
-            &refusal,
-        );
-        let stored = self
-            .store(|| self.settler.keys().finalize(&self.lease, &response, &Effect::Refused, 0))
-            .await;
-        ended(stored, Outcome::CancellationRefused(refusal))
+    pub(super) async fn reject(&mut self, refusal: &Refusal) -> Outcome {
+        let response =
+            representation::refusal_of(&self.record, &self.settings().public_base, refusal);
+        self.finalize(response, Effect::Refused).await
     }
 
     /// The booking system did nothing, so the key is deleted. If the acknowledgement is lost, this
     /// looks like a lost lease. So does the 202 of a duplicate, of which the worker did not know.
     pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
         self.unclaimed_for = Some(why.clone());
-        let knows_202 = self.promise.decide_202();
+        let knows_202 = self.accepted.decide_202();
         let stored = self.store(|| self.settler.keys().try_unclaim(&self.lease, knows_202)).await;
         let outcome = Outcome::Unclaimed(why.into());
         self.tell_if_broken(&outcome).await;
@@ -92,7 +55,7 @@ impl Attempt<'_> {
         let final_check =
             self.settings().capabilities.lookup.then(|| self.timing().settles_after_ms());
         let (sent, retention_ms) = (self.last_sent_ms_ago(), millis(self.settings().retention));
-        let (keys, knows_202) = (self.settler.keys(), self.promise.decide_202());
+        let (keys, knows_202) = (self.settler.keys(), self.accepted.decide_202());
         let release = || keys.try_release(&self.lease, sent, final_check, retention_ms, knows_202);
         let stored = self.store(release).await;
         self.tell_if_broken(&Outcome::Released).await;
@@ -103,18 +66,26 @@ impl Attempt<'_> {
         }
     }
 
-    pub(super) async fn mark_unknown(&mut self, situation: &Situation) -> Outcome {
-        let next_check = match self.record.operation {
-            Operation::Create => {
-                let doublings = self.promise.doublings(self.record.recheck_count);
+    /// The release job tries a change again after `least_pause_ms` at the earliest.
+    pub(super) async fn mark_unknown(&mut self, least_pause_ms: i64) -> Outcome {
+        let (situation, now_ms) = (self.situation(), self.now_ms());
+        let next_check = match (&self.waiting, self.record.operation) {
+            (Some(row), _) => Some(approval_policy::next_look_in_ms(
+                now_ms < row.slow_from_ms,
+                &situation,
+                row.absent_since_ms.map(|since| now_ms - since),
+                self.timing(),
+            )),
+            (None, Operation::Create) => {
+                let doublings = self.accepted.doublings(self.record.recheck_count);
                 situation.next_check_in_ms(self.timing(), doublings)
             }
             // A change may always be sent again, so the release job always goes on.
-            Operation::Change | Operation::Cancel => {
-                Some(policy::backoff_ms(self.record.recheck_count).max(self.recheck_after_ms))
+            (None, Operation::Change | Operation::Cancel) => {
+                Some(policy::backoff_ms(self.record.recheck_count).max(least_pause_ms))
             }
         };
-        let next_check = self.next_look_in_ms().or(next_check).map(add_jitter_ms);
+        let next_check = next_check.map(add_jitter_ms);
         let sent = self.last_sent_ms_ago();
         let stored =
             self.store(|| self.settler.keys().mark_unknown(&self.lease, sent, next_check)).await;
@@ -135,13 +106,9 @@ impl Attempt<'_> {
         ended(stored, Outcome::Pending)
     }
 
-    fn last_sent_ms_ago(&self) -> Option<i64> {
-        self.last_sent.map(BootInstant::elapsed_ms)
-    }
-
     /// `None` if the database does not answer before the lease is over. Then the lease lapses, and
     /// another worker takes over.
-    async fn store<F>(&self, statement: impl FnMut() -> F) -> Option<Transition>
+    pub(super) async fn store<F>(&self, statement: impl FnMut() -> F) -> Option<Transition>
     where
         F: Future<Output = Result<Transition, StoreError>>,
     {

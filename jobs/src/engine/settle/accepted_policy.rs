@@ -40,7 +40,7 @@ impl Effects {
 
 /// Who wants the booking of a creation. Changes and cancellations are always wanted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Demand {
+pub struct SendConditions {
     /// Why the worker has the key, with `ON_ABSENT` as it is set.
     pub trigger: Trigger,
     /// The key is marked as not sent.
@@ -51,7 +51,7 @@ pub struct Demand {
     /// The shop has cancelled the order since the claim.
     pub is_closed: bool,
     /// It is the key of an order that has a reservation.
-    pub is_outranked: bool,
+    pub order_has_reservation: bool,
 }
 
 /// What becomes of a send or a confirmation.
@@ -67,11 +67,11 @@ pub enum Verdict {
     Stop,
 }
 
-impl Demand {
+impl SendConditions {
     /// `policy.rs` says which step is safe, as if the booking were wanted. This says whether it is.
     #[must_use]
     pub fn verdict(&self, step: Step, situation: &Situation, timing: &Timing) -> Verdict {
-        let is_unwanted = self.is_closed || self.is_outranked;
+        let is_unwanted = self.is_closed || self.order_has_reservation;
         // With lookups, a send follows only an absence that is trusted.
         let is_absent = situation.capabilities.lookup || situation.may_unclaim();
         match (step, self.trigger) {
@@ -88,7 +88,7 @@ impl Demand {
             _ if is_absent => Verdict::Release,
             // Only a repetition can settle the unknown send. The booking of a closed order is
             // cancelled afterwards, but a second booking of an order would stand.
-            _ if self.is_outranked => Verdict::Stop,
+            _ if self.order_has_reservation => Verdict::Stop,
             _ => Verdict::Go,
         }
     }
@@ -104,7 +104,7 @@ pub(super) fn pause_after(fault: &Fault, failing_for: Duration) -> Option<Durati
 
 /// What a worker knows about its promise at one moment.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Facts {
+pub struct RetryContext {
     pub origin: Origin,
     pub trigger: Trigger,
     pub effects: Effects,
@@ -119,7 +119,7 @@ pub struct Facts {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum AfterNoEffect {
     Unclaim,
-    /// End the attempt, as [`Facts::stop`] says.
+    /// End the attempt, as [`RetryContext::stop`] says.
     Stop,
     /// Mark the key as not sent, and wait for another turn.
     MarkAndLineUp,
@@ -137,7 +137,7 @@ pub enum Stop {
     HandOver,
 }
 
-impl Facts {
+impl RetryContext {
     /// Call it only if no earlier send has an unknown outcome.
     #[must_use]
     pub fn after_no_effect(&self, why: &Fault) -> AfterNoEffect {
@@ -191,7 +191,7 @@ mod tests {
     use super::*;
     use crate::engine::settle::policy::Capabilities;
 
-    const REQUEST: Facts = Facts {
+    const REQUEST: RetryContext = RetryContext {
         origin: Origin::First,
         trigger: Trigger::Request,
         effects: Effects::None,
@@ -199,8 +199,11 @@ mod tests {
         is_overdue: false,
         may_wait: false,
     };
-    const JOB: Facts =
-        Facts { origin: Origin::TakeOver, trigger: Trigger::Recovery { rebook: true }, ..REQUEST };
+    const JOB: RetryContext = RetryContext {
+        origin: Origin::TakeOver,
+        trigger: Trigger::Recovery { rebook: true },
+        ..REQUEST
+    };
 
     #[test]
     fn a_send_without_an_effect_is_repeated_only_for_a_202_within_its_time() {
@@ -208,15 +211,15 @@ mod tests {
         // When the booking system is busy, does not accept us, and when the mapping is wrong.
         for (facts, expected) in [
             (REQUEST, [MarkAndLineUp, MarkAndLineUp, Unclaim]),
-            (Facts { effects: Effects::Any, ..REQUEST }, [LineUp, LineUp, Unclaim]),
-            (Facts { has_202: false, ..REQUEST }, [Unclaim; 3]),
-            (Facts { is_overdue: true, ..REQUEST }, [Unclaim; 3]),
+            (RetryContext { effects: Effects::Any, ..REQUEST }, [LineUp, LineUp, Unclaim]),
+            (RetryContext { has_202: false, ..REQUEST }, [Unclaim; 3]),
+            (RetryContext { is_overdue: true, ..REQUEST }, [Unclaim; 3]),
             (JOB, [Stop, Stop, Unclaim]),
-            (Facts { may_wait: true, ..JOB }, [MarkAndLineUp, MarkAndLineUp, Unclaim]),
-            (Facts { effects: Effects::Any, may_wait: true, ..JOB }, [Stop, Stop, Unclaim]),
-            (Facts { effects: Effects::Any, has_202: false, ..JOB }, [Unclaim; 3]),
-            (Facts { is_overdue: true, ..JOB }, [Unclaim; 3]),
-            (Facts { origin: Origin::Recheck, has_202: false, ..JOB }, [Stop; 3]),
+            (RetryContext { may_wait: true, ..JOB }, [MarkAndLineUp, MarkAndLineUp, Unclaim]),
+            (RetryContext { effects: Effects::Any, may_wait: true, ..JOB }, [Stop, Stop, Unclaim]),
+            (RetryContext { effects: Effects::Any, has_202: false, ..JOB }, [Unclaim; 3]),
+            (RetryContext { is_overdue: true, ..JOB }, [Unclaim; 3]),
+            (RetryContext { origin: Origin::Recheck, has_202: false, ..JOB }, [Stop; 3]),
         ] {
             let faults = [
                 Fault::Busy { retry_after_s: 1 },
@@ -232,11 +235,11 @@ mod tests {
         for (facts, expected) in [
             (REQUEST, Stop::HandOver),
             (JOB, Stop::HandOver),
-            (Facts { has_202: false, ..REQUEST }, Stop::AsUsual),
-            (Facts { effects: Effects::OfLastSend, ..REQUEST }, Stop::AsUsual),
-            (Facts { effects: Effects::Any, ..JOB }, Stop::AsUsual),
-            (Facts { is_overdue: true, ..REQUEST }, Stop::Unclaim),
-            (Facts { is_overdue: true, ..JOB }, Stop::AsUsual),
+            (RetryContext { has_202: false, ..REQUEST }, Stop::AsUsual),
+            (RetryContext { effects: Effects::OfLastSend, ..REQUEST }, Stop::AsUsual),
+            (RetryContext { effects: Effects::Any, ..JOB }, Stop::AsUsual),
+            (RetryContext { is_overdue: true, ..REQUEST }, Stop::Unclaim),
+            (RetryContext { is_overdue: true, ..JOB }, Stop::AsUsual),
         ] {
             assert_eq!(facts.stop(), expected, "{facts:?}");
         }
@@ -258,28 +261,31 @@ mod tests {
             (Step::Confirm, seen(true, Some(69))),
             (Step::Confirm, seen(true, Some(70))),
         ];
-        let nobody = Demand {
+        let nobody = SendConditions {
             trigger: Trigger::Recovery { rebook: false },
             is_marked: false,
             is_promised: false,
             is_closed: false,
-            is_outranked: false,
+            order_has_reservation: false,
         };
-        let promised = Demand { is_promised: true, ..nobody };
-        let rebook = Demand { trigger: JOB.trigger, ..nobody };
-        let closed = Demand { is_closed: true, is_promised: true, ..rebook };
-        let request = Demand { trigger: Trigger::Request, ..closed };
+        let promised = SendConditions { is_promised: true, ..nobody };
+        let rebook = SendConditions { trigger: JOB.trigger, ..nobody };
+        let closed = SendConditions { is_closed: true, is_promised: true, ..rebook };
+        let request = SendConditions { trigger: Trigger::Request, ..closed };
         for (demand, expected) in [
             (nobody, [Release, Release, Release, Go, Go, Go]),
             (promised, [Go; 6]),
             (rebook, [Go; 6]),
             (closed, [Release, Release, Release, Go, Stop, CancelHold]),
             (
-                Demand { is_outranked: true, is_promised: true, ..rebook },
+                SendConditions { order_has_reservation: true, is_promised: true, ..rebook },
                 [Release, Release, Release, Stop, Stop, CancelHold],
             ),
             (request, [Go; 6]),
-            (Demand { is_marked: true, ..request }, [Withdraw, Go, Withdraw, Withdraw, Go, Go]),
+            (
+                SendConditions { is_marked: true, ..request },
+                [Withdraw, Go, Withdraw, Withdraw, Go, Go],
+            ),
         ] {
             let verdicts = asked.map(|(step, situation)| demand.verdict(step, &situation, &timing));
             assert_eq!(verdicts, expected, "{demand:?}");

@@ -1,0 +1,111 @@
+//! The results of an attempt.
+
+use std::sync::Arc;
+
+use entity::key::StoredResponse;
+use entity::tables::failed_cancellation::{Failure, REFUSED};
+
+use crate::booking::adapter::Fault;
+use crate::booking::{NoEffect, Reason, Refusal};
+use crate::engine::representation;
+
+/// How an attempt ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Outcome {
+    /// This attempt stored the final response.
+    Completed(Arc<StoredResponse>),
+    /// The booking system refused a cancellation. That is not stored, so the caller may try again.
+    CancellationRefused(Refusal),
+    /// The booking system did nothing, and the key is unclaimed.
+    Unclaimed(NoEffect),
+    /// There is no booking, and the same request may run again.
+    Released,
+    /// Nobody knows yet. The release job goes on.
+    Pending,
+    /// Another worker has the key. Its record tells the result.
+    LeaseLost,
+}
+
+/// An outcome, with the cause that [`Outcome::Unclaimed`] has no room for.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Ended {
+    pub outcome: Outcome,
+    pub unclaimed_for: Option<Fault>,
+    /// The outcome is pending only because the booking system still decides.
+    pub is_waiting: bool,
+}
+
+impl Outcome {
+    /// Why the booking system refused, if it said so.
+    #[must_use]
+    pub fn reason(&self) -> Option<Reason> {
+        match self {
+            Self::Completed(response) => representation::reason(response),
+            Self::CancellationRefused(refusal) => refusal.reason,
+            Self::Unclaimed(_) | Self::Released | Self::Pending | Self::LeaseLost => None,
+        }
+    }
+
+    pub(super) const COMPLETED: &str = "completed";
+    pub(super) const UNCLAIMED: &str = "unclaimed";
+
+    /// For logs, the journal and metrics.
+    #[must_use]
+    pub const fn name(&self) -> &'static str {
+        match self {
+            Self::Completed(_) => Self::COMPLETED,
+            Self::CancellationRefused(_) => "refused",
+            Self::Unclaimed(_) => Self::UNCLAIMED,
+            Self::Released => "released",
+            Self::Pending => "pending",
+            Self::LeaseLost => "lease_lost",
+        }
+    }
+}
+
+/// How a cancellation ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Cancelled {
+    Done,
+    Refused(Refusal),
+    /// No cancellation reached the booking system.
+    NotSent(Fault),
+    /// The reservation has changed since it was read, or a change of it is not settled.
+    Busy,
+    /// The outcome is not known yet. The release job goes on.
+    Pending,
+}
+
+impl Cancelled {
+    pub(crate) fn of(Ended { outcome, unclaimed_for, .. }: &Ended) -> Self {
+        match outcome {
+            Outcome::Completed(_) => Self::Done,
+            Outcome::CancellationRefused(refusal) => Self::Refused(refusal.clone()),
+            Outcome::Unclaimed(why) => {
+                Self::NotSent(unclaimed_for.clone().unwrap_or_else(|| (*why).into()))
+            }
+            Outcome::Released | Outcome::Pending | Outcome::LeaseLost => Self::Pending,
+        }
+    }
+
+    /// `None` unless the booking certainly stands.
+    pub(crate) fn failure(&self) -> Option<Failure> {
+        let (cause, detail) = match self {
+            Self::Done | Self::Pending => return None,
+            Self::Refused(refusal) => {
+                (REFUSED, refusal.reason_text.clone().or_else(|| refusal.detail.clone()))
+            }
+            Self::Busy => ("reservation_busy", None),
+            Self::NotSent(Fault::NoConnection(_)) => ("no_connection", None),
+            Self::NotSent(Fault::Busy { .. } | Fault::NoTurn { .. }) => {
+                ("booking_system_busy", None)
+            }
+            Self::NotSent(Fault::NotAccepted { status } | Fault::LoginRefused { status, .. }) => {
+                ("call_not_accepted", Some(status.to_string()))
+            }
+            Self::NotSent(why) => ("other", Some(why.to_string())),
+        };
+        Some(Failure { cause: cause.into(), detail })
+    }
+}

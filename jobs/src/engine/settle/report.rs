@@ -1,0 +1,104 @@
+//! Writes the calls and the end of an attempt to the metrics, the log and the journal.
+
+use entity::key::{Operation, Record};
+use entity::lifecycle::Origin;
+use entity::tables::attempt_journal::Entry;
+
+use super::attempt::Attempt;
+use super::journal::CallEntry;
+use super::outcome::Outcome;
+use super::policy::Trigger;
+use crate::booking::adapter::{Fault, FaultClass};
+use crate::process::boot_clock::BootInstant;
+use crate::process::telemetry::REQUEST_ID;
+
+/// Operators filter these lines by their target.
+const TARGET: &str = "jobs::engine::settle::attempt";
+
+pub(super) fn call(attempt: &Attempt<'_>, name: &'static str, call: CallEntry, began: BootInstant) {
+    attempt.settler.metrics().call_ended(name, call.class, began.elapsed_ms());
+    let entry = entry(&attempt.record, name, call.result, began);
+    attempt.settler.journal().note(Entry { status: call.status, ..entry });
+}
+
+pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
+    let Attempt { settler, record, origin, .. } = attempt;
+    let trigger = if attempt.trigger == Trigger::Request { "request" } else { "release_job" };
+    settler.metrics().attempt_ended(record.operation, outcome.name(), trigger);
+    let was_unknown = *origin == Origin::Recheck && attempt.waiting.is_none();
+    settler.counts().ended(record.operation, outcome, was_unknown);
+    // A decision may take days, and the lookup is in the journal.
+    if *origin == Origin::Recheck && attempt.goes_on_waiting(outcome) {
+        return;
+    }
+    let end = || entry(record, "attempt", outcome.name().into(), attempt.started);
+    settler.journal().note(Entry {
+        request_id: REQUEST_ID.try_with(Clone::clone).ok(),
+        unclaimed: matches!(outcome, Outcome::Unclaimed(_)).then_some(attempt.lease.digest),
+        ..end()
+    });
+    tracing::info!(target: TARGET,
+        operation = record.operation.as_str(),
+        reference = %record.reference,
+        attempt = record.attempt,
+        outcome = outcome.name(),
+        "attempt ended"
+    );
+    if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &attempt.unclaimed_for) {
+        log_unclaimed(attempt, why);
+        if record.operation == Operation::Create {
+            settler.journal().note_order(&record.account, &record.request, end());
+        }
+    }
+}
+
+/// The caller may succeed with a retry. If all callers fail, an operator must learn why.
+fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
+    let text = match (why.class(), why) {
+        (FaultClass::Unavailable, _) => "a request could not be sent to the booking system",
+        (FaultClass::Busy { .. }, _) => "the booking system is too busy",
+        (_, Fault::LoginRefused { .. }) => {
+            "the login failed; check [login] and its secrets. `reservation-ctl booking check` \
+             shows the provider's explanation"
+        }
+        (_, Fault::NotAccepted { status: 407 }) => {
+            "the proxy refuses our calls; check the user and the password in BOOKING_PROXY"
+        }
+        // Only a rule of a mapping says this of a request that the system has understood.
+        (_, Fault::NotAccepted { status: 400 | 422 }) => {
+            "the booking system does not accept the request; check the item and the secrets. \
+             `reservation-ctl booking check --book ITEM` shows its response"
+        }
+        (_, Fault::NotAccepted { .. }) => {
+            "the booking system does not accept our calls; check BOOKING_URL and BOOKING_TOKEN"
+        }
+        _ => "a request was not sent",
+    };
+    let (logs, reference) = (attempt.settler.unclaimed_logs(), &attempt.record.reference);
+    let Some(left_out) = logs.pass(text, BootInstant::now()) else { return };
+    match why.class() {
+        FaultClass::Misconfigured => {
+            tracing::error!(target: TARGET, %reference, %why, left_out, "{text}")
+        }
+        FaultClass::Unavailable => {
+            tracing::warn!(target: TARGET, %reference, %why, left_out, "{text}")
+        }
+        FaultClass::Busy { retry_after_s } => {
+            tracing::warn!(target: TARGET, %reference, retry_after_s, left_out, "{text}");
+        }
+    }
+}
+
+fn entry(record: &Record, what: &'static str, result: String, began: BootInstant) -> Entry {
+    Entry {
+        reference: record.reference.clone(),
+        attempt: record.attempt,
+        what,
+        result,
+        status: None,
+        duration_ms: began.elapsed_ms(),
+        ended_ms_ago: 0,
+        request_id: None,
+        unclaimed: None,
+    }
+}

@@ -1,0 +1,145 @@
+//! Runs one attempt under its lease, from the claim to its outcome.
+
+use entity::key::{Operation, Record};
+use entity::lifecycle::{LeasedKey, Origin};
+use entity::tables::failed_cancellation;
+use tracing::Instrument as _;
+use tracing::field::Empty;
+
+use super::accepted::Promise;
+use super::attempt::Attempt;
+use super::heartbeat::LiveLease;
+use super::outcome::{Cancelled, Ended, Outcome};
+use super::policy::{self, Trigger};
+use super::settler::Settler;
+use super::{change, create, report};
+use crate::gate::Place;
+use crate::process::boot_clock::BootInstant;
+use crate::process::telemetry::{TRACE, link_trace};
+
+impl Settler {
+    /// Works on the key and returns how the attempt ended. `claim_sent_at` is taken before the
+    /// claim or takeover was sent. So this worker believes that its lease ends a little earlier
+    /// than it does, never later.
+    ///
+    /// Dropping the future would stop the work between two steps, so callers run it in a task of
+    /// its own ([`Settler::tasks`]). If the task panics or the process stops, the lease lapses and
+    /// another worker takes over.
+    pub async fn run(
+        &self,
+        leased: LeasedKey,
+        claim_sent_at: BootInstant,
+        trigger: Trigger,
+    ) -> Outcome {
+        self.run_claim(leased, claim_sent_at, trigger, None, Promise::default()).await.outcome
+    }
+
+    /// As [`Settler::run`]. The first call uses the `place`, and waits for its turn however long
+    /// that takes: its caller may have got a 202.
+    #[doc(hidden)]
+    pub async fn run_claim(
+        &self,
+        leased: LeasedKey,
+        claim_sent_at: BootInstant,
+        trigger: Trigger,
+        place: Option<Place>,
+        promise: Promise,
+    ) -> Ended {
+        let Record { reference, attempt, operation, .. } = &*leased.record;
+        let span = tracing::debug_span!(
+            target: TRACE,
+            "attempt",
+            %reference,
+            attempt,
+            operation = operation.as_str(),
+            outcome = Empty
+        );
+        if leased.origin != Origin::First
+            && let Some(first) = &leased.record.trace
+        {
+            link_trace(&span, first);
+        }
+        let lease = LiveLease::new(&leased, claim_sent_at, self.settings().lease);
+        let mut attempt = Attempt::new(self, leased, trigger, &lease, place, promise);
+        let work = async {
+            tokio::select! {
+                biased;
+                () = lease.renew_until_lost(self.keys()) => Outcome::LeaseLost,
+                outcome = work(&mut attempt) => outcome,
+            }
+        };
+        let outcome = work.instrument(span.clone()).await;
+        span.record("outcome", outcome.name());
+        report::end(&attempt, &outcome);
+        let is_waiting = attempt.goes_on_waiting(&outcome);
+        let ended = Ended { outcome, unclaimed_for: attempt.unclaimed_for.take(), is_waiting };
+        if attempt.record.operation == Operation::Cancel {
+            // On the heap, so that the future of a booking does not grow by it.
+            Box::pin(self.noted(&attempt.record.reservation_id, Cancelled::of(&ended))).await;
+        }
+        ended
+    }
+
+    /// Returns the `end` of a cancellation, once a failure is in the history of its reservation. A
+    /// crash just before loses the note, and nothing else.
+    pub(in crate::engine) async fn noted(&self, id: &str, end: Cancelled) -> Cancelled {
+        if let Some(failure) = end.failure()
+            && let Err(error) = failed_cancellation::note(self.keys().db(), id, failure).await
+        {
+            tracing::warn!(%error, reservation = id, "cannot note why a cancellation failed");
+        }
+        end
+    }
+}
+
+/// Reads what earlier attempts have stored, and does the work of the key's operation.
+async fn work(attempt: &mut Attempt<'_>) -> Outcome {
+    if attempt.origin != Origin::First {
+        // A worker that does not know the marks must not send: it could leave one behind.
+        let Some(marks) = attempt.repeat(|| attempt.settler.keys().marks(&attempt.record)).await
+        else {
+            return Outcome::Pending;
+        };
+        if marks.is_waiting {
+            let Some(row) =
+                attempt.repeat(|| attempt.settler.keys().waiting(&attempt.record)).await
+            else {
+                return Outcome::Pending;
+            };
+            attempt.waiting = row.map(Box::new);
+        }
+        attempt.marks = marks;
+        attempt.inherit_promise();
+    }
+    if let Some(before) = &attempt.before {
+        attempt.replacement_reference.clone_from(&before.booked_as);
+    } else if attempt.origin != Origin::First || attempt.record.operation != Operation::Create {
+        match attempt
+            .settler
+            .latest_reference(attempt.record.operation, &attempt.record.reservation_id)
+            .await
+        {
+            Ok(reference) => attempt.replacement_reference = reference,
+            Err(error) => {
+                tracing::warn!(%error, "cannot read the booking's reference");
+                return attempt.stop().await;
+            }
+        }
+    }
+    if attempt.trigger == Trigger::Request
+        && attempt.origin == Origin::TakeOver
+        && !attempt.situation().may_unclaim()
+    {
+        // The lease keeps further retries out meanwhile.
+        let pause = policy::pause_before_takeover(attempt.record.attempt)
+            .min(attempt.settings().answer_within / 4);
+        if !pause.is_zero() {
+            attempt.place = None;
+            tokio::time::sleep(pause).await;
+        }
+    }
+    match attempt.record.operation {
+        Operation::Create => create::run(attempt).await,
+        Operation::Change | Operation::Cancel => change::run(attempt).await,
+    }
+}

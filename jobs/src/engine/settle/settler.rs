@@ -1,0 +1,182 @@
+//! The parts and settings that all workers of a process share.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use entity::database::StoreError;
+use entity::key::Operation;
+use entity::lifecycle::Keys;
+use entity::tables::booking_reference;
+use tokio_util::task::TaskTracker;
+
+use super::accepted::Promises;
+use super::counts::Counts;
+use super::journal::Journal;
+use super::policy::{Capabilities, Timing};
+use crate::booking::adapter::Adapter;
+use crate::gate::{Gate, Priority};
+use crate::process::health::Health;
+use crate::process::log_limiter::LogLimiter;
+use crate::process::metrics::Metrics;
+
+/// What a worker needs from the configuration.
+#[derive(Debug, Clone)]
+pub struct SettleSettings {
+    /// `BOOKING_IDEMPOTENT` and `BOOKING_LOOKUP`.
+    pub capabilities: Capabilities,
+    pub timing: Timing,
+    /// `BOOKING_CONNECT_TIMEOUT`. A worker sends nothing if less of its lease is left.
+    pub connect_timeout: Duration,
+    /// `LEASE`.
+    pub lease: Duration,
+    /// `KEY_RETENTION`.
+    pub retention: Duration,
+    /// `ANSWER_WITHIN`. After this time the worker of a request does not send again.
+    pub answer_within: Duration,
+    /// `PUBLIC_URL` without its trailing slash. It is part of the stored responses.
+    pub public_base: String,
+    /// `ON_ABSENT=rebook`.
+    pub rebook: bool,
+}
+
+/// Settles keys. Clones share everything.
+#[derive(Debug, Clone)]
+pub struct Settler(Arc<Inner>, Arc<SettleSettings>);
+
+#[derive(Debug)]
+struct Inner {
+    keys: Keys,
+    booking: Arc<dyn Adapter>,
+    gate: Gate,
+    journal: Journal,
+    metrics: Metrics,
+    health: Health,
+    /// For attempts that had no effect.
+    unclaimed_logs: LogLimiter,
+    tasks: TaskTracker,
+    promises: Promises,
+}
+
+impl Settler {
+    /// `tasks` counts the attempts, so that a graceful stop can wait for them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_parts(
+        keys: Keys,
+        booking: Arc<dyn Adapter>,
+        gate: Gate,
+        settings: SettleSettings,
+        retry_accepted_for: Duration,
+        journal: Journal,
+        tasks: TaskTracker,
+    ) -> Self {
+        let inner = Arc::new(Inner {
+            health: Health::new(keys.clone()),
+            keys,
+            booking,
+            journal,
+            metrics: Metrics::with_gate(gate.clone()),
+            gate,
+            unclaimed_logs: LogLimiter::default(),
+            tasks,
+            promises: Promises::new(retry_accepted_for),
+        });
+        Self(inner, Arc::new(settings))
+    }
+
+    /// Shares everything but the settings.
+    pub(crate) fn with_settings(&self, settings: SettleSettings) -> Self {
+        Self(Arc::clone(&self.0), Arc::new(settings))
+    }
+
+    /// The process stops in `time_left`. Requests with a 202 are served as long as a call can end
+    /// in that time. Then their workers leave them to other processes.
+    pub(crate) fn stop_within(&self, time_left: Duration) {
+        self.gate().close();
+        let call = Duration::from_millis(self.settings().timing.booking_timeout_ms.unsigned_abs());
+        let hand_over = self.promises().hand_over.clone();
+        tokio::spawn(async move {
+            tokio::time::sleep(time_left.saturating_sub(call)).await;
+            hand_over.cancel();
+        });
+    }
+
+    pub(super) fn unclaimed_logs(&self) -> &LogLimiter {
+        &self.0.unclaimed_logs
+    }
+
+    pub(super) fn promises(&self) -> &Promises {
+        &self.0.promises
+    }
+
+    /// The tasks in which attempts run.
+    #[must_use]
+    pub fn tasks(&self) -> &TaskTracker {
+        &self.0.tasks
+    }
+
+    #[must_use]
+    pub fn settings(&self) -> &SettleSettings {
+        &self.1
+    }
+
+    /// What the workers of this process have done.
+    #[must_use]
+    pub fn metrics(&self) -> &Metrics {
+        &self.0.metrics
+    }
+
+    /// Whether outcomes can be stored.
+    #[must_use]
+    pub fn health(&self) -> &Health {
+        &self.0.health
+    }
+
+    /// For `jobs report`.
+    #[must_use]
+    pub fn counts(&self) -> &Counts {
+        self.0.journal.counts()
+    }
+
+    #[doc(hidden)]
+    #[must_use]
+    pub fn journal(&self) -> &Journal {
+        &self.0.journal
+    }
+
+    #[must_use]
+    pub fn keys(&self) -> &Keys {
+        &self.0.keys
+    }
+
+    #[must_use]
+    pub fn gate(&self) -> &Gate {
+        &self.0.gate
+    }
+
+    /// The adapter for calls without a lease. Each waits for its turn, for at most `ANSWER_WITHIN`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn gated(&self, priority: Priority) -> impl Adapter + use<> {
+        self.0.gate.gated(Arc::clone(&self.0.booking), priority, self.1.answer_within)
+    }
+
+    /// Only a worker with a turn may call it.
+    pub(in crate::engine) fn booking(&self) -> &Arc<dyn Adapter> {
+        &self.0.booking
+    }
+
+    /// The latest reference of a booking. A new one replaces a reference whose hold has expired,
+    /// and an operator may have adopted the booking under another one. `None`: it is still the
+    /// reservation's id.
+    pub(crate) async fn latest_reference(
+        &self,
+        operation: Operation,
+        reservation_id: &str,
+    ) -> Result<Option<String>, StoreError> {
+        match self.booking().habits().holds || operation != Operation::Create {
+            true => booking_reference::latest(self.keys().db(), reservation_id).await,
+            false => Ok(None),
+        }
+    }
+}
