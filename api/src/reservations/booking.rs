@@ -9,6 +9,7 @@ use entity::tables::reservation_past::{self, Past};
 use entity::timestamp::Timestamp;
 use jobs::booking::Context;
 use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
+use jobs::booking::age::stamped;
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
 use poem::{IntoResponse, Request, Response};
@@ -129,7 +130,8 @@ pub(crate) async fn of(
     if !service.settler.settings().capabilities.lookup {
         return Err(misconfigured("The booking system answers no lookups, so it cannot be asked."));
     }
-    let past = past_if_search_lags(service, reservation).await?;
+    let (db, id) = (service.db().clone(), reservation.id.clone());
+    let past = service.storage(async move { reservation_past::of(&db, &id).await }).await?;
     let body = ask(service, reservation, past).await.map_err(|why| {
         tracing::warn!(reservation = reservation.id, %why, "cannot read the booking");
         unanswered(&why, why.for_caller())
@@ -140,31 +142,27 @@ pub(crate) async fn of(
     Ok(body)
 }
 
-/// The past tells the adapter whether its search may still show the booking before a change.
-async fn past_if_search_lags(
-    service: &Service,
-    reservation: &Reservation,
-) -> Result<Option<Past>, Problem> {
-    let lags_for = service.settler.gated(Priority::New).habits().lags_for;
-    if lags_for.is_zero() || reservation.status == Status::Cancelled {
-        return Ok(None);
-    }
-    let (db, id) = (service.db().clone(), reservation.id.clone());
-    service.storage(async move { reservation_past::of(&db, &id).await }).await.map(Some)
-}
-
 async fn ask(
     service: &Service,
     reservation: &Reservation,
-    past: Option<Past>,
+    past: Past,
 ) -> Result<BookingBody, Fault> {
     // A guest waits for the ticket, so the call does not go last as a refresh does.
     let system = service.settler.gated(Priority::New);
     let context = Context::of(reservation.reference(), None, Some(reservation));
-    let lag_ms = service.settler.settings().timing.settles_after_ms();
-    let context = past.as_ref().map_or(context, |past| context.with_past(past, lag_ms));
-    let found = tokio::time::timeout(service.answer_within, system.inspect(&context)).await;
+    let window_ms = service.settler.settings().timing.settles_after_ms();
+    let context = match reservation.status {
+        Status::Cancelled => context,
+        _ => context.with_past(&past, window_ms),
+    };
+    let inspect = tokio::time::timeout(service.answer_within, system.inspect(&context));
+    let (found, stamp) = stamped(past.now_ms, inspect).await;
     match found.unwrap_or(Err(Fault::TimedOut))? {
+        _ if !system.habits().lags_for.is_zero() && !stamp.is_current(window_ms) => {
+            Err(Fault::Cached)
+        }
+        _ if !stamp.nearly_follows(past.changed_at_ms) => Err(Fault::Outdated),
+        None if !stamp.nearly_follows(past.stored_at_ms) => Err(Fault::Outdated),
         Some(found) => Ok(found.into()),
         // Many systems delete what is cancelled.
         None if reservation.status == Status::Cancelled => Ok(BookingBody {

@@ -151,7 +151,8 @@ async fn ask(
         ));
     }
     let refresher =
-        Refresher::new(service.keys.clone(), service.settler.gated_booking(Priority::Background));
+        Refresher::new(service.keys.clone(), service.settler.gated_booking(Priority::Background))
+            .with_timing(&settings.timing);
     // A statement must not be cancelled half-way, even if the caller hangs up.
     let refresh = service.settler.tasks().spawn(async move {
         refresher.run(&seen, Options { follows_changes, asked_by: Some(&asked_by) }).await

@@ -22,20 +22,37 @@ pub enum Obstacle {
     NotWithdrawn,
 }
 
+/// How the booking was before the first send of a change. 0.7.0 reads every number but 1 as booked.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum BeforeChange {
+    #[default]
+    Booked = 0,
+    /// The change does not wait for approval.
+    Pending = 1,
+    /// Staff had set the requested values, so a lookup that shows them proves no approval.
+    AsRequested = 2,
+}
+
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Marks {
+    // A call with an unknown outcome
+    pub doubted_reference: Option<String>,
+    pub unchecked_refusal: Option<String>,
+
+    // An accepted request (202)
+    pub is_accepted: bool,
     /// The key is marked as not sent.
     pub is_unsent: bool,
-    /// Its caller has a 202.
-    pub is_accepted: bool,
     pub first_failure_ms_ago: Option<i64>,
-    pub doubted_reference: Option<String>,
-    pub is_parked: bool,
-    pub obstacle: Option<Obstacle>,
-    /// The booking was pending before the first send of this change.
-    pub was_pending: bool,
+
+    // Approval
     /// The booking system has shown the request as pending.
     pub is_waiting: bool,
+    pub before_change: BeforeChange,
+
+    // A need for a person
+    pub is_parked: bool,
+    pub obstacle: Option<Obstacle>,
 }
 
 impl Marks {
@@ -48,7 +65,12 @@ impl Marks {
             doubted_reference: key.doubted_reference,
             is_parked: key.state == KeyState::OutcomeUnknown && key.parked_at_ms.is_some(),
             obstacle: key.obstacle,
-            was_pending: key.was_pending == Some(1),
+            unchecked_refusal: key.unchecked_refusal,
+            before_change: match key.was_pending {
+                Some(1) => BeforeChange::Pending,
+                Some(2) => BeforeChange::AsRequested,
+                _ => BeforeChange::Booked,
+            },
             is_waiting: row.try_get::<Option<i64>>("", "waiting_since_ms")?.is_some(),
         })
     }

@@ -8,7 +8,7 @@ mod scope;
 mod state;
 
 #[doc(hidden)]
-pub use marks::{Marks, Obstacle};
+pub use marks::{BeforeChange, Marks, Obstacle};
 pub(crate) use record::{COLUMNS, Row};
 pub use record::{Fingerprint, Record, State, StoredResponse};
 pub use scope::{KeyDigest, Operation};

@@ -13,7 +13,7 @@ use super::fragments::{ITS_WAIT, SAME_ATTEMPT, later_of, new_attempt};
 use super::{Keys, Lease, LeasedKey, Origin, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
-use crate::key::{COLUMNS, KeyState, Record};
+use crate::key::{BeforeChange, COLUMNS, KeyState, Record};
 use crate::tables::waiting_key::{Column, Entity, Model};
 
 const UNSETTLED: &str = "state IN ('in_progress', 'outcome_unknown')";
@@ -100,14 +100,13 @@ impl Keys {
         Ok(Some((row, maybe_sent_until_ms)))
     }
 
-    /// Stores whether the booking is pending before the first send of this change.
-    pub async fn note_was_pending(
+    /// Stores how the booking is before the first send of this change.
+    pub async fn store_before_change(
         &self,
         lease: &Lease,
-        was_pending: bool,
+        before: BeforeChange,
     ) -> Result<Transition, StoreError> {
-        let values =
-            vec![lease.digest.into(), lease.token.clone().into(), i64::from(was_pending).into()];
+        let values = vec![lease.digest.into(), lease.token.clone().into(), (before as i64).into()];
         Ok(Transition::from_rows(self.db.execute(&NOTE_WAS_PENDING, values).await?))
     }
 

@@ -74,8 +74,10 @@ pub mod row {
         pub parked_at_ms: Option<i64>,
         /// What the last lookup showed that only a person can put right.
         pub obstacle: Option<Obstacle>,
-        /// 1 if the booking was pending before the first send of this change.
+        /// A [`BeforeChange`](crate::key::BeforeChange).
         pub was_pending: Option<i64>,
+        /// A refusal that no lookup was recent enough to check, as JSON.
+        pub unchecked_refusal: Option<String>,
     }
 
     #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

@@ -28,8 +28,9 @@ pub struct Past {
     /// When its creation or its last alteration was stored. Its own times are those of the claims,
     /// and a request may wait for minutes after its claim.
     pub stored_at_ms: i64,
-    /// When the last `PATCH` was stored that may have reached the booking system, or 0.
-    changed_at_ms: i64,
+    /// When the last `PATCH` was stored that may have reached the booking system, or 0. A refresh
+    /// does not count: it stores what the search has shown.
+    pub changed_at_ms: i64,
     pub now_ms: i64,
     /// An operator made the reservation from its booking.
     pub is_adopted: bool,
@@ -41,14 +42,6 @@ impl Past {
     pub fn has_changed(&self, member: &str) -> bool {
         let position = CHANGEABLE.iter().position(|name| *name == member);
         position.is_some_and(|position| self.changed_members & (1 << position) != 0)
-    }
-
-    /// Whether a search that lags for `lag_ms` may miss a change of ours. A refresh does not count:
-    /// it stores what the search has shown.
-    #[doc(hidden)]
-    #[must_use]
-    pub const fn was_changed_within(&self, lag_ms: i64, now_ms: i64) -> bool {
-        now_ms - self.changed_at_ms < lag_ms
     }
 
     /// Whether a noted change may have given the member another value in the booking system.

@@ -26,10 +26,13 @@ pub struct Model {
     pub answered_until_ms: Option<i64>,
     /// Since when lookups do not show the booking.
     pub absent_since_ms: Option<i64>,
-    /// When a worker cancelled the booking, while another send could still arrive.
+    /// When a worker may have cancelled the booking. It is committed before that call.
     pub withdrawn_at_ms: Option<i64>,
     /// The time of the latest wish to withdraw it that the booking system has refused.
     pub refused_wish_ms: Option<i64>,
+    /// The quantity, the start and the end that the response showed, as a JSON array, unless they are
+    /// the requested ones.
+    pub adjusted: Option<String>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

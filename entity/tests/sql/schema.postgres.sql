@@ -132,7 +132,8 @@ CREATE TABLE idempotency_key (
     unsent_item text,
     parked_at_ms bigint,
     obstacle text,
-    was_pending bigint
+    was_pending bigint,
+    unchecked_refusal text
 );
 CREATE INDEX idempotency_key_expiry_idx ON idempotency_key USING btree (expires_at_ms) WHERE (expires_at_ms IS NOT NULL);
 CREATE INDEX idempotency_key_lease_idx ON idempotency_key USING btree (lease_until_ms) WHERE (state = 'in_progress'::text);
@@ -225,7 +226,8 @@ CREATE TABLE waiting_key (
     answered_until_ms bigint,
     absent_since_ms bigint,
     withdrawn_at_ms bigint,
-    refused_wish_ms bigint
+    refused_wish_ms bigint,
+    adjusted text
 );
 CREATE UNIQUE INDEX waiting_key_pkey ON waiting_key USING btree (digest);
 

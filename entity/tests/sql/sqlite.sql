@@ -49,7 +49,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND ($12 IS NULL OR version = $12) ) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::INSERT_CHANGE
 INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fingerprint, request, reservation_id, reference, lease_token, lease_until_ms, change_to, state, attempt, created_at_ms, trace)
@@ -61,7 +61,7 @@ INSERT INTO idempotency_key (digest, account, operation, fingerprint_version, fi
   AND version = $12 ) AS reservation
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_LAPSED
 UPDATE idempotency_key
@@ -78,7 +78,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::claim::TAKE_RELEASED
 UPDATE idempotency_key
@@ -97,7 +97,7 @@ UPDATE idempotency_key
   WHERE reservation.account = idempotency_key.account
   AND reservation.client_reference = $5
   AND reservation.client_reference <> '' LIMIT 1) IS NULL
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::closed_order::CLOSE
 INSERT INTO closed_order (digest, account, client_reference, closed_at_ms, next_check_at_ms)
@@ -126,17 +126,17 @@ WITH due AS MATERIALIZED (SELECT digest FROM closed_order
   RETURNING account, client_reference, closings;
 
 -- entity::lifecycle::closed_order::UNSETTLED
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND account = $1
   AND operation = 'createReservation'
   AND instr(request, $2) = 1 UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL
   AND account = $1
@@ -146,6 +146,12 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
 -- entity::lifecycle::doubt::DOUBT
 UPDATE idempotency_key
   SET doubted_reference = $3
+  WHERE digest = $1
+  AND lease_token = $2;
+
+-- entity::lifecycle::doubt::UNCHECKED_REFUSAL
+UPDATE idempotency_key
+  SET unchecked_refusal = $3
   WHERE digest = $1
   AND lease_token = $2;
 
@@ -271,7 +277,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   WHERE digest IN (SELECT digest FROM due)
   AND state IN ('released')
   AND next_look_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::finalize::CANCEL
 UPDATE reservation
@@ -352,7 +358,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::RECHECK_WAITING
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -376,7 +382,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND ((SELECT slow_from_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) IS TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -394,7 +400,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
   AND (state = 'in_progress'
   AND unsent_attempt = attempt) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::lease::TAKE_OVER_UNSENT
 WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
@@ -414,7 +420,7 @@ WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key
   AND state = 'in_progress'
   AND unsent_attempt = attempt
   AND (unsent_item IN (SELECT value FROM json_each($4))) IS NOT TRUE
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::order::GIVE_WAY
 DELETE FROM idempotency_key
@@ -436,7 +442,7 @@ UPDATE idempotency_key
   AND lease_token = $2
   AND state IN ('in_progress', 'outcome_unknown')
   AND ($6 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::outcomes::TELL_NOT_BOOKED
 UPDATE idempotency_key
@@ -458,7 +464,7 @@ DELETE FROM idempotency_key
   AND lease_token = $2
   AND (state IN ('in_progress') OR $4)
   AND ($3 OR accepted_at_ms IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::outcomes::UNCLAIM_WITHOUT_EVENT
 DELETE FROM idempotency_key
@@ -485,7 +491,7 @@ UPDATE idempotency_key
   AND (operation <> 'createReservation' OR state = 'released' OR (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) IS NULL)
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::BACKLOG
 SELECT (SELECT count(*) FROM idempotency_key
@@ -507,29 +513,29 @@ SELECT (SELECT count(*) FROM idempotency_key
   WHERE expires_at_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) AS oldest_expired_ms, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::read::FIND
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest = $1;
 
 -- entity::lifecycle::read::FIND_MANY
 WITH given(wanted) AS (VALUES {rows}), batch AS (SELECT * FROM given
   WHERE wanted IS NOT NULL)
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE digest IN (SELECT wanted FROM batch);
 
 -- entity::lifecycle::read::FOR_A_PERSON
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'outcome_unknown'
   AND (next_look_at_ms IS NULL OR obstacle IS NOT NULL OR coalesce((SELECT list_at_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference), created_at_ms + $2) <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER)) UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'in_progress'
   AND obstacle IS NOT NULL UNION ALL
-  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
+  SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms, (SELECT since_ms FROM waiting_key
   WHERE waiting_key.digest = idempotency_key.digest
   AND waiting_key.reference = idempotency_key.reference) AS waiting_since_ms FROM idempotency_key
   WHERE state = 'released'
@@ -537,7 +543,7 @@ SELECT digest, account, operation, fingerprint_version, fingerprint, request, ch
   AND obstacle IS NOT NULL ORDER BY created_at_ms LIMIT $1;
 
 -- entity::lifecycle::read::OF_RESERVATION
-SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
+SELECT digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms FROM idempotency_key
   WHERE reference IN (SELECT reference FROM idempotency_key
   WHERE reference >= $1
   AND reference < $2 EXCEPT
@@ -585,7 +591,7 @@ UPDATE idempotency_key
   AND state = 'outcome_unknown'
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
   AND state IN ('in_progress', 'outcome_unknown')
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::completion::COMPLETE_BATCH
 WITH given(leased_digest, leased_token, status, content_type, location, etag, body, retention_ms, booking_id, item_code, quantity, reserved_by, starts_at_us, ends_at_us, note, client_reference, extras) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -609,7 +615,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   SELECT new_digest, account, 'createReservation', fingerprint_version, fingerprint, request, reference, reference, lease_token, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) + lease_ms, 'in_progress', 1, CAST(round(unixepoch('subsec') * 1000) AS INTEGER), new_trace FROM batch
   WHERE true
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::insert::INSERT_ORDERS
 WITH given(new_digest, account, fingerprint_version, fingerprint, request, reference, lease_token, lease_ms, new_trace, new_order) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -624,7 +630,7 @@ WITH given(new_digest, account, fingerprint_version, fingerprint, request, refer
   AND CASE WHEN new_order IS NULL THEN true ELSE (SELECT 1 FROM closed_order
   WHERE closed_order.digest = new_digest) IS NULL END
   ON CONFLICT DO NOTHING
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::shared_write::renewal::RENEW
 WITH given(leased_digest, leased_token, lease_ms) AS (VALUES {rows}), batch AS (SELECT * FROM given
@@ -709,7 +715,7 @@ UPDATE idempotency_key
   AND state IN ('in_progress', 'outcome_unknown')
   AND parked_at_ms IS NULL
   AND (lease_until_ms IS NULL OR lease_until_ms <= CAST(round(unixepoch('subsec') * 1000) AS INTEGER))
-  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
+  RETURNING digest, account, operation, fingerprint_version, fingerprint, request, change_to, reservation_id, reference, state, attempt, lease_token, lease_until_ms, lease_ended_at_ms, maybe_sent_until_ms, next_look_at_ms, looks, answer_status, answer_content_type, answer_location, answer_etag, answer_body, created_at_ms, completed_at_ms, expires_at_ms, trace, unsent_attempt, unsent_version, unsent_failed_at_ms, doubted_reference, accepted_at_ms, unsent_item, parked_at_ms, obstacle, was_pending, unchecked_refusal, CAST(round(unixepoch('subsec') * 1000) AS INTEGER) AS now_ms;
 
 -- entity::lifecycle::write_check::COMPLETE
 UPDATE idempotency_key

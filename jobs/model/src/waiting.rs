@@ -1,11 +1,17 @@
 //! A third, small model: a creation that waits for approval. A room decides at any time, staff may
 //! move the request out of the search, a second send may still arrive, and the caller may withdraw.
+//! The search may lag, and a cache may answer with its copy of an earlier search.
 //!
-//! `approval_policy.rs` decides every step. The steps are written again here, after
+//! `freshness.rs` and `approval_policy.rs` decide every step. The steps are written again, after
 //! `jobs/src/engine/settle/approval.rs`. A worker may vanish after any call.
 
-use jobs::engine::settle::approval_policy::{Next, Seen, Waiting, Withdrawn};
+use jobs::booking::freshness::{Stamp, Writes};
+use jobs::engine::settle::approval_policy::{Next, Seen, Waiting};
 use stateright::{Checker, Model, Property};
+
+/// Time passes in steps of one in-flight window.
+const WINDOW_MS: i64 = 70_000;
+const LAST_MS: i64 = 3 * WINDOW_MS;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 enum Row {
@@ -32,7 +38,15 @@ struct State {
     rows: [Row; 2],
     /// Staff have moved the first row out of the search.
     is_hidden: bool,
-    stored: Waiting,
+    /// The rows as a search that lags still shows them.
+    replica: [Row; 2],
+    /// A search that a cache has kept, and its time.
+    cache: Option<((Seen, usize), i64)>,
+    now_ms: i64,
+    writes: Writes,
+    is_unwanted: bool,
+    /// The row whose id the key has stored.
+    named: usize,
     /// A lookup: the facts at its beginning, what it saw, and the row.
     lookup: Option<(Waiting, Seen, usize)>,
     end: Option<Next>,
@@ -44,12 +58,20 @@ enum Action {
     Hide,
     WaitPasses,
     Wish,
-    LookUp,
-    /// A cancellation leaves the row like this, and its worker `survives` it or not.
+    Replicate,
+    LookUp(Source),
+    /// A cancellation leaves the row like this or is lost, and its worker `survives` it or not.
     Act {
-        leaves: Row,
+        leaves: Option<Row>,
         survives: bool,
     },
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Source {
+    Primary,
+    Replica,
+    Cache,
 }
 
 #[derive(Default)]
@@ -58,19 +80,23 @@ struct Rooms {
     trusts_one_response: bool,
     /// Takes a booking that has vanished for one that has ended.
     trusts_absence: bool,
+    /// Takes a cached search for a new one.
+    ignores_age: bool,
+    /// Stores a withdrawal only after its response.
+    marks_afterwards: bool,
 }
 
 impl Rooms {
-    fn look_up(&self, state: &State) -> (Seen, usize) {
+    fn look_up(&self, state: &State, rows: [Row; 2]) -> (Seen, usize) {
         let shown = |at: &usize| !(state.is_hidden && *at == 0);
-        let standing = Vec::from_iter((0..2).filter(shown).filter(|at| state.rows[*at].stands()));
-        match (standing.first().map(|at| (state.rows[*at], *at)), state.rows[0]) {
+        let standing = Vec::from_iter((0..2).filter(shown).filter(|at| rows[*at].stands()));
+        match (standing.first().map(|at| (rows[*at], *at)), rows[state.named]) {
             (Some((Row::Pending, at)), _) => (Seen::Pending, at),
             (Some((Row::Booked, at)), _) => (Seen::Booked, at),
             (Some((_, at)), _) => (Seen::BookedOtherwise, at),
-            (None, Row::Ended) if !state.is_hidden => (Seen::Ended, 0),
-            (None, _) if self.trusts_absence => (Seen::Ended, 0),
-            (None, _) => (Seen::Absent, 0),
+            (None, Row::Ended) if !state.is_hidden => (Seen::Ended, state.named),
+            (None, _) if self.trusts_absence => (Seen::Ended, state.named),
+            (None, _) => (Seen::Absent, state.named),
         }
     }
 }
@@ -83,13 +109,17 @@ impl Model for Rooms {
         let state = |other| State {
             rows: [Row::Pending, other],
             is_hidden: false,
-            stored: Waiting {
-                is_change: false,
-                is_answered: other == Row::Gone || self.trusts_one_response,
-                is_late: false,
-                is_unwanted: false,
-                withdrawn: Withdrawn::No,
+            replica: [Row::Gone; 2],
+            cache: None,
+            now_ms: 0,
+            writes: Writes {
+                window_ms: WINDOW_MS,
+                called_at_ms: Some(0),
+                answered_at_ms: (other == Row::Gone || self.trusts_one_response).then_some(0),
+                ..Writes::default()
             },
+            is_unwanted: false,
+            named: 0,
             lookup: None,
             end: None,
         };
@@ -108,15 +138,17 @@ impl Model for Rooms {
             actions.extend(next.iter().map(|row| Action::Set(at, *row)));
         }
         actions.push(Action::Wish);
-        if state.rows[0] == Row::Pending {
+        if state.rows[0] == Row::Pending && state.writes.withdrawn_at_ms.is_none() {
             actions.push(Action::Hide);
         }
-        if state.rows[1] != Row::Coming {
+        actions.push(Action::Replicate);
+        if state.rows[1] != Row::Coming && state.now_ms < LAST_MS {
             actions.push(Action::WaitPasses);
         }
         if state.end.is_none() {
-            actions.push(Action::LookUp);
-            for leaves in [Row::Ended, Row::Gone] {
+            actions.extend([Source::Primary, Source::Replica, Source::Cache].map(Action::LookUp));
+            actions.push(Action::Act { leaves: None, survives: false });
+            for leaves in [Some(Row::Ended), Some(Row::Gone)] {
                 actions.extend([true, false].map(|survives| Action::Act { leaves, survives }));
             }
         }
@@ -127,29 +159,50 @@ impl Model for Rooms {
         match action {
             Action::Set(at, row) => state.rows[at] = row,
             Action::Hide => state.is_hidden = true,
+            Action::Replicate => state.replica = state.rows,
             Action::WaitPasses => {
-                state.stored.is_late = true;
-                if state.stored.withdrawn == Withdrawn::JustNow {
-                    state.stored.withdrawn = Withdrawn::Earlier;
-                }
+                (state.now_ms, state.replica) = (state.now_ms + WINDOW_MS, state.rows)
             }
-            Action::Wish => state.stored.is_unwanted = true,
-            Action::LookUp => {
-                let (seen, at) = self.look_up(&state);
-                // No response has named the second row, and nobody has cancelled it.
-                if at == 1 {
-                    (state.stored.is_answered, state.stored.withdrawn) = (false, Withdrawn::No);
+            Action::Wish => state.is_unwanted = true,
+            Action::LookUp(source) => {
+                let ((seen, at), made_ms) = match source {
+                    Source::Primary => (self.look_up(&state, state.rows), state.now_ms),
+                    Source::Replica => (self.look_up(&state, state.replica), state.now_ms),
+                    Source::Cache => state.cache?,
+                };
+                state.cache = Some(((seen, at), made_ms));
+                // No response has named this row.
+                if at != state.named && !matches!(seen, Seen::Ended | Seen::Absent) {
+                    state.writes.answered_at_ms = None;
+                    state.named = at;
                 }
-                state.lookup = Some((state.stored, seen, at));
+                let age_s = u32::try_from((state.now_ms - made_ms) / 1000).ok();
+                let stamp =
+                    Stamp { age_s: age_s.filter(|_| !self.ignores_age), ..Stamp::at(state.now_ms) };
+                let State { writes, is_unwanted, .. } = state;
+                state.lookup =
+                    Some((Waiting { is_change: false, is_unwanted, writes, stamp }, seen, at));
             }
             Action::Act { leaves, survives } => {
                 let (facts, seen, at) = state.lookup.take()?;
                 let mut next = facts.after(seen);
+                if facts.disproves_withdrawal(seen) {
+                    state.writes.withdrawn_at_ms = None;
+                }
                 if next == Next::Withdraw && state.rows[at].stands() {
-                    state.rows[at] = leaves;
+                    // A booking that vanishes after a lost withdrawal looks cancelled: a stated risk.
+                    if leaves.is_none() && state.is_hidden {
+                        return None;
+                    }
+                    state.rows[at] = leaves.unwrap_or(state.rows[at]);
+                    if survives || !self.marks_afterwards {
+                        state.writes.withdrawn_at_ms = Some(state.now_ms);
+                    }
                     if survives {
-                        state.stored.withdrawn = Withdrawn::JustNow;
                         next = facts.after_cancelled();
+                    } else {
+                        (state.writes.called_at_ms, state.writes.answered_at_ms) =
+                            (Some(state.now_ms), None);
                     }
                 }
                 let is_end = matches!(next, Next::Confirm | Next::Refuse | Next::EndWithdrawn);
@@ -169,10 +222,10 @@ impl Model for Rooms {
                 state.end != Some(Next::Confirm) || state.rows.contains(&Row::Booked)
             }),
             Property::sometimes("a refusal before the wait is over", |_, state: &State| {
-                state.end == Some(Next::Refuse) && !state.stored.is_late
+                state.end == Some(Next::Refuse) && state.now_ms == 0
             }),
             Property::sometimes("a withdrawal before the wait is over", |_, state: &State| {
-                state.end == Some(Next::EndWithdrawn) && !state.stored.is_late
+                state.end == Some(Next::EndWithdrawn) && state.now_ms == 0
             }),
             Property::sometimes("the second row is confirmed", |_, state: &State| {
                 state.end == Some(Next::Confirm) && state.rows[1] == Row::Booked
@@ -200,5 +253,19 @@ fn one_response_or_an_absence_proves_no_refusal() {
                 .discovery("nothing stands after a refusal")
                 .is_some()
         );
+    }
+}
+
+#[test]
+fn a_cancelled_booking_is_confirmed_without_the_age_or_the_early_mark() {
+    for rooms in [
+        Rooms { ignores_age: true, ..Rooms::default() },
+        Rooms { marks_afterwards: true, ..Rooms::default() },
+    ] {
+        rooms
+            .checker()
+            .spawn_bfs()
+            .join()
+            .assert_any_discovery("only an approved booking is confirmed");
     }
 }

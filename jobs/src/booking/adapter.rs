@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use entity::key::Obstacle;
+use entity::key::{BeforeChange, Obstacle};
 use entity::tables::reservation::Details;
 use serde_json::{Map, Value};
 
@@ -48,7 +48,8 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
     /// Cancels the booking or the hold. The cancellation has a `key` of its own.
     async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent;
 
-    /// Looks the booking up. This has no effect.
+    /// Looks the booking up. This has no effect. The result may be old, so a caller that acts on it
+    /// needs its [stamp](super::age::stamped), as for the next two methods.
     async fn look_up(&self, context: &Context<'_>) -> Lookup;
 
     /// Looks up the booking of a confirmed reservation. Unlike [`Lookup`], the result tells a
@@ -107,6 +108,7 @@ pub enum Sent<T = Applied> {
     /// [`Sent::pending`].
     Pending {
         status: u16,
+        /// An approval may confirm the values that it shows.
         booking: Booking,
         /// If not, nothing has shown what a change has left, and `booking` is the one before it.
         is_shown: bool,
@@ -187,6 +189,8 @@ pub enum Lookup {
     Pending(Booking),
     /// The system has refused the booking as our change has left it, so the old one is lost too.
     Declined,
+    /// The booking that a change names is cancelled or expired.
+    Lost,
     /// The booking system waits for our confirmation.
     Held,
     /// Somebody cancelled the hold before it was confirmed.
@@ -209,6 +213,7 @@ impl Lookup {
             Self::Held
             | Self::Pending(_)
             | Self::Declined
+            | Self::Lost
             | Self::HoldCancelled
             | Self::Refused(_)
             | Self::Spent
@@ -241,7 +246,10 @@ pub enum Fault {
     /// `[login]` got this status. `code` is the provider's `error` (RFC 6749, section 5.2).
     #[error("the login failed with status {status}{}", after_colon(.code.as_deref()))]
     LoginRefused { status: u16, code: Option<String> },
-    /// The booking may have been made or changed since a cache stored the response.
+    /// A later lookup will tell.
+    #[error("the lookup may be older than our last call")]
+    Outdated,
+    /// The `Age` of the response is too high for this use.
     #[error("a cache has given an old response; let it pass lookups on")]
     Cached,
     /// A status that says nothing about the booking, such as 503, with its `Retry-After`.
@@ -267,10 +275,10 @@ pub enum Fault {
     /// The supplier still decides about an earlier change.
     #[error("no decision yet about an earlier change")]
     EarlierChangeUndecided,
-    /// The booking is pending before the first send of a change, or is so no more. The engine stores
-    /// that first, because a later lookup cannot tell.
+    /// The engine must store this before the first send of a change, because a later lookup cannot
+    /// tell.
     #[error("the state before the change is not stored yet")]
-    PendingBefore(bool),
+    StoreFirst(BeforeChange),
     /// The booking system accepted a change, but shows other values than we sent.
     #[error("a change that the booking does not show")]
     NotShown,
@@ -351,10 +359,11 @@ impl Fault {
             | Self::Undecided
             | Self::Exists
             | Self::OtherBooking
-            | Self::PendingBefore(_)
+            | Self::StoreFirst(_)
             | Self::NotShown
             | Self::NotListedYet
             | Self::Cached
+            | Self::Outdated
             | Self::ListIncomplete
             | Self::NotBuilt
             | Self::LeaseTooShort => FaultClass::Unavailable,

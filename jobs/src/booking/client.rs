@@ -136,6 +136,9 @@ impl Client {
         let reply = self.send(request, RESPONSE_LIMIT_BYTES).instrument(span.clone()).await;
         if let Ok(reply) = &reply {
             span.record("status", reply.status);
+            if name == LOOK_UP {
+                super::age::read(&reply.headers);
+            }
         }
         crash_point::reach(name, Moment::After);
         reply
@@ -254,14 +257,6 @@ impl Reply {
         self.headers.contains_key(header::RETRY_AFTER)
     }
 
-    /// How long a cache has kept the response.
-    pub(super) fn age(&self) -> Age {
-        let lines = self.headers.get_all(header::AGE).iter().filter_map(|line| line.to_str().ok());
-        let values = lines.flat_map(|line| line.split(',')).map(str::trim);
-        let numbers = values.filter(|v| !v.is_empty() && v.bytes().all(|b| b.is_ascii_digit()));
-        Age(numbers.map(|number| number.parse().unwrap_or(i64::MAX)).max().unwrap_or(0))
-    }
-
     /// The status says nothing about the booking.
     pub(super) fn inconclusive(&self) -> Fault {
         self.inconclusive_as(self.status)
@@ -271,24 +266,6 @@ impl Reply {
     pub(super) fn inconclusive_as(&self, status: u16) -> Fault {
         let retry_after = Duration::from_secs(self.retry_after_s);
         Fault::Status { status, retry_after: self.asks_to_come_again().then_some(retry_after) }
-    }
-}
-
-/// The header `Age` (RFC 9111, section 5.1), in seconds.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Age(i64);
-
-impl Age {
-    /// Fails if a cache has kept the response for longer. Some gateways always count a second.
-    pub(super) fn is_within(self, lag: Duration) -> Result<(), Fault> {
-        if self.0.unsigned_abs() <= lag.as_secs().max(1) { Ok(()) } else { Err(Fault::Cached) }
-    }
-
-    /// Call it before a response counts as "absent": the booking may have been made since a cache
-    /// stored it. For `quiet_for_ms` see [`super::Context::quiet_for_ms`].
-    pub(super) const fn proves_absence(self, quiet_for_ms: i64) -> Result<(), Fault> {
-        // Caches round down.
-        if self.0 == 0 || self.0 < quiet_for_ms / 1000 { Ok(()) } else { Err(Fault::Cached) }
     }
 }
 

@@ -1,10 +1,12 @@
 //! The context tells an adapter about the booking that it makes, looks up, changes or cancels.
 
 use entity::extras::Extras;
+use entity::key::BeforeChange;
 use entity::lifecycle::ERASED_NAME;
 use entity::tables::reservation::{Details, Reservation};
 use entity::tables::reservation_past::{CHANGEABLE, Past};
 
+use super::freshness::{Stamp, Writes};
 use super::shown::{Change, Shown};
 use super::{LeaseLasts, Reason, Refusal};
 
@@ -32,8 +34,7 @@ pub struct Context<'a> {
     pub awaits_decision: bool,
     /// The booking with `booking_id` was shown as pending after a send of this key.
     pub(crate) is_waiting: bool,
-    /// The booking was pending before the first send of this change.
-    pub(crate) was_pending: bool,
+    pub(crate) before_change: BeforeChange,
     /// A reservation exists. An operator who adopts a booking names a `booking_id` without one.
     pub(crate) has_reservation: bool,
     /// The account of the reservation. Empty until the booking is confirmed.
@@ -44,11 +45,9 @@ pub struct Context<'a> {
     pub(crate) past: Option<&'a Past>,
     /// The members that the `PATCH` under way names. All of them if that is not known.
     pub(crate) named: &'a [&'static str],
-    /// For this long, no request can have made the booking. An absence that a cache has kept for a
-    /// shorter time still holds.
-    pub(crate) quiet_for_ms: i64,
-    /// A worker asks what has become of its send, so a search from before that send tells nothing.
-    pub(crate) settles_key: bool,
+    pub(crate) writes: Writes,
+    /// The database's clock, when this context was made.
+    pub(crate) now_ms: i64,
     /// See [`super::NewBooking::lease_lasts`].
     pub lease_lasts: LeaseLasts<'a>,
 }
@@ -79,14 +78,14 @@ impl<'a> Context<'a> {
             was_sent: false,
             awaits_decision: false,
             is_waiting: false,
-            was_pending: false,
+            before_change: BeforeChange::Booked,
             has_reservation: false,
             account: "",
             was_changed: false,
             past: None,
             named: &CHANGEABLE,
-            quiet_for_ms: 0,
-            settles_key: false,
+            writes: Writes::default(),
+            now_ms: 0,
             lease_lasts: &|| true,
         }
     }
@@ -114,13 +113,25 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Adds the `past` of the reservation. A search may lag for `lag_ms` after a booking or a change.
+    /// Adds the `past` of the reservation, and the in-flight window.
     #[doc(hidden)]
     #[must_use]
-    pub const fn with_past(self, past: &'a Past, lag_ms: i64) -> Self {
-        let is_recent = past.now_ms - past.stored_at_ms < lag_ms;
-        let was_changed = past.was_changed_within(lag_ms, past.now_ms);
-        Self { is_recent, was_changed, past: Some(past), ..self }
+    pub fn with_past(self, past: &'a Past, window_ms: i64) -> Self {
+        let (stored_at_ms, changed_at_ms) = (Some(past.stored_at_ms), Some(past.changed_at_ms));
+        let writes = Writes { window_ms, stored_at_ms, changed_at_ms, ..Writes::default() };
+        Self { past: Some(past), ..self }.with_writes(writes, past.now_ms)
+    }
+
+    pub(crate) fn with_writes(self, writes: Writes, now_ms: i64) -> Self {
+        // An erasure raises the version too, but only here.
+        Self { writes, now_ms, was_changed: false, ..self }.as_of(Stamp::at(now_ms))
+    }
+
+    /// The context at the time that a lookup speaks for.
+    pub(crate) fn as_of(mut self, stamp: Stamp) -> Self {
+        self.is_recent |= self.writes.is_in_window(stamp, self.writes.stored_at_ms);
+        self.was_changed |= self.writes.is_in_window(stamp, self.writes.changed_at_ms);
+        self
     }
 
     /// The members that a change to `after` sets in the booking system: those that it changes here.
@@ -168,11 +179,14 @@ impl<'a> Context<'a> {
         }
     }
 
+    /// Whether the caller awaits the decision about a change.
+    pub(crate) const fn awaits_change(&self) -> bool {
+        self.awaits_decision && self.changed_to.is_some()
+    }
+
     /// Whether a refused booking that shows this is the one that the change under way has left.
     pub(crate) fn is_declined_change(&self, shown: &Shown) -> bool {
-        self.awaits_decision
-            && self.changed_to.is_some()
-            && matches!(self.compare(shown), Shows::Requested | Shows::Nothing)
+        self.awaits_change() && matches!(self.compare(shown), Shows::Requested | Shows::Nothing)
     }
 
     /// Whether an operator has erased the guest's name, contact and metadata.

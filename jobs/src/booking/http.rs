@@ -56,11 +56,7 @@ impl HttpBookingSystem {
     async fn get(&self, context: &Context<'_>) -> Result<Reply, Fault> {
         let reference = context.reference;
         let request = self.0.request(Method::GET, &["bookings", reference], reference);
-        let reply = self.0.exchange(LOOK_UP, request).await?;
-        if reply.status == 404 && reply.json {
-            reply.age().proves_absence(context.quiet_for_ms)?;
-        }
-        Ok(reply)
+        Ok(self.0.exchange(LOOK_UP, request).await?)
     }
 }
 

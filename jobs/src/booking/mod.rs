@@ -3,11 +3,15 @@
 
 #[doc(hidden)]
 pub mod adapter;
+#[doc(hidden)]
+pub mod age;
 pub(crate) mod certificate;
 mod charset;
 pub(crate) mod client;
 mod content_coding;
 mod context;
+#[doc(hidden)]
+pub mod freshness;
 pub mod http;
 pub mod octo;
 pub(crate) mod proxy;

@@ -94,6 +94,16 @@ impl Shown {
         }
     }
 
+    /// Leaves these fields out, as if the booking did not show them.
+    pub(crate) fn without(self, fields: &[&str]) -> Self {
+        Self {
+            quantity: self.quantity.filter(|_| !fields.contains(&"quantity")),
+            starts_at: self.starts_at.filter(|_| !fields.contains(&"starts_at")),
+            ends_at: self.ends_at.filter(|_| !fields.contains(&"ends_at")),
+            ..self
+        }
+    }
+
     /// The quantity, the start and the end, as far as they are shown.
     #[doc(hidden)]
     #[must_use]

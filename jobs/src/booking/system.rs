@@ -269,7 +269,7 @@ impl<A: Adapter + 'static> BookingSystem for A {
     }
 
     async fn look_up_with(&self, context: &Context<'_>) -> LookupResult {
-        Adapter::look_up(self, context).await.into()
+        super::age::unstamped(Adapter::look_up(self, context)).await.into()
     }
 
     fn form_of(&self, reference: &str) -> String {
@@ -460,6 +460,7 @@ impl From<Lookup> for LookupResult {
         match found {
             Lookup::Found(booking) => Self::Found(booking),
             Lookup::Pending(_) | Lookup::Declined => Self::Unknown(Unknown::Undecided),
+            Lookup::Lost => Self::Refused(Refusal::with_status(200)),
             Lookup::Held => Self::Held,
             Lookup::HoldCancelled => Self::HoldCancelled,
             Lookup::Refused(refusal) => Self::Refused(refusal),

@@ -97,9 +97,7 @@ impl Settler {
     /// # Errors
     /// [`StoreError`]: the claim may be stored. Then the release job sends the cancellation.
     pub async fn cancel(&self, reservation: &Reservation) -> Result<Cancelled, StoreError> {
-        if self.may_wait()
-            && let Some(change) = self.keys().find_waiting(&reservation.id).await?
-        {
+        if let Some(change) = self.keys().find_waiting(&reservation.id).await? {
             return self.cancel_waiting(&change, false).await;
         }
         self.cancel_confirmed(reservation).await

@@ -130,6 +130,9 @@ impl Settler {
         if standing_booking::was_refused(self.keys().db(), check, &booked.id).await? {
             return Ok(Progress::Refused);
         }
+        if self.resists_closing(&check.order, &booked.id).await? {
+            return Ok(Progress::GoesOn);
+        }
         let lane = Lane::new(&booked.account, &booked.details.item_code, Kind::Send);
         if self.gate().item_held_for(lane) > SHORT_PAUSE {
             let retry_after_s = self.gate().retry_after_s();

@@ -10,6 +10,7 @@ use super::settle::policy::backoff_ms;
 use super::settle::{Settler, Slots, booked, counts};
 use crate::booking::Context;
 use crate::booking::adapter::{Adapter as _, Fault, Lookup, Sent};
+use crate::booking::age::stamped;
 use crate::gate::{CallResult as _, Kind, Lane, Priority};
 use crate::process::boot_clock::millis;
 
@@ -38,7 +39,14 @@ impl Settler {
         let Some(turn) = turn else {
             return Lookup::Unknown(Fault::NoTurn { retry_after_s: self.gate().retry_after_s() });
         };
-        match turn.call(self.booking().look_up(&context)).await {
+        let (found, stamp) =
+            stamped(record.now_ms, turn.call(self.booking().look_up(&context))).await;
+        let window_ms = self.settings().timing.settles_after_ms();
+        match found {
+            Lookup::Found(_) | Lookup::Pending(_) | Lookup::Unknown(_) => found,
+            _ if !stamp.follows_window(record.maybe_sent_until_ms, window_ms) => {
+                Lookup::Unknown(Fault::Outdated)
+            }
             Lookup::Held => {
                 let booking = self.gated(Priority::Settling);
                 let next = uuid::Uuid::new_v4().to_string();
@@ -71,7 +79,7 @@ impl Settler {
         self.metrics().final_check_ended(match &looked {
             Lookup::Found(_) => "booked",
             Lookup::Pending(_) => "waits for approval",
-            Lookup::Held | Lookup::Declined | Lookup::Unknown(_) => "inconclusive",
+            Lookup::Held | Lookup::Declined | Lookup::Lost | Lookup::Unknown(_) => "inconclusive",
             Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_) => {
                 "not booked"
             }
@@ -104,7 +112,7 @@ impl Settler {
                 keys.confirm_absence(record, retention_ms).await.map(|_| None)
             }
             Lookup::Pending(_) => keys.reopen(record).await.map(|()| None),
-            Lookup::Held | Lookup::Declined | Lookup::Unknown(_) => {
+            Lookup::Held | Lookup::Declined | Lookup::Lost | Lookup::Unknown(_) => {
                 tracing::warn!(
                     reference = %record.reference,
                     result = ?looked,

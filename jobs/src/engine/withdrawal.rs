@@ -22,10 +22,10 @@ use crate::process::boot_clock::{BootInstant, millis};
 
 #[doc(hidden)]
 impl Settler {
-    /// Whether the booking system may decide later. If not, no key waits.
+    /// Whether this protocol knows pending bookings. Any expression of a mapping may give that state.
     #[must_use]
     pub fn may_wait(&self) -> bool {
-        self.booking().habits().decides_later
+        self.booking().habits().asks_first
     }
 
     /// Cancels the reservation of this waiting key, and tries for `ANSWER_WITHIN`. `Busy`: the booking
@@ -85,6 +85,19 @@ impl Settler {
         };
         let keys = self.keys().unsettled_of_order(order).await?;
         join_all(keys.into_iter().map(withdraw)).await.into_iter().collect()
+    }
+
+    /// Whether the booking system has refused a withdrawal since the order was last closed, and still
+    /// decides about the change of this reservation.
+    pub(super) async fn resists_closing(
+        &self,
+        order: &OrderId,
+        id: &str,
+    ) -> Result<bool, StoreError> {
+        let Some(key) = self.keys().find_waiting(id).await? else { return Ok(false) };
+        let refused_ms = self.keys().waiting(&key).await?.and_then(|row| row.refused_wish_ms);
+        let closed = self.keys().closed_order(order).await?;
+        Ok(closed.is_some_and(|it| refused_ms >= it.last_closed_at_ms.or(Some(it.closed_at_ms))))
     }
 
     /// The release job's check of a wish. While the key waits, its worker carries the wish out.

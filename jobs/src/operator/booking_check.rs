@@ -205,7 +205,7 @@ impl Check<'_> {
             "Looking up an unused reference{}",
             details.map(|one| format!(" for {}", one.item_code)).unwrap_or_default()
         ));
-        match self.system.look_up(&Context { details, ..Context::new(&new_key()) }).await {
+        match self.look_up_uncached(&Context { details, ..Context::new(&new_key()) }).await {
             Lookup::NotFound => Ok(()),
             Lookup::Unknown(why) => {
                 Err(format!("a lookup does not tell that an unused reference is absent: {why}"))
@@ -411,7 +411,13 @@ impl Check<'_> {
     /// Asks once, and takes "not found" as it is: the check itself allows for lag.
     async fn look_up(&self, trial: &Trial) -> Lookup {
         let context = Context { is_recent: false, booking_id: None, ..trial.context() };
-        self.system.look_up(&Context { awaits_decision: true, ..context }).await
+        self.look_up_uncached(&Context { awaits_decision: true, ..context }).await
+    }
+
+    /// The service could write nothing after a cached search, so the check names the cache.
+    async fn look_up_uncached(&self, context: &Context<'_>) -> Lookup {
+        let (found, stamp) = crate::booking::age::stamped(0, self.system.look_up(context)).await;
+        if stamp.is_uncached() { found } else { Lookup::Unknown(Fault::Cached) }
     }
 
     /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in

@@ -1,21 +1,21 @@
 //! An operator cancels a reservation: in the booking system, as its caller's `DELETE` would, or
 //! here only.
 
-use std::sync::Arc;
-
 use entity::database::StoreError;
 use entity::key::Record;
 use entity::tables::failed_cancellation::{Failure, REFUSED};
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
+use entity::tables::reservation_past;
 
-use super::refresh::Refresher;
 use super::story::id_of;
 use super::{Cause, Operator, OperatorError};
-use crate::booking::adapter::{self, BookingState, Fault};
-use crate::booking::{BookingSystem, Context, Standing};
+use crate::booking::adapter::{self, Adapter, BookingState, Fault};
+use crate::booking::age::stamped;
+use crate::booking::{Context, Standing};
 use crate::engine::cancel::Cancelled;
 use crate::engine::settle::Settler;
+use crate::process::boot_clock::millis;
 
 /// The words for the audit.
 const REQUESTED: &str = "cancel requested";
@@ -113,13 +113,16 @@ impl Operator {
         }
         let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
         if here_only && self.settings.capabilities.lookup {
-            let refresher = Refresher::new(self.keys.clone(), Arc::clone(&booking));
-            let may_lag = refresher.may_lag(&seen).await?;
-            if stands(booking, &seen).await {
+            let (booking, past) =
+                (adapter::of(booking), reservation_past::of(self.keys.db(), &seen.id).await?);
+            let (is_active, stamp) = stamped(past.now_ms, stands(&*booking, &seen)).await;
+            if is_active {
                 let text = "the booking system still has this booking, so cancel it there too";
                 return Err(Cause::new("booking_stands", text).into());
             }
-            if may_lag {
+            if !stamp.shows_write(past.changed_at_ms, millis(booking.habits().lags_for))
+                || !stamp.follows(past.stored_at_ms)
+            {
                 return Err(NotDone::busy());
             }
         }
@@ -143,9 +146,8 @@ impl Operator {
 
 /// The operator may know more than a system that does not answer, but not more than one that shows
 /// a booking.
-async fn stands(booking: Arc<dyn BookingSystem>, seen: &Reservation) -> bool {
-    let (booking, context) =
-        (adapter::of(booking), Context::of(seen.reference(), None, Some(seen)));
+async fn stands(booking: &dyn Adapter, seen: &Reservation) -> bool {
+    let context = Context::of(seen.reference(), None, Some(seen));
     match booking.standing(&context).await {
         Ok(Standing::Other) => {
             let shown = booking.inspect(&context).await.ok().flatten();

@@ -10,8 +10,10 @@ use entity::tables::reservation::{self, Reservation};
 use entity::tables::reservation_past;
 use serde_json::{Map, Value, json};
 
-use crate::booking::adapter::{self, Adapter};
+use crate::booking::adapter::{self, Adapter, Fault};
+use crate::booking::age::stamped;
 use crate::booking::{BookingSystem, Context, Standing, Unknown, is_same_id};
+use crate::engine::settle::policy::Timing;
 use crate::process::boot_clock::millis;
 
 /// The words for the audit. The reason of a change that was followed is its new values, as JSON.
@@ -49,6 +51,7 @@ pub struct Options<'a> {
 pub struct Refresher {
     keys: Keys,
     booking: Arc<dyn Adapter>,
+    window_ms: i64,
 }
 
 impl Refresher {
@@ -56,7 +59,15 @@ impl Refresher {
     /// [`Priority::Background`](crate::gate::Priority::Background).
     #[must_use]
     pub fn new(keys: Keys, booking: Arc<dyn BookingSystem>) -> Self {
-        Self { keys, booking: adapter::of(booking) }
+        let booking = adapter::of(booking);
+        Self { keys, window_ms: millis(booking.habits().lags_for), booking }
+    }
+
+    /// Accepts cached responses that are as old as the in-flight window.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_timing(self, timing: &Timing) -> Self {
+        Self { window_ms: timing.settles_after_ms(), ..self }
     }
 
     /// Asks the booking system, and changes nothing.
@@ -78,11 +89,18 @@ impl Refresher {
         {
             return Ok((Refreshed::Busy, None));
         }
-        let may_lag = self.may_lag(seen).await?;
-        let (mut found, there) = self.ask(seen).await;
+        let past = reservation_past::of(self.keys.db(), &seen.id).await?;
+        let ((mut found, there), stamp) = stamped(past.now_ms, self.ask(seen)).await;
+        if !stamp.is_current(self.window_ms) {
+            tracing::warn!(reservation = seen.id, why = %Fault::Cached, "cannot refresh");
+            return Ok((Refreshed::Unanswered(Fault::Cached.into()), None));
+        }
+        // The search may show the values before our last change, or the booking that it has replaced.
+        let may_lag =
+            !stamp.shows_write(past.changed_at_ms, millis(self.booking.habits().lags_for));
         // A change or a cancellation of ours may have caused the difference.
         if matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
-            && self.was_touched(seen).await?
+            && (!stamp.follows(past.stored_at_ms) || self.was_touched(seen).await?)
         {
             return Ok((Refreshed::Busy, None));
         }
@@ -108,13 +126,6 @@ impl Refresher {
             is_outdated = !self.keys.follow_cancellation(seen, &action).await?;
         }
         Ok(if is_outdated { (Refreshed::Busy, None) } else { (found, there) })
-    }
-
-    /// Whether a search may still show the values before the caller's last change, or only the
-    /// predecessor that it has cancelled. Ask before the search, which may outlast the lag.
-    pub(super) async fn may_lag(&self, seen: &Reservation) -> Result<bool, StoreError> {
-        let past = reservation_past::of(self.keys.db(), &seen.id).await?;
-        Ok(past.was_changed_within(millis(self.booking.habits().lags_for), past.now_ms))
     }
 
     async fn ask(&self, reservation: &Reservation) -> (Refreshed, Option<Reservation>) {

@@ -13,6 +13,8 @@ use entity::tables::reservation::{self, Details, Reservation};
 
 use super::cause::{Cause, Contradiction, Declined};
 use super::{Finding, Operator, OperatorError};
+use crate::booking::adapter::{Fault, Lookup};
+use crate::booking::age::stamped;
 use crate::booking::shown::{Change, Shown};
 use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown};
 use crate::engine::representation;
@@ -34,15 +36,21 @@ impl Operator {
             None => self.keys.find_by_reference(reservation_id).await?,
         };
         let (request, extras) =
-            key.and_then(|key| representation::stored_creation(&key).ok()).unzip();
+            key.as_ref().and_then(|key| representation::stored_creation(key).ok()).unzip();
         let (reference, extras) =
             (self.booked_as(reservation_id).await?, extras.unwrap_or_default());
-        Ok(booking
-            .look_up(
-                &Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras),
-            )
-            .await
-            .into())
+        let context =
+            Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras);
+        let (now_ms, called_at_ms) =
+            key.map_or((0, None), |key| (key.now_ms, key.last_possible_send_ms()));
+        let (found, stamp) = stamped(now_ms, booking.look_up(&context)).await;
+        let is_believed = match found {
+            Lookup::Unknown(_) => true,
+            // Only our request can have made it.
+            Lookup::Found(_) | Lookup::Held if reservation.is_none() => true,
+            _ => stamp.follows_window(called_at_ms, self.settings.timing.settles_after_ms()),
+        };
+        Ok(if is_believed { found } else { Lookup::Unknown(Fault::Outdated) }.into())
     }
 
     /// The reference under which the booking system knows this reservation.

@@ -11,6 +11,7 @@ use super::errors::{class, is_gone};
 use super::messages::Booking;
 use super::{OctoBookingSystem, shown, state};
 use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
+use crate::booking::age::stamped;
 use crate::booking::shown::is_same_text;
 use crate::booking::{Context, Reason, Refusal};
 
@@ -19,7 +20,11 @@ impl OctoBookingSystem {
     /// is sent, nothing has an effect.
     pub(super) async fn change_booking(&self, context: &Context<'_>, details: &Details) -> Sent {
         let Context { reference, extras, lease_lasts, .. } = *context;
-        let before = match self.find(reference).await {
+        let (found, stamp) = stamped(context.now_ms, self.find(reference)).await;
+        let before = match found {
+            Ok(_) if !stamp.shows_write(context.writes.last_ms(), 0) => {
+                return Sent::NoEffect(Fault::Outdated);
+            }
             Ok(Some(booking)) => booking,
             Ok(None) => return Sent::Refused(Refusal::with_status(404)),
             Err(why) => return Sent::NoEffect(why),
@@ -145,7 +150,12 @@ impl OctoBookingSystem {
         match Self::booking(&reply, reference) {
             Some(Ok(after)) => match state(&after) {
                 Lookup::Found(_) => Ok((reply.status, after)),
-                Lookup::Pending(booking) => Err(Sent::pending(reply.status, booking, context)),
+                Lookup::Pending(mut booking) => {
+                    // It may show the old values until the supplier decides.
+                    let set = context.changed_to.map(|after| context.members_to_set(after));
+                    booking.shown = booking.shown.without(&set.unwrap_or_default());
+                    Err(Sent::pending(reply.status, booking, context))
+                }
                 _ => Err(Sent::Unknown(Fault::Undecided)),
             },
             Some(Err(why)) => Err(Sent::Unknown(why)),

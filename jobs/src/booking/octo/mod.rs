@@ -27,6 +27,7 @@ pub use items::{Item, Items};
 use crate::booking::adapter::{
     Adapter, Applied, BookingState, Fault, Habits, Inspected, Lookup, Sent,
 };
+use crate::booking::age::unstamped;
 use crate::booking::client::{Client, HttpSettings, LOOK_UP, Reply, SetUpError};
 use crate::booking::shown::{Shown, ShownTime};
 use crate::booking::{
@@ -109,7 +110,7 @@ impl OctoBookingSystem {
         let reply = self.client.exchange(LOOK_UP, request).await.map_err(Fault::from)?;
         match Self::booking(&reply, reference) {
             Some(booking) => booking.map(Some),
-            None if is_gone(&reply) => reply.age().proves_absence(0).map(|()| None),
+            None if is_gone(&reply) => Ok(None),
             None => Err(unanswered(&reply)),
         }
     }
@@ -205,7 +206,7 @@ impl Adapter for OctoBookingSystem {
         let result = class(&reply);
         // The reference was used before. If its hold is gone, it can never be used again.
         if result == Sent::Spent {
-            return match self.look_up(&Context::new(new.reference)).await {
+            return match unstamped(self.look_up(&Context::new(new.reference))).await {
                 Lookup::NotFound => Sent::Spent,
                 found => created(reply.status, found, context),
             };
@@ -251,7 +252,7 @@ impl Adapter for OctoBookingSystem {
             Some(Lookup::Found(result)) => Sent::Done { status: reply.status, result },
             Some(Lookup::Pending(booking)) => Sent::pending(reply.status, booking, context),
             Some(Lookup::Spent) => Sent::Spent,
-            Some(Lookup::Refused(_) | Lookup::Declined | Lookup::HoldCancelled) => {
+            Some(Lookup::Refused(_) | Lookup::Declined | Lookup::Lost | Lookup::HoldCancelled) => {
                 Sent::Refused(Refusal::with_status(reply.status))
             }
             Some(Lookup::Held | Lookup::NotFound) => Sent::Unknown(Fault::Undecided),
@@ -311,6 +312,12 @@ impl Adapter for OctoBookingSystem {
                         && context.is_declined_change(&shown(&booking, &Schedule::default())) =>
                 {
                     Lookup::Declined
+                }
+                Ok(_)
+                    if matches!(&*booking.status, "CANCELLED" | "EXPIRED")
+                        && context.awaits_change() =>
+                {
+                    Lookup::Lost
                 }
                 Ok(state) => state,
                 // Only the outcome of a change depends on the times.
@@ -396,7 +403,7 @@ fn created(status: u16, found: Lookup, context: &Context<'_>) -> Sent<Created> {
         Lookup::HoldCancelled | Lookup::Refused(_) => Sent::Refused(Refusal::with_status(status)),
         Lookup::Spent => Sent::Spent,
         Lookup::Pending(booking) => Sent::pending(status, booking, context),
-        Lookup::NotFound | Lookup::Declined => Sent::Unknown(Fault::Undecided),
+        Lookup::NotFound | Lookup::Declined | Lookup::Lost => Sent::Unknown(Fault::Undecided),
         Lookup::Unknown(why) => Sent::Unknown(why),
     }
 }

@@ -3,6 +3,7 @@
 //! Both look the booking up first. Most systems name a booking by their own id, and some give the
 //! id of a deleted booking to the next one. A repeated request would then hit another guest.
 
+use entity::key::BeforeChange;
 use entity::tables::reservation::Details;
 use serde_json::{Value, json};
 
@@ -13,7 +14,9 @@ use super::rules::{Meaning, Response};
 use super::template::Scope;
 use super::{Purpose, RestBookingSystem, Unanswered};
 use crate::booking::adapter::{Adapter as _, Applied, Fault, Lookup, Sent};
-use crate::booking::{Context, Reason, Refusal};
+use crate::booking::age::stamped;
+use crate::booking::freshness::Writes;
+use crate::booking::{Booking, Context, Reason, Refusal, Shows};
 
 impl RestBookingSystem {
     pub(super) async fn send_change(
@@ -42,7 +45,8 @@ impl RestBookingSystem {
             context.check_person().map_err(Unanswered::Refused)?;
         }
         self.accepts(after, None)?;
-        let Some(row) = ours(&self.existing(context, &SHOWN).await?, context)?.cloned() else {
+        let (rows, context) = &self.existing(context, &SHOWN).await?;
+        let Some(row) = ours(rows, context)?.cloned() else {
             return Err(refused("The booking system no longer has this booking.".into()));
         };
         let differences = row.booking.shown.differences(before);
@@ -76,8 +80,13 @@ impl RestBookingSystem {
         if may_wait && moves && !context.was_sent && is_pending && context.is_recent {
             return Err(Unanswered::NoEffect(Fault::NotListedYet));
         }
-        if may_wait && !context.was_sent && is_pending != context.was_pending {
-            return Err(Unanswered::NoEffect(Fault::PendingBefore(is_pending)));
+        let state = match context.compare(&row.booking.shown) {
+            _ if is_pending => BeforeChange::Pending,
+            Shows::Requested => BeforeChange::AsRequested,
+            Shows::Old | Shows::Other | Shows::Nothing => BeforeChange::Booked,
+        };
+        if may_wait && !context.was_sent && state != context.before_change {
+            return Err(Unanswered::NoEffect(Fault::StoreFirst(state)));
         }
         let scope = self.scope(context, Some(&sent));
         let response = self.send_to(&row, Purpose::Change, call, &scope, context, key).await?;
@@ -89,13 +98,28 @@ impl RestBookingSystem {
             to_restore.iter().any(|member| *member != "note" && differences.contains(member))
         };
         let read = |body| self.mapping.booking.owner(body, &reference, &scope, &SHOWN);
-        let (changed, is_response) = match response.body.map(read) {
-            Some(Ok(Owner::We(row))) => (Some(*row), true),
+        let (changed, stamp) = match response.body.map(read) {
+            Some(Ok(Owner::We(row))) => (Some(*row), None),
             // The booking may have a new id.
-            _ => (self.find(context, &[]).await.ok().flatten(), false),
+            _ => {
+                let (found, stamp) = stamped(context.now_ms, self.find(context, &[])).await;
+                (found.ok().flatten(), Some(stamp))
+            }
         };
+        let writes = Writes { answered_at_ms: Some(context.now_ms), ..context.writes };
+        let (is_response, is_believed) =
+            (stamp.is_none(), stamp.is_none_or(|stamp| writes.explain_values(stamp)));
         match changed.clone().map(|row| row.into_lookup(context)) {
-            Some(Lookup::Pending(booking)) => return Ok(Sent::pending(status, booking, context)),
+            Some(Lookup::Pending(Booking { booking_id, shown })) => {
+                // The old value of a changed field confirms nothing, and a search may show any.
+                let olds = [before, &row.booking.shown.kept(before, &[])];
+                let is_old = |field: &&str| {
+                    !is_response || olds.iter().any(|old| !shown.differences(old).contains(field))
+                };
+                let hidden = Vec::from_iter(set.into_iter().filter(is_old));
+                let booking = Booking { booking_id, shown: shown.without(&hidden) };
+                return Ok(Sent::pending(status, booking, context));
+            }
             Some(Lookup::Declined) => return Ok(Sent::Declined),
             _ => {}
         }
@@ -105,9 +129,12 @@ impl RestBookingSystem {
             return Ok(Sent::Unknown(Fault::NotShown));
         }
         // A response may show the cancelled predecessor, and a search may lag.
-        let is_accepted = changed.as_ref().is_some_and(|row| row.stands() && !lacks_change(row));
-        if !is_accepted && may_wait && !is_pending && self.mapping.booking.may_be_pending {
-            return Ok(Sent::Pending { status, booking: row.booking, is_shown: false });
+        let is_accepted =
+            is_believed && changed.as_ref().is_some_and(|row| row.stands() && !lacks_change(row));
+        let waits = may_wait && context.before_change != BeforeChange::Pending;
+        if !is_accepted && waits && self.mapping.booking.may_be_pending {
+            let booking = Booking { shown: row.booking.shown.without(&set), ..row.booking };
+            return Ok(Sent::Pending { status, booking, is_shown: false });
         }
         let booking_id = changed.filter(Row::stands).unwrap_or(row).booking.booking_id;
         Ok(Sent::Done { status, result: Applied::to(Some(booking_id)) })
@@ -154,7 +181,7 @@ impl RestBookingSystem {
         key: &str,
     ) -> Result<Sent, Unanswered> {
         // Whatever else staff have entered, it must not keep the booking from being cancelled.
-        let rows = self.existing(context, &self.lagging(context)).await?;
+        let (rows, _) = self.existing(context, &self.lagging(context)).await?;
         let Some(row) = ours(&rows, context)? else {
             let result = Applied { was_absent: rows.is_empty(), ..Applied::default() };
             return Ok(Sent::Done { status: 200, result });
@@ -179,22 +206,27 @@ impl RestBookingSystem {
         Ok(Sent::Done { status: response.status, result: Applied::default() })
     }
 
-    /// As [`Self::find_all`]. Nothing with an effect has been sent if this fails.
-    async fn existing(
+    /// As [`Self::find_all`], before a write. It also returns the context at the time that the search
+    /// speaks for. Nothing with an effect has been sent if this fails.
+    async fn existing<'a>(
         &self,
-        context: &Context<'_>,
+        context: &Context<'a>,
         needed: &[&str],
-    ) -> Result<Vec<Row>, Unanswered> {
-        // The id of a cached row may have another owner now.
-        match self.find_younger_than(std::time::Duration::ZERO, context, needed).await {
-            Ok(rows) if self.may_be_outdated(&rows, context) => {
-                Err(Unanswered::NoEffect(Fault::NotListedYet))
+    ) -> Result<(Vec<Row>, Context<'a>), Unanswered> {
+        let (found, stamp) = stamped(context.now_ms, self.find_all(context, needed)).await;
+        let context = context.as_of(stamp);
+        let why = match found {
+            Ok(_) if !stamp.is_uncached() => Fault::Cached,
+            Ok(_) if !stamp.nearly_follows(context.writes.last_ms()) => Fault::Outdated,
+            Ok(rows) if self.may_be_outdated(&rows, &context) => Fault::NotListedYet,
+            Ok(rows) if rows.iter().any(|row| row.tells_of(context.booking_id)) => {
+                return Ok((rows, context));
             }
-            Ok(rows) if rows.iter().any(|row| row.tells_of(context.booking_id)) => Ok(rows),
-            Ok(_) if self.must_show(context) => Err(Unanswered::NoEffect(Fault::Missing)),
-            Err(Unanswered::Unknown(why)) => Err(Unanswered::NoEffect(why)),
-            other => other.map(|_| Vec::new()),
-        }
+            Ok(_) if self.must_show(&context) => Fault::Missing,
+            Err(Unanswered::Unknown(why)) => why,
+            other => return other.map(|_| (Vec::new(), context)),
+        };
+        Err(Unanswered::NoEffect(why))
     }
 
     /// Whether the search may not show the new booking yet, or shows it as it was before our last

@@ -1,8 +1,6 @@
 //! Looks a booking up. "Absent" lets the engine book again, so it needs a response that is complete
 //! and in which every row could be read.
 
-use std::time::Duration;
-
 use serde_json::Value;
 
 use super::rows::{Owner, Row};
@@ -35,39 +33,13 @@ impl RestBookingSystem {
         context: &Context<'_>,
         needed: &[&str],
     ) -> Result<Vec<Row>, Unanswered> {
-        let follows_send = context.settles_key || context.changed_to.is_some();
-        let age = match (context.has_reservation, follows_send) {
-            // Only a search after the send counts: the booking may have looked the same before.
-            // Caches round down.
-            (true, true) => {
-                let quiet_ms = u64::try_from(context.quiet_for_ms - 1000).unwrap_or(0);
-                Duration::from_millis(quiet_ms).min(self.mapping.absent_after)
-            }
-            (true, false) => self.mapping.absent_after,
-            (false, _) => Duration::MAX,
-        };
-        self.find_younger_than(age, context, needed).await
-    }
-
-    /// As [`Self::find_all`]. A cache may have kept the search for `age`.
-    pub(super) async fn find_younger_than(
-        &self,
-        age: Duration,
-        context: &Context<'_>,
-        needed: &[&str],
-    ) -> Result<Vec<Row>, Unanswered> {
         let scope = self.scope(context, context.details);
         let (meaning, response) = self
             .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
             .await?;
         let reference = self.form_of(context.reference);
-        response.age.is_within(age).map_err(Unanswered::Unknown)?;
-        let is_fresh = || match context.has_reservation {
-            true => Ok(()),
-            false => response.age.proves_absence(context.quiet_for_ms).map_err(Unanswered::Unknown),
-        };
         let (rows, complete) = match meaning {
-            Meaning::Absent => return is_fresh().map(|()| Vec::new()),
+            Meaning::Absent => return Ok(Vec::new()),
             Meaning::List { rows, complete } => {
                 let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
                 let blame = |mistake| response.blame(mistake);
@@ -112,7 +84,6 @@ impl RestBookingSystem {
             _ if !standing.is_empty() => Ok(standing),
             Some(mistake) => Err(mistake.into()),
             None if complete => {
-                is_fresh()?;
                 // A change may have left a cancelled predecessor.
                 ended.sort_by_key(|row| row.has_id(context.booking_id));
                 Ok(Vec::from_iter(ended.pop()))

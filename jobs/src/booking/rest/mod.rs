@@ -39,6 +39,7 @@ pub use mapping::Mapping;
 pub use settings::RestArgs;
 
 use crate::booking::adapter::{Adapter, Fault, Habits, Inspected, Lookup, Sent};
+use crate::booking::age::stamped;
 use crate::booking::client::{Client, Failed, HttpSettings, LOOK_UP};
 use crate::booking::secrets::Secrets;
 use crate::booking::shown::Shown;
@@ -373,14 +374,7 @@ impl Adapter for RestBookingSystem {
         let sample = self.mapping.item_codes().next().and_then(crate::booking::sample);
         let mistake = |what: String| Err(CheckError::Mistakes(vec![what]));
         match self
-            .find(
-                &Context {
-                    details: sample.as_ref(),
-                    quiet_for_ms: i64::MAX,
-                    ..Context::new(&reference)
-                },
-                &SHOWN,
-            )
+            .find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, &SHOWN)
             .await
         {
             Ok(None) => Ok(()),
@@ -427,13 +421,14 @@ impl Adapter for RestBookingSystem {
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
         // After a refused cancellation, only the state of the booking matters.
         let is_cancellation = context.has_reservation && context.changed_to.is_none();
-        let found = self.find(context, if is_cancellation { &[] } else { &SHOWN }).await;
+        let find = self.find(context, if is_cancellation { &[] } else { &SHOWN });
+        let (found, stamp) = stamped(context.now_ms, find).await;
         match found.map(|row| row.filter(|row| row.tells_of(context.booking_id))) {
             // The engine concludes nothing from this.
             Ok(None) if context.is_waiting => Lookup::NotFound,
             // The booking exists, and the search lags. After a refused cancellation, "not found"
             // would count as cancelled.
-            Ok(None) if context.is_recent && context.booking_id.is_some() => {
+            Ok(None) if context.as_of(stamp).is_recent && context.booking_id.is_some() => {
                 Lookup::Unknown(Fault::NotListedYet)
             }
             Ok(None) if self.must_show(context) => Lookup::Unknown(Fault::Missing),
@@ -458,9 +453,10 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn inspect(&self, context: &Context<'_>) -> Result<Option<Inspected>, Fault> {
-        let found = self.find(context, &SHOWN).await.map_err(inconclusive)?;
+        let (found, stamp) = stamped(context.now_ms, self.find(context, &SHOWN)).await;
+        let found = found.map_err(inconclusive)?;
         // The predecessor of a changed booking has void tickets.
-        if self.may_be_outdated(found.as_slice(), context) {
+        if self.may_be_outdated(found.as_slice(), &context.as_of(stamp)) {
             return Err(Fault::NotListedYet);
         }
         let Some(row) = found else { return Ok(None) };

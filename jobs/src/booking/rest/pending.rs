@@ -1,6 +1,8 @@
 //! Reads a row of a system that decides later. With a mapping, `pending` may also mean unpaid, for
 //! good. So a change waits only if it is what the system has to decide about.
 
+use entity::key::BeforeChange;
+
 use super::rows::{Row, State};
 use crate::booking::adapter::{Fault, Lookup};
 use crate::booking::shown::Shown;
@@ -25,7 +27,10 @@ impl Row {
             State::Pending if !context.has_reservation && context.awaits_decision => {
                 Lookup::Pending(self.booking)
             }
-            State::Pending if !context.was_pending && change_waits(context, shown) => {
+            State::Pending
+                if context.before_change != BeforeChange::Pending
+                    && change_waits(context, shown) =>
+            {
                 Lookup::Pending(self.booking)
             }
             // It was confirmed once, and it may stay pending for good, as an unpaid order does.
@@ -34,6 +39,7 @@ impl Row {
             }
             State::Pending => Lookup::Unknown(Fault::Undecided),
             State::Refused if is_ours && context.is_declined_change(shown) => Lookup::Declined,
+            State::Cancelled | State::Expired if is_ours && context.awaits_change() => Lookup::Lost,
             State::Cancelled | State::Expired | State::Refused => {
                 Lookup::Refused(Refusal::with_status(200))
             }

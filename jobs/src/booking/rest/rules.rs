@@ -8,7 +8,7 @@ use super::Unanswered;
 use super::document::{Mistake, Node, Place};
 use super::template::{Scope, Template, Uses};
 use crate::booking::adapter::Fault;
-use crate::booking::client::{Age, Reply};
+use crate::booking::client::Reply;
 use crate::booking::secrets::Secrets;
 use crate::booking::{Reason, Refusal, transcript};
 
@@ -197,7 +197,6 @@ pub(super) struct Response {
     pub(super) body: Option<Value>,
     /// The body is neither empty nor JSON.
     pub(super) is_page: bool,
-    pub(super) age: Age,
     pub(super) scope: Scope,
 }
 
@@ -220,14 +219,7 @@ impl Response {
         let scope = booking.and(&Scope::of(&names));
         let body = names.get_mut("body").map(Value::take);
         let is_page = body.is_none() && !reply.body.trim_ascii().is_empty();
-        Self {
-            status: reply.status,
-            retry_after_s: reply.retry_after_s,
-            body,
-            is_page,
-            age: reply.age(),
-            scope,
-        }
+        Self { status: reply.status, retry_after_s: reply.retry_after_s, body, is_page, scope }
     }
 
     /// An expression has failed on this response. If it is a page, such as JSON after a warning of

@@ -8,14 +8,15 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use entity::key::Obstacle;
 use entity::tables::reservation::Details;
 use entity::tables::waiting_key::Model;
+use serde_json::json;
 
-use super::approval_policy::{self, Next, QUICK_FOR_MS, Seen, Waiting, Withdrawn};
+use super::approval_policy::{self, Next, QUICK_FOR_MS, Seen, Waiting};
 use super::attempt::Attempt;
 use super::calls::{Request, Write};
 use super::outcome::Outcome;
-use super::policy::Situation;
 use super::wanted;
-use crate::booking::adapter::{Lookup, Sent};
+use crate::booking::adapter::{Fault, Lookup, Sent};
+use crate::booking::freshness::Stamp;
 use crate::booking::{Booking, Shows, is_same_id};
 use crate::gate::Kind;
 use crate::process::boot_clock::BootInstant;
@@ -63,67 +64,67 @@ impl<'a, 'b> Approval<'a, 'b> {
     ) -> ApprovalOutcome {
         if let (Some(booking), Some((write, is_shown))) = (&pending, response) {
             let is_answer = write.before.refusal_is_trusted(self.attempt.timing());
-            if let Break(outcome) = self.store(self.row_for(booking), is_answer).await {
+            let adjusted = booking.shown.taken_over(self.details).filter(|it| it != self.details);
+            let adjusted =
+                adjusted.map(|it| json!((it.quantity, it.starts_at, it.ends_at)).to_string());
+            if let Break(outcome) =
+                self.store(Model { adjusted, ..self.row_for(booking) }, is_answer).await
+            {
                 return outcome;
             }
             pending = pending.filter(|_| is_shown);
         }
         if self.attempt.situation().may_unclaim() {
             // A backup does not know of the send, or an operator has released the key.
-            self.attempt.record_call(BootInstant::now());
+            self.attempt.record_call(Some(BootInstant::now()));
         }
         loop {
-            let (began, found) = match pending.take() {
-                Some(booking) => (self.attempt.situation(), Lookup::Pending(booking)),
-                None => match self.attempt.turn(Kind::Lookup).await {
-                    Some(turn) => (
-                        self.attempt.situation(),
-                        self.attempt.look_up(turn, self.request, self.quiet_for_ms()).await,
-                    ),
-                    None => {
-                        self.list_old_wish().await;
-                        return ApprovalOutcome::Waits;
-                    }
-                },
+            let (found, stamp) = if let Some(booking) = pending.take() {
+                (Lookup::Pending(booking), Stamp::at(self.attempt.now_ms()))
+            } else if let Some(turn) = self.attempt.turn(Kind::Lookup).await {
+                self.attempt.look_up(turn, self.request).await
+            } else {
+                self.after_failed_lookup().await;
+                return ApprovalOutcome::Waits;
             };
-            match self.act_on(found, &began).await {
-                Break(left) => return left,
+            match self.act_on(found, stamp).await {
+                Break(outcome) => return outcome,
                 Continue(false) if !self.attempt.pause().await => return ApprovalOutcome::Waits,
                 Continue(_) => {}
             }
         }
     }
 
-    /// The result of a lookup is as old as the situation in which it `began`.
-    async fn act_on(
-        &mut self,
-        found: Lookup,
-        began: &Situation,
-    ) -> ControlFlow<ApprovalOutcome, Again> {
+    async fn act_on(&mut self, found: Lookup, stamp: Stamp) -> ControlFlow<ApprovalOutcome, Again> {
         let is_held = found == Lookup::Held;
-        let Some((seen, booking)) = self.read(found) else {
-            self.list_old_wish().await;
+        let Some((seen, booking)) = self.read(found, stamp) else {
+            self.after_failed_lookup().await;
             return Continue(false);
         };
-        let is_late = began.refusal_is_trusted(self.attempt.timing());
-        let is_predecessor = seen.may_be_predecessor(self.attempt.before.is_some(), is_late);
+        if !stamp.is_current(self.attempt.timing().settles_after_ms()) {
+            self.attempt.log_unknown("look up", &Fault::Cached);
+        }
+        let is_predecessor = self.facts(stamp, false).may_be_predecessor(seen);
         let shown = booking.as_ref().filter(|_| !is_predecessor);
         let row = shown.map(|booking| self.row_for(booking));
         let Some(mut row) = row.or_else(|| self.attempt.waiting.as_deref().cloned()) else {
             return Break(ApprovalOutcome::Waits);
         };
         // A wish that is committed after this read finds the key waiting, or its booking confirmed.
-        if self.attempt.waiting.is_none() {
-            self.store(row.clone(), false).await?;
-        }
-        let Some(wish) = wanted::withdrawal_requested_at_ms(self.attempt, self.details).await
-        else {
+        self.store(row.clone(), false).await?;
+        let Some(wish) = self.withdrawal_request().await else {
             return Break(ApprovalOutcome::Waits);
         };
-        let wish = wish.filter(|at| Some(*at) > row.refused_wish_ms);
-        let facts = self.facts(&row, began, wish.is_some());
-        let next = facts.after(seen);
-        if is_held && wish.is_none() && facts.withdrawn == Withdrawn::No {
+        let facts = self.facts(stamp, wish.is_some());
+        let (next, last_write_ms) = (facts.after(seen), facts.writes.last_ms());
+        if facts.disproves_withdrawal(seen) {
+            row.withdrawn_at_ms = None;
+        }
+        if is_held
+            && wish.is_none()
+            && row.withdrawn_at_ms.is_none()
+            && stamp.follows(last_write_ms)
+        {
             return Break(ApprovalOutcome::Held);
         }
         match (next, booking) {
@@ -134,19 +135,17 @@ impl<'a, 'b> Approval<'a, 'b> {
             (Next::Confirm | Next::Wait | Next::AskPerson | Next::Withdraw, _) => {}
         }
 
-        let now_ms = self.attempt.now_ms();
-        let is_missing = seen == Seen::Absent && facts.withdrawn == Withdrawn::No;
-        row.absent_since_ms = is_missing.then(|| row.absent_since_ms.unwrap_or(now_ms));
+        let is_missing = seen == Seen::Absent && row.withdrawn_at_ms.is_none();
+        let since_ms = row.absent_since_ms.unwrap_or(stamp.as_of_ms().max(row.since_ms));
+        row.absent_since_ms = is_missing.then_some(since_ms);
         row.slow_from_ms = row.slow_from_ms.max(wish.map_or(0, |at| at + QUICK_FOR_MS));
-        if facts.withdrawn == Withdrawn::Earlier && !matches!(seen, Seen::Ended | Seen::Absent) {
-            row.withdrawn_at_ms = None;
-        }
-        let is_long = |since: Option<i64>, ms| since.is_some_and(|since| now_ms - since >= ms);
+        let is_long = stamp.as_of_ms() - since_ms >= self.attempt.timing().absent_after_ms;
         let obstacle = match next {
             Next::AskPerson => Some(Obstacle::OtherValues),
-            Next::Withdraw => is_long(wish, QUICK_FOR_MS).then_some(Obstacle::NotWithdrawn),
-            _ => is_long(row.absent_since_ms, self.attempt.timing().absent_after_ms)
-                .then_some(Obstacle::Vanished),
+            Next::Withdraw => self.is_overdue(wish).then_some(Obstacle::NotWithdrawn),
+            // The key stays listed between two withdrawals with an unknown outcome.
+            _ if row.withdrawn_at_ms.is_some() => self.attempt.marks.obstacle,
+            _ => (is_missing && is_long).then_some(Obstacle::Vanished),
         };
         self.store(row.clone(), false).await?;
         self.attempt.set_obstacle(obstacle).await;
@@ -156,77 +155,59 @@ impl<'a, 'b> Approval<'a, 'b> {
         }
     }
 
-    /// For how long no send can have arrived.
-    fn quiet_for_ms(&self) -> i64 {
-        // After the wait, the old values refuse a change. A copy from within the wait may still lag.
-        let is_late_change = self.attempt.before.is_some()
-            && self.attempt.situation().refusal_is_trusted(self.attempt.timing());
-        match self
-            .attempt
-            .waiting
-            .as_ref()
-            .filter(|_| self.attempt.is_answered() && !is_late_change)
-        {
-            Some(row) => self.attempt.now_ms() - row.since_ms,
-            None => (self.attempt.situation().unknown_send_age_ms)
-                .map_or(0, |age| age - self.attempt.timing().settles_after_ms()),
-        }
+    /// When somebody asked for a withdrawal that the booking system has not refused. The outer
+    /// `None`: the database does not answer.
+    async fn withdrawal_request(&self) -> Option<Option<i64>> {
+        let refused_ms = self.attempt.waiting.as_ref()?.refused_wish_ms;
+        let at_ms = wanted::withdrawal_requested_at_ms(self.attempt, self.details).await?;
+        Some(at_ms.filter(|at_ms| Some(*at_ms) > refused_ms))
     }
 
-    /// Without a lookup, no cancellation goes out.
-    async fn list_old_wish(&mut self) {
-        let Some(refused_ms) = self.attempt.waiting.as_ref().map(|row| row.refused_wish_ms) else {
-            return;
-        };
-        let wish = wanted::withdrawal_requested_at_ms(self.attempt, self.details)
-            .await
-            .flatten()
-            .filter(|at| Some(*at) > refused_ms);
-        if wish.is_some_and(|at| self.attempt.now_ms() - at >= QUICK_FOR_MS) {
-            self.attempt
-                .set_obstacle(self.attempt.marks.obstacle.or(Some(Obstacle::NotWithdrawn)))
-                .await;
+    fn is_overdue(&self, requested_at_ms: Option<i64>) -> bool {
+        requested_at_ms.is_some_and(|at_ms| self.attempt.now_ms() - at_ms >= QUICK_FOR_MS)
+    }
+
+    /// Without a lookup, no withdrawal goes out.
+    async fn after_failed_lookup(&mut self) {
+        self.attempt.lookup_failed = true;
+        if self.is_overdue(self.withdrawal_request().await.flatten()) {
+            let obstacle = self.attempt.marks.obstacle.or(Some(Obstacle::NotWithdrawn));
+            self.attempt.set_obstacle(obstacle).await;
         }
     }
 
     /// `None`: the lookup was inconclusive.
-    pub(super) fn read(&self, found: Lookup) -> Option<(Seen, Option<Booking>)> {
+    pub(super) fn read(&self, found: Lookup, stamp: Stamp) -> Option<(Seen, Option<Booking>)> {
+        let Attempt { before, waiting, .. } = &*self.attempt;
+        let has_other_id = |booking: &Booking| {
+            waiting.as_ref().is_some_and(|row| !is_same_id(&row.booking_id, &booking.booking_id))
+        };
+        // The search may still show the booking before this change, or the one that it has replaced.
+        let is_ours = |booking: &Booking| {
+            before.as_ref().is_none_or(|old| {
+                let is_replaced =
+                    has_other_id(booking) && is_same_id(&old.booking_id, &booking.booking_id);
+                !is_replaced && self.attempt.writes(self.request).explain_values(stamp)
+            })
+        };
         Some(match found {
-            Lookup::Pending(booking) => (Seen::Pending, Some(booking)),
-            Lookup::Held => (Seen::Pending, None),
+            Lookup::Pending(booking) => {
+                let is_told = !has_other_id(&booking)
+                    || (is_ours(&booking) && self.compare(&booking) == Shows::Requested);
+                (if is_told { Seen::Pending } else { Seen::PendingUntold }, Some(booking))
+            }
             Lookup::Found(booking) => {
-                let context = self.attempt.context(self.request);
-                // The search may still show the booking as it was before the last change, or the one
-                // that this change has replaced.
-                let has_id = |id: &str| is_same_id(id, &booking.booking_id);
-                let is_replaced = self
-                    .attempt
-                    .before
-                    .as_ref()
-                    .is_some_and(|old| has_id(&old.booking_id))
-                    && self.attempt.waiting.as_ref().is_some_and(|row| !has_id(&row.booking_id));
-                let may_lag = is_replaced
-                    || (context.was_changed && context.is_recent && !self.attempt.is_answered());
-                // A manager may approve a new quantity for another hour, or a move for fewer people.
-                let set = context.members_to_set(self.details);
-                let end_follows =
-                    set.contains(&"starts_at") && !self.attempt.settler.booking().habits().sets_end;
-                let is_altered =
-                    booking.shown.differences(self.details).iter().any(|name| match *name {
-                        "note" => false,
-                        "ends_at" if end_follows => false,
-                        _ => !set.contains(name),
-                    });
-                let seen = match context.compare(&booking.shown) {
-                    Shows::Requested if is_altered => Seen::BookedOtherwise,
-                    Shows::Requested if !may_lag => Seen::Booked,
+                let seen = match self.compare(&booking) {
+                    Shows::Requested if is_ours(&booking) => Seen::Booked,
                     Shows::Requested | Shows::Nothing => Seen::BookedUntold,
                     Shows::Old => Seen::BookedAsBefore,
                     Shows::Other => Seen::BookedOtherwise,
                 };
                 (seen, Some(booking))
             }
+            Lookup::Held => (Seen::Pending, None),
             Lookup::Declined => (Seen::Declined, None),
+            Lookup::Lost => (Seen::Lost, None),
             Lookup::Refused(_) | Lookup::HoldCancelled | Lookup::Spent => (Seen::Ended, None),
             Lookup::NotFound => (Seen::Absent, None),
             Lookup::Unknown(why) => {
@@ -236,15 +217,44 @@ impl<'a, 'b> Approval<'a, 'b> {
         })
     }
 
+    /// Compares a booking with the request. The values that the response showed count as requested.
+    fn compare(&self, Booking { shown, .. }: &Booking) -> Shows {
+        let stored = self.attempt.waiting.as_ref().and_then(|row| row.adjusted.as_deref());
+        let mut adjusted = self.details.clone();
+        if let Some(values) = stored.and_then(|json| serde_json::from_str(json).ok()) {
+            (adjusted.quantity, adjusted.starts_at, adjusted.ends_at) = values;
+        }
+        let (mut others, unadjusted) =
+            (shown.differences(self.details), shown.differences(&adjusted));
+        others.retain(|field| *field != "note");
+        let context = self.attempt.context(self.request);
+        // A manager may approve a new quantity for another hour, or a move for fewer people.
+        let set = context.members_to_set(self.details);
+        let end_follows =
+            set.contains(&"starts_at") && !self.attempt.settler.booking().habits().sets_end;
+        let is_altered = |field: &&str| {
+            unadjusted.contains(field)
+                && (set.contains(field) || !(*field == "ends_at" && end_follows))
+        };
+        match context.compare(shown) {
+            Shows::Requested if others.iter().any(is_altered) => Shows::Other,
+            Shows::Other
+                if stored.is_some() && !others.iter().any(|it| unadjusted.contains(it)) =>
+            {
+                Shows::Requested
+            }
+            shows => shows,
+        }
+    }
+
     /// The row of this key, once a call has shown that this booking stands.
     fn row_for(&self, booking: &Booking) -> Model {
         let booking_id = booking.booking_id.clone();
         match self.attempt.waiting.as_deref().cloned() {
             Some(row) if is_same_id(&row.booking_id, &booking_id) => row,
-            // No response has named this booking, and nobody has cancelled it.
-            Some(row) => {
-                Model { booking_id, answered_until_ms: None, withdrawn_at_ms: None, ..row }
-            }
+            // No response has named this booking. A withdrawal stays marked, because a search that
+            // lags may show the cancelled one again.
+            Some(row) => Model { booking_id, answered_until_ms: None, ..row },
             None => {
                 let since_ms = self.attempt.now_ms();
                 let old_start =
@@ -264,61 +274,53 @@ impl<'a, 'b> Approval<'a, 'b> {
                     absent_since_ms: None,
                     withdrawn_at_ms: None,
                     refused_wish_ms: None,
+                    adjusted: None,
                 }
             }
         }
     }
 
-    fn facts(&self, row: &Model, began: &Situation, is_unwanted: bool) -> Waiting {
-        let lags_until_ms =
-            row.withdrawn_at_ms.map(|at| at + self.attempt.timing().settles_after_ms());
-        Waiting {
-            is_change: self.attempt.before.is_some(),
-            is_answered: self.attempt.is_answered() && row.answered_until_ms.is_some(),
-            is_late: began.refusal_is_trusted(self.attempt.timing()),
-            is_unwanted,
-            withdrawn: match lags_until_ms {
-                None => Withdrawn::No,
-                Some(until) if self.attempt.now_ms() < until => Withdrawn::JustNow,
-                Some(_) => Withdrawn::Earlier,
-            },
-        }
+    fn facts(&self, stamp: Stamp, is_unwanted: bool) -> Waiting {
+        let (is_change, writes) =
+            (self.attempt.before.is_some(), self.attempt.writes(self.request));
+        Waiting { is_change, is_unwanted, writes, stamp }
     }
 
-    /// Cancels the booking that a call has just shown. A crash before the note leaves a booking that
-    /// has ended, or one that has vanished, which a person is told of.
+    /// Cancels the booking that a call has just shown. The mark is committed first, so after a crash
+    /// or a lost response no worker confirms a booking that we may have cancelled.
     async fn withdraw(
         &mut self,
         mut row: Model,
         wish: Option<i64>,
     ) -> ControlFlow<ApprovalOutcome, Again> {
-        let Some(turn) = self.attempt.turn_to_send().await else {
+        let Some(turn) = self.attempt.turn(Kind::Send).await else {
             return Break(ApprovalOutcome::Waits);
         };
-        let facts = self.facts(&row, &self.attempt.situation(), true);
+        let now_ms = self.attempt.now_ms();
+        self.store(Model { withdrawn_at_ms: Some(now_ms), ..row.clone() }, false).await?;
+        if !self.attempt.begin_send().await {
+            self.store(row, false).await?;
+            return Break(ApprovalOutcome::Waits);
+        }
         // The request has used the key's reference, and a stored refusal must not answer a later call.
-        match self.attempt.cancel(turn, self.request, &uuid::Uuid::now_v7().to_string()).await.0 {
+        let (facts, key) = (self.facts(Stamp::at(now_ms), true), uuid::Uuid::now_v7().to_string());
+        match self.attempt.cancel(turn, self.request, &key).await.0 {
             Sent::Done { result, .. } if !result.was_absent => {
                 if facts.after_cancelled() == Next::EndWithdrawn {
                     return Break(ApprovalOutcome::Withdrawn);
                 }
                 row.withdrawn_at_ms = Some(self.attempt.now_ms());
-                self.store(row, false).await?;
                 self.attempt.set_obstacle(None).await;
-                Continue(false)
             }
-            // The booking may have been decided a moment ago, so a lookup follows.
-            Sent::Refused(_) if facts.is_final() => {
-                self.store(Model { refused_wish_ms: wish, ..row }, false).await?;
-                Continue(true)
-            }
-            result => {
-                if let Sent::NoEffect(why) = &result {
-                    self.attempt.log_unknown("cancel", why);
-                }
-                Continue(false)
-            }
+            Sent::Unknown(_) => row.withdrawn_at_ms = Some(self.attempt.now_ms()),
+            Sent::Refused(_) if facts.is_final() => row.refused_wish_ms = wish,
+            Sent::NoEffect(why) => self.attempt.log_unknown("cancel", &why),
+            _ => {}
         }
+        // After a refusal, the booking may have been decided a moment ago.
+        let is_refused = row.refused_wish_ms == wish;
+        self.store(row, false).await?;
+        Continue(is_refused)
     }
 
     /// Stores the row and the time of the last send, unless they are stored. With `is_answer`, the

@@ -5,6 +5,7 @@
 //! no clock, no network and no database, and the model check runs them.
 
 use super::policy::{Situation, Timing};
+use crate::booking::freshness::{Stamp, Writes};
 
 /// For so long after a key has begun to wait, or somebody has withdrawn it, it is looked up often.
 pub const QUICK_FOR_MS: i64 = 60_000;
@@ -18,6 +19,8 @@ const BEFORE_START_MS: i64 = 3_600_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Seen {
     Pending,
+    /// It is pending under another id, and may be the booking of an earlier request.
+    PendingUntold,
     /// It stands with the requested values.
     Booked,
     /// It stands, but shows no value that tells the change from what was before.
@@ -28,19 +31,16 @@ pub enum Seen {
     BookedOtherwise,
     /// Nothing stands, and the booking with the stored id is refused, cancelled or expired.
     Ended,
+    /// The same for a change, if that booking is cancelled or expired.
+    Lost,
     /// It is refused with the values of the change.
     Declined,
     Absent,
 }
 
 impl Seen {
-    /// A change may have replaced this booking, and the search may not show that yet. So nobody
-    /// cancels it, and the key keeps the id that it has.
-    #[must_use]
-    pub const fn may_be_predecessor(self, is_change: bool, is_late: bool) -> bool {
-        is_change
-            && !is_late
-            && matches!(self, Self::BookedUntold | Self::BookedAsBefore | Self::BookedOtherwise)
+    const fn is_active(self) -> bool {
+        !matches!(self, Self::Ended | Self::Lost | Self::Declined | Self::Absent)
     }
 }
 
@@ -60,60 +60,64 @@ pub enum Next {
     EndWithdrawn,
 }
 
-/// What is known about a waiting key when a call begins.
+/// What is known about a waiting key at the time that a lookup speaks for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Waiting {
     pub is_change: bool,
-    /// The response to every send has named the stored id, so no send can still arrive.
-    pub is_answered: bool,
-    /// The wait after the last send is over: no send can arrive, and no search lags behind it.
-    pub is_late: bool,
     /// Somebody wants it cancelled, and the booking system has not refused that.
     pub is_unwanted: bool,
-    pub withdrawn: Withdrawn,
-}
-
-/// Whether a worker has cancelled the booking.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
-pub enum Withdrawn {
-    No,
-    /// A search may still show it.
-    JustNow,
-    Earlier,
+    pub writes: Writes,
+    pub stamp: Stamp,
 }
 
 impl Waiting {
     /// Whether an end of the booking, or a refusal to cancel it, is the last word.
     #[must_use]
-    pub const fn is_final(self) -> bool {
-        self.is_answered || self.is_late
+    pub fn is_final(self) -> bool {
+        self.writes.answered_at_ms.is_some() || self.writes.have_arrived(self.stamp)
+    }
+
+    /// A change may have replaced this booking, and the search may not show that yet. So nobody
+    /// cancels it, and the key keeps the id that it has.
+    pub(super) fn may_be_predecessor(self, seen: Seen) -> bool {
+        self.is_change
+            && !self.writes.have_arrived(self.stamp)
+            && !matches!(seen, Seen::Pending | Seen::Booked)
+    }
+
+    /// Whether the lookup proves that no withdrawal has taken effect, or can still do so.
+    #[must_use]
+    pub fn disproves_withdrawal(self, seen: Seen) -> bool {
+        seen.is_active() && self.writes.are_visible(self.stamp)
     }
 
     #[must_use]
-    pub const fn after(self, seen: Seen) -> Next {
-        let was_withdrawn = !matches!(self.withdrawn, Withdrawn::No);
+    pub fn after(self, seen: Seen) -> Next {
+        let may_be_withdrawn = self.writes.withdrawn_at_ms.is_some();
+        let is_late = self.writes.have_arrived(self.stamp);
+        let is_current = self.stamp.is_current(self.writes.window_ms);
         match seen {
-            Seen::Ended | Seen::Declined | Seen::Absent if was_withdrawn => self.after_cancelled(),
+            _ if may_be_withdrawn && !seen.is_active() => self.after_cancelled(),
+            _ if may_be_withdrawn && !self.disproves_withdrawal(seen) => Next::Wait,
             Seen::Declined => Next::LoseSlot,
-            // A change may leave a cancelled predecessor, and the search may not show the new booking.
-            Seen::Ended if self.is_late || (self.is_answered && !self.is_change) => Next::Refuse,
+            _ if self.may_be_predecessor(seen) => Next::Wait,
+            Seen::Lost => Next::LoseSlot,
+            Seen::Ended if self.is_final() => Next::Refuse,
             // Staff may have moved it out of the search, so it may be approved at any time.
             Seen::Ended | Seen::Absent => Next::Wait,
-            _ if matches!(self.withdrawn, Withdrawn::JustNow) => Next::Wait,
-            Seen::Booked => Next::Confirm,
-            Seen::BookedUntold if self.is_late => Next::Confirm,
-            Seen::BookedAsBefore if self.is_late => Next::Refuse,
-            _ if seen.may_be_predecessor(self.is_change, self.is_late) => Next::Wait,
+            Seen::Booked if is_current => Next::Confirm,
+            Seen::BookedUntold if is_late && is_current => Next::Confirm,
+            Seen::BookedAsBefore if is_late => Next::Refuse,
             _ if self.is_unwanted => Next::Withdraw,
             Seen::BookedOtherwise => Next::AskPerson,
-            Seen::Pending | Seen::BookedUntold | Seen::BookedAsBefore => Next::Wait,
+            _ => Next::Wait,
         }
     }
 
     /// The step after the booking system has cancelled the booking for us. Another send may still
     /// make a second one.
     #[must_use]
-    pub const fn after_cancelled(self) -> Next {
+    pub fn after_cancelled(self) -> Next {
         if self.is_final() { Next::EndWithdrawn } else { Next::Wait }
     }
 }

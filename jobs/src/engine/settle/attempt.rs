@@ -50,6 +50,8 @@ pub(super) struct Attempt<'a> {
     pub(super) waiting: Option<Box<waiting_key::Model>>,
     /// Why the call had no effect, once the attempt has tried to unclaim the key.
     pub(super) unclaimed_for: Option<Fault>,
+    /// The last lookup of a waiting key failed, so its run of the release job must not look healthy.
+    pub(super) lookup_failed: bool,
     pub(super) pauses: u32,
 }
 
@@ -84,14 +86,15 @@ impl<'a> Attempt<'a> {
             marks: Marks::default(),
             waiting: None,
             unclaimed_for: None,
+            lookup_failed: false,
             pauses: 0,
         }
     }
 
     /// Records a call that may have had an effect, or may still have one. The statement that ends
     /// the attempt stores its time. After a crash, the end of the lease takes its place.
-    pub(super) fn record_call(&mut self, latest_start: BootInstant) {
-        self.last_sent = self.last_sent.max(Some(latest_start));
+    pub(super) fn record_call(&mut self, latest_start: Option<BootInstant>) {
+        self.last_sent = self.last_sent.max(latest_start);
     }
 
     /// The key now has the time of the last call. Storing it again would void `answered_until_ms`.

@@ -2,18 +2,20 @@
 //! entry in the journal.
 
 use entity::extras::Extras;
-use entity::key::{Obstacle, Operation};
+use entity::key::{BeforeChange, Obstacle, Operation};
 use entity::tables::reservation::Details;
 use entity::tables::reservation_past::Past;
 
 use super::attempt::Attempt;
 use super::journal::{lookup_entry, send_entry};
-use super::policy::{Reading, Situation, Trigger};
+use super::policy::{Reading, Situation};
 use super::report;
 use crate::booking::adapter::{Fault, Lookup, Sent};
+use crate::booking::age::stamped;
+use crate::booking::freshness::{Stamp, Writes};
 use crate::booking::{Context, Refusal};
-use crate::gate::{CallResult as _, Kind, Turn};
-use crate::process::boot_clock::BootInstant;
+use crate::gate::{CallResult as _, Turn};
+use crate::process::boot_clock::{BootInstant, millis};
 
 /// What a key asks for. A creation has no `named` and no `past`, and a change has no `extras`.
 #[derive(Clone, Copy)]
@@ -24,6 +26,8 @@ pub(super) struct Request<'a> {
     /// The fields that the `PATCH` names.
     pub(super) named: &'a [&'static str],
     pub(super) past: Option<&'a Past>,
+    /// See [`Writes::goes_back`].
+    pub(super) goes_back: bool,
 }
 
 /// A call that books, confirms, changes or cancels, after its reply.
@@ -31,7 +35,10 @@ pub(super) struct Write {
     /// The situation in which the call began.
     pub(super) before: Situation,
     /// An adapter may first ask for availability, so this can be later than the start of the call.
-    pub(super) latest_start: BootInstant,
+    /// `None`: an earlier attempt made the call.
+    pub(super) latest_start: Option<BootInstant>,
+    /// When the reply came, by the database's clock.
+    pub(super) ended_ms: i64,
     pub(super) is_conclusive: bool,
 }
 
@@ -41,27 +48,38 @@ impl Attempt<'_> {
         self.replacement_reference.as_deref().unwrap_or(&self.record.reservation_id)
     }
 
-    pub(super) fn context<'a>(&'a self, request: Request<'a>) -> Context<'a> {
-        let now_ms = self.now_ms();
-        let age_ms = self.before.as_ref().map_or(0, |before| {
-            let stored_at_ms =
-                before.updated_at_ms.max(request.past.copied().unwrap_or_default().stored_at_ms);
-            now_ms - stored_at_ms
-        });
-        let lag_ms = self.timing().settles_after_ms();
-        let context =
-            Context::of(self.booking_reference(), request.details, self.before.as_deref());
-        Context {
-            is_recent: age_ms < lag_ms,
-            // An erasure raises the version too, but only here.
-            was_changed: request
+    pub(super) fn writes(&self, request: Request<'_>) -> Writes {
+        let (before, row) = (self.before.as_deref(), self.waiting.as_deref());
+        // Without the past, the claim of this key is the latest time of an earlier change.
+        let claimed_at_ms = before.filter(|it| it.version > 1).map(|_| self.record.created_at_ms);
+        let restores = before.is_some_and(|before| request.details == Some(&before.details));
+        Writes {
+            window_ms: self.timing().settles_after_ms(),
+            lag_ms: millis(self.settler.booking().habits().lags_for),
+            stored_at_ms: request
                 .past
-                .map_or(context.was_changed, |past| past.was_changed_within(lag_ms, now_ms)),
+                .map(|it| it.stored_at_ms)
+                .or(before.map(|it| it.updated_at_ms)),
+            changed_at_ms: request.past.map(|past| past.changed_at_ms).or(claimed_at_ms),
+            called_at_ms: self.situation().unknown_send_age_ms.map(|age| self.now_ms() - age),
+            answered_at_ms: row.filter(|_| self.is_answered()).map(|row| row.since_ms),
+            withdrawn_at_ms: row.and_then(|row| row.withdrawn_at_ms),
+            goes_back: request.goes_back,
+            had_values: restores || self.marks.before_change == BeforeChange::AsRequested,
+        }
+    }
+
+    pub(super) fn context<'a>(&'a self, request: Request<'a>) -> Context<'a> {
+        let context =
+            Context::of(self.booking_reference(), request.details, self.before.as_deref())
+                .with_writes(self.writes(request), self.now_ms());
+        Context {
+            is_recent: context.is_recent || self.before.is_none(),
             past: request.past,
             was_sent: !self.situation().may_unclaim(),
             awaits_decision: self.awaits_decisions(),
             is_waiting: self.waiting.is_some(),
-            was_pending: self.marks.was_pending,
+            before_change: self.marks.before_change,
             booking_id: self.waiting.as_ref().map(|row| &*row.booking_id).or(context.booking_id),
             named: request.named,
             ..context.or_extras(request.extras)
@@ -94,12 +112,13 @@ impl Attempt<'_> {
             self.log_unknown(name, why);
         }
         let asks_first = self.settler.booking().habits().asks_first;
-        let latest_start = if asks_first { BootInstant::now() } else { began };
+        let latest_start = Some(if asks_first { BootInstant::now() } else { began });
         let reading = Reading::of(&reply, is_late, before.may_unclaim());
         if reading == Reading::InDoubt {
             self.record_call(latest_start);
         }
-        (reply, Write { before, latest_start, is_conclusive: reading == Reading::Conclusive })
+        let is_conclusive = reading == Reading::Conclusive;
+        (reply, Write { before, latest_start, ended_ms: self.now_ms(), is_conclusive })
     }
 
     /// Cancels the booking or the hold. `key` is the idempotency key of the call.
@@ -130,48 +149,12 @@ impl Attempt<'_> {
         }
     }
 
-    /// For `quiet_for_ms` see [`Context::quiet_for_ms`].
-    pub(super) async fn look_up(
-        &mut self,
-        turn: Turn,
-        request: Request<'_>,
-        quiet_for_ms: i64,
-    ) -> Lookup {
-        let began = BootInstant::now();
-        let context = Context { quiet_for_ms, settles_key: true, ..self.context(request) };
-        let result = turn.call(self.settler.booking().look_up(&context)).await;
-        report::call(self, "look up", lookup_entry(&result), began);
-        self.store_obstacle_of(result.fault()).await;
-        result
-    }
-
-    /// Looks the booking up after a refusal; `None` if the booking system offers no lookup. While
-    /// the caller waits, an inconclusive lookup is repeated. The release job repeats it after a 429,
-    /// for as long: at a rate limit, the send has just used up the call that the lookup needs.
-    pub(super) async fn look_up_after_refusal(&mut self, request: Request<'_>) -> Option<Lookup> {
-        if !self.settings().capabilities.lookup {
-            return None;
-        }
-        self.accepted.keeps_slot = true;
-        let began = BootInstant::now();
-        loop {
-            let Some(turn) = self.turn(Kind::Lookup).await else {
-                let retry_after_s = self.settler.gate().retry_after_s();
-                return Some(Lookup::Unknown(Fault::NoTurn { retry_after_s }));
-            };
-            let result = self.look_up(turn, request, began.elapsed_ms()).await;
-            let Lookup::Unknown(why) = &result else { return Some(result) };
-            self.log_unknown("look up", why);
-            // The gate holds the next lookup back.
-            let job_waits = self.trigger != Trigger::Request
-                && (why.is_429() || *why == Fault::Cached)
-                && began.elapsed() < self.settings().answer_within;
-            if job_waits && *why == Fault::Cached {
-                tokio::time::sleep(std::time::Duration::from_secs(1)).await;
-            }
-            if !job_waits && !self.pause().await {
-                return Some(result);
-            }
-        }
+    pub(super) async fn look_up(&mut self, turn: Turn, request: Request<'_>) -> (Lookup, Stamp) {
+        let (began, context) = (BootInstant::now(), self.context(request));
+        let lookup = turn.call(self.settler.booking().look_up(&context));
+        let (found, stamp) = stamped(context.now_ms, lookup).await;
+        report::call(self, "look up", lookup_entry(&found), began);
+        self.store_obstacle_of(found.fault()).await;
+        (found, stamp)
     }
 }

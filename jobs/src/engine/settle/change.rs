@@ -6,12 +6,14 @@
 
 use std::sync::Arc;
 
+use entity::database::Database;
 use entity::extras::Extras;
 use entity::key::Operation;
 use entity::lifecycle::{Effect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
 use entity::tables::reservation_past::{self, CHANGEABLE};
+use entity::tables::reservation_versions::{self, Version};
 use serde_json::Value;
 
 use super::approval::{Approval, ApprovalOutcome};
@@ -19,13 +21,18 @@ use super::approval_policy::Seen;
 use super::attempt::Attempt;
 use super::calls::{Request, Write};
 use super::outcome::Outcome;
-use super::{counts, store};
+use super::policy::Trigger;
+use super::{counts, refusal, store};
 use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
 use crate::booking::shown::{self, Shown};
 use crate::booking::{Booking, Context, Refusal, Shows, is_same_id};
 use crate::engine::representation;
 use crate::gate::{CallResult as _, Kind};
 use crate::process::boot_clock::{BootInstant, millis};
+
+/// How long the refusal of a cancellation is replayed if the release job has checked it. Otherwise
+/// its caller would only ever begin another one.
+const UNHEARD_REFUSAL_MS: i64 = 30_000;
 
 struct Change<'a, 'b> {
     attempt: &'b mut Attempt<'a>,
@@ -42,6 +49,21 @@ struct Update<'a> {
     before: &'a Reservation,
     /// All values after the change.
     details: &'a Details,
+}
+
+impl Update<'_> {
+    /// Whether an earlier version had the new values, or is not known.
+    async fn may_go_back(self, db: &Database) -> bool {
+        let (old, new) = (&self.before.details, self.details);
+        let has_values = |version: &Version| {
+            (old.quantity == new.quantity || version.quantity == new.quantity)
+                && (old.starts_at == new.starts_at || version.starts_at == new.starts_at)
+                && (old.ends_at == new.ends_at || version.ends_at == new.ends_at)
+        };
+        let versions = reservation_versions::of(db, self.before).await.unwrap_or_default();
+        usize::try_from(self.before.version) != Ok(versions.len())
+            || versions.iter().any(has_values)
+    }
 }
 
 /// Result of sending the change once.
@@ -75,31 +97,43 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         (_, Err(error)) => return attempt.stop_unreadable(error).await,
         (None, Ok(_)) => return attempt.stop().await,
     };
+    let habits = attempt.settler.booking().habits();
     let mut past = None;
-    if !attempt.settler.booking().habits().lags_for.is_zero() {
+    if habits.asks_first {
         past = attempt.repeat(|| reservation_past::of(db, &record.reservation_id)).await;
         if past.is_none() {
             return attempt.stop().await;
         }
     }
+    let goes_back = match update.filter(|update| update.before.version > 1) {
+        // Without a lag, knowing the answer would save a second at most.
+        Some(update) => habits.lags_for.is_zero() || update.may_go_back(db).await,
+        None => false,
+    };
     let patch = serde_json::from_slice::<Value>(&record.request).unwrap_or_default();
     let named = Vec::from_iter(CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()));
     let (details, extras) = (update.map(|update| update.details), Extras::NONE);
-    let request = Request { details, extras: &extras, named: &named, past: past.as_ref() };
+    let request =
+        Request { details, extras: &extras, named: &named, past: past.as_ref(), goes_back };
     Change { attempt, request, update }.run().await
 }
 
 impl Change<'_, '_> {
     async fn run(&mut self) -> Outcome {
+        let mut unchecked = refusal::take_over(self.attempt);
+        let is_unheard = unchecked.is_some() && self.attempt.trigger != Trigger::Request;
         loop {
-            let round = match self.instead_of_send().await {
-                Some(round) => round,
-                None => self.send().await,
+            let round = if let Some((refusal, write)) = unchecked.take() {
+                self.refused_or_applied(refusal, &write).await
+            } else if let Some(round) = self.instead_of_send().await {
+                round
+            } else {
+                self.send().await
             };
             return match (round, self.update) {
                 (Round::Applied(applied), Some(update)) => self.store_change(update, applied).await,
                 (Round::Applied(applied), None) => self.store_cancellation(&applied).await,
-                (Round::Refused(refusal), _) => self.store_refusal(refusal).await,
+                (Round::Refused(refusal), _) => self.store_refusal(refusal, is_unheard).await,
                 (Round::Ended(outcome), _) => outcome,
                 (Round::Undecidable, _) => self.attempt.mark_unknown(0).await,
                 (Round::LinedUp, _) => continue,
@@ -121,24 +155,32 @@ impl Change<'_, '_> {
             return None;
         }
         let Some(turn) = attempt.turn(Kind::Lookup).await else { return Some(Round::Stop) };
-        let found = attempt.look_up(turn, self.request, 0).await;
+        let (found, stamp) = attempt.look_up(turn, self.request).await;
         // The lookup of the adapter tells the cause of these, before it sends.
         if matches!(found, Lookup::Unknown(Fault::Missing | Fault::NotListedYet)) {
             return None;
         }
-        match Approval::new(attempt, self.request, update.details).read(found) {
-            None => Some(Round::Inconclusive),
+        let writes = attempt.writes(self.request);
+        match Approval::new(attempt, self.request, update.details).read(found, stamp) {
             // A pending booking with the old values may have been pending all along.
             Some((Seen::Pending, Some(booking))) if self.shows_change(&booking) => {
+                if !writes.rule_out_earlier_version(stamp) {
+                    return Some(Round::Inconclusive);
+                }
                 Some(self.wait(update, Some(booking), None).await)
             }
             Some((Seen::Booked, Some(booking)))
-                if booking.shown.differences(update.details).is_empty() =>
+                if booking.shown.differences(update.details).is_empty()
+                    && stamp.is_current(writes.window_ms) =>
             {
                 Some(applied(booking))
             }
             Some((Seen::Declined, _)) => Some(self.lose_slot(update, false).await),
-            Some(_) => None,
+            Some((Seen::Lost, _)) if writes.have_arrived(stamp) => {
+                Some(self.lose_slot(update, false).await)
+            }
+            Some(_) if stamp.follows(writes.last_ms()) => None,
+            Some(_) | None => Some(Round::Inconclusive),
         }
     }
 
@@ -196,10 +238,10 @@ impl Change<'_, '_> {
                 let booking_id = update.before.booking_id.clone();
                 self.wait(update, Some(Booking { booking_id, shown: Shown::default() }), None).await
             }
-            (Sent::NoEffect(Fault::PendingBefore(is_pending)), _) => {
+            (Sent::NoEffect(Fault::StoreFirst(before)), _) => {
                 attempt.accepted.sent_nothing();
-                attempt.marks.was_pending = is_pending;
-                let store = || attempt.settler.keys().note_was_pending(&attempt.lease, is_pending);
+                attempt.marks.before_change = before;
+                let store = || attempt.settler.keys().store_before_change(&attempt.lease, before);
                 match attempt.repeat(store).await {
                     Some(Transition::Applied) => Round::LinedUp,
                     stored => Round::Ended(store::ended(stored, Outcome::Pending)),
@@ -209,6 +251,10 @@ impl Change<'_, '_> {
                 self.refused_or_applied(refusal, &write).await
             }
             (Sent::NoEffect(why), _) if write.is_conclusive => {
+                if why == Fault::Outdated && attempt.pause().await {
+                    attempt.accepted.sent_nothing();
+                    return Round::LinedUp;
+                }
                 attempt.after_no_effect(why).await.map_or(Round::LinedUp, Round::Ended)
             }
             (Sent::NoEffect(why @ (Fault::OtherBooking | Fault::Missing)), _) => {
@@ -233,9 +279,10 @@ impl Change<'_, '_> {
         if refusal.status.is_none() && is_first {
             return Round::Refused(refusal);
         }
-        let Some(found) = self.attempt.look_up_after_refusal(self.request).await else {
+        let Some(found) = refusal::check(self.attempt, self.request, write).await else {
             return Round::Refused(refusal);
         };
+        let is_outdated = found == Lookup::Unknown(Fault::Outdated);
         match (found, self.update) {
             // A system may refuse a copy because it still decides about the first.
             (Lookup::Pending(booking), Some(update))
@@ -257,12 +304,20 @@ impl Change<'_, '_> {
             }
             (Lookup::Found(_), None) => Round::Refused(refusal),
             (
-                Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled | Lookup::Refused(_),
+                Lookup::NotFound
+                | Lookup::Lost
+                | Lookup::Spent
+                | Lookup::HoldCancelled
+                | Lookup::Refused(_),
                 update,
             ) => update.map_or(Round::Applied(Applied::default()), |_| Round::Refused(refusal)),
             (Lookup::Unknown(_) | Lookup::Held | Lookup::Pending(_) | Lookup::Declined, _) => {
                 if is_first {
                     self.attempt.record_call(write.latest_start);
+                }
+                if is_outdated {
+                    refusal::hand_over(self.attempt, refusal, write).await;
+                    return Round::Stop;
                 }
                 Round::Inconclusive
             }
@@ -306,16 +361,17 @@ impl Change<'_, '_> {
         outcome
     }
 
-    /// The key of a refused cancellation expires in the same statement, so that the next
-    /// cancellation is a new request.
-    async fn store_refusal(&mut self, refusal: Refusal) -> Outcome {
+    /// The key of a refused cancellation expires immediately, unless its caller has not heard of it.
+    /// So the next cancellation is a new request.
+    async fn store_refusal(&mut self, refusal: Refusal, is_unheard: bool) -> Outcome {
         let Attempt { settler, record, lease, .. } = &*self.attempt;
         let base = &settler.settings().public_base;
         let response = representation::rejected(base, &record.reservation_id, &refusal);
         if self.update.is_some() {
             return self.attempt.finalize(response, Effect::Refused).await;
         }
-        let finalize = || settler.keys().finalize(lease, &response, &Effect::Refused, 0);
+        let kept_ms = if is_unheard { UNHEARD_REFUSAL_MS } else { 0 };
+        let finalize = || settler.keys().finalize(lease, &response, &Effect::Refused, kept_ms);
         store::ended(self.attempt.store(finalize).await, Outcome::CancellationRefused(refusal))
     }
 

@@ -15,7 +15,7 @@ use super::attempt::Attempt;
 use super::calls::{Request, Write};
 use super::outcome::Outcome;
 use super::policy::{Situation, Step, Timing, Trigger};
-use super::wanted;
+use super::{refusal, wanted};
 use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal};
 use crate::engine::representation;
@@ -49,7 +49,13 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
     };
     let mut creation = Creation {
         details: &details,
-        request: Request { details: Some(&details), extras: &extras, named: &[], past: None },
+        request: Request {
+            details: Some(&details),
+            extras: &extras,
+            named: &[],
+            past: None,
+            goes_back: false,
+        },
         timing: attempt.timing(),
         trigger_if_wanted: match attempt.trigger {
             Trigger::Request => Trigger::Request,
@@ -61,7 +67,10 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
             && attempt.marks.doubted_reference.as_deref() == Some(attempt.booking_reference()),
         attempt,
     };
-    let mut next = creation.begin();
+    let mut next = match refusal::take_over(creation.attempt) {
+        Some((refusal, write)) => creation.refused_or_booked(refusal, write).await,
+        None => creation.begin(),
+    };
     loop {
         match next {
             Break(outcome) => return outcome,
@@ -106,11 +115,15 @@ impl Creation<'_, '_> {
 
     async fn look_up(&mut self) -> Next {
         let Some(turn) = self.attempt.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
-        // The result is as old as the beginning of the lookup: a request may have arrived since.
         let began = self.attempt.situation();
-        let settles_ms = self.timing.settles_after_ms();
-        let quiet_for_ms = began.unknown_send_age_ms.map_or(0, |age| age - settles_ms);
-        match self.attempt.look_up(turn, self.request, quiet_for_ms).await {
+        let (mut found, stamp) = self.attempt.look_up(turn, self.request).await;
+        // A request may have arrived since the time that the result speaks for.
+        let began = began.as_of(stamp);
+        // A restored database may not know of the call.
+        if found == Lookup::NotFound && began.may_unclaim() && !stamp.is_uncached() {
+            found = Lookup::Unknown(Fault::Cached);
+        }
+        match found {
             Lookup::NotFound => {
                 self.attempt.accepted.is_looked_up = true;
                 self.absent = began.absence_is_certain(self.timing);
@@ -148,7 +161,7 @@ impl Creation<'_, '_> {
             }
             Lookup::Refused(refusal) => self.reject(&refusal).await,
             Lookup::HoldCancelled | Lookup::NotFound => self.reject(&Refusal::default()).await,
-            Lookup::Unknown(_) | Lookup::Declined => Continue(Step::Stop),
+            Lookup::Unknown(_) | Lookup::Declined | Lookup::Lost => Continue(Step::Stop),
         }
     }
 
@@ -220,7 +233,7 @@ impl Creation<'_, '_> {
             Sent::Refused(refusal) if write.is_conclusive => {
                 let (reference, status) = (&self.attempt.record.reference, refusal.status);
                 tracing::info!(%reference, status, "the booking system refused");
-                self.refused_or_booked(&refusal, &write).await
+                self.refused_or_booked(refusal, write).await
             }
             Sent::NoEffect(why) if write.is_conclusive => {
                 self.attempt.after_no_effect(why).await.map_or(Continue(Step::Send), Break)
@@ -235,7 +248,9 @@ impl Creation<'_, '_> {
             Sent::Refused(_) | Sent::Declined | Sent::NoEffect(_) => self.next_step().await,
             Sent::Unknown(why) => {
                 self.attempt.call_failed(&why);
-                if used_before && matches!(why, Fault::Status { status: 500.., .. }) {
+                let is_5xx = matches!(why, Fault::Status { status: 500.., .. });
+                // The supplier knows the reference, and only a cache says that its hold is gone.
+                if (used_before && is_5xx) || why == Fault::Outdated {
                     self.doubt_reference().await;
                 }
                 self.next_step().await
@@ -253,16 +268,19 @@ impl Creation<'_, '_> {
         }
     }
 
-    /// A proxy or the HTTP client may have sent our request twice. Then the refusal answers the
-    /// second copy, and the first has booked. So a lookup decides.
-    async fn refused_or_booked(&mut self, refusal: &Refusal, write: &Write) -> Next {
+    async fn refused_or_booked(&mut self, refusal: Refusal, write: Write) -> Next {
         // Nothing was ever sent, so there is nothing to find.
         if refusal.status.is_none() && write.before.may_unclaim() {
-            return self.reject(refusal).await;
+            return self.reject(&refusal).await;
         }
-        match self.attempt.look_up_after_refusal(self.request).await {
-            Some(Lookup::NotFound | Lookup::Spent) | None => self.reject(refusal).await,
-            Some(Lookup::Unknown(_)) => self.stop_in_doubt(write),
+        match refusal::check(self.attempt, self.request, &write).await {
+            Some(Lookup::NotFound | Lookup::Spent) | None => self.reject(&refusal).await,
+            Some(Lookup::Unknown(why)) => {
+                if why == Fault::Outdated {
+                    refusal::hand_over(self.attempt, refusal, &write).await;
+                }
+                self.stop_in_doubt(&write)
+            }
             Some(found) => self.conclude(found, &write.before).await,
         }
     }
@@ -294,13 +312,13 @@ impl Creation<'_, '_> {
                 self.next_step().await
             }
             Sent::Refused(refusal) if write.is_conclusive => {
-                match self.attempt.look_up_after_refusal(self.request).await {
+                match refusal::check(self.attempt, self.request, &write).await {
                     Some(Lookup::Held) => self.cancel_hold(&refusal).await,
                     Some(Lookup::Unknown(_)) | None => self.stop_in_doubt(&write),
                     Some(found) => self.conclude(found, &write.before).await,
                 }
             }
-            Sent::Spent => match self.attempt.look_up_after_refusal(self.request).await {
+            Sent::Spent => match refusal::check(self.attempt, self.request, &write).await {
                 Some(Lookup::NotFound | Lookup::Spent) => self.after_spent(&write.before),
                 Some(Lookup::Unknown(_) | Lookup::Held) | None => self.stop_in_doubt(&write),
                 Some(found) => self.conclude(found, &write.before).await,

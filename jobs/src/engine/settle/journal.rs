@@ -193,7 +193,7 @@ impl CallEntry {
             Fault::NoConnection(_) => Self::new(class, None),
             Fault::NotAccepted { status } => Self::new(class, Some(*status)),
             Fault::Busy { .. } => Self::new(class, Some(429)),
-            Fault::PendingBefore(_) => Self::new("asked first", None),
+            Fault::StoreFirst(_) => Self::new("asked first", None),
             _ => Self { class, result: format!("not sent: {why}"), status: None },
         }
     }
@@ -218,7 +218,7 @@ pub(super) fn lookup_entry(result: &Lookup) -> CallEntry {
         Lookup::HoldCancelled => CallEntry::new("hold cancelled", None),
         Lookup::Spent => CallEntry::new("hold expired", None),
         Lookup::Pending(_) => CallEntry::new(WAITS, None),
-        Lookup::Refused(_) | Lookup::Declined => CallEntry::new("refused", None),
+        Lookup::Refused(_) | Lookup::Declined | Lookup::Lost => CallEntry::new("refused", None),
         Lookup::NotFound => CallEntry::new("not found", Some(404)),
         Lookup::Unknown(why) => CallEntry::unknown(why),
     }

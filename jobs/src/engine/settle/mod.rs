@@ -26,6 +26,7 @@ pub mod journal;
 mod looked_up;
 mod outcome;
 pub mod policy;
+mod refusal;
 mod report;
 mod run;
 mod settler;

@@ -9,6 +9,7 @@ use entity::key::Record;
 use entity::lifecycle::Origin;
 
 use crate::booking::adapter::Sent;
+use crate::booking::freshness::Stamp;
 
 /// What the booking system can do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -145,6 +146,14 @@ impl Situation {
             age_of(record.created_at_ms),
             record.maybe_sent_until_ms.map(age_of),
         )
+    }
+
+    /// Turns the situation in which a lookup began into the one that its result speaks for.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn as_of(self, stamp: Stamp) -> Self {
+        let earlier_ms = stamp.began_ms - stamp.as_of_ms();
+        Self { unknown_send_age_ms: self.unknown_send_age_ms.map(|age| age - earlier_ms), ..self }
     }
 
     /// How long the next change of the reservation has to wait: an earlier copy of this one may

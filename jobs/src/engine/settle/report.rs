@@ -54,6 +54,8 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
 
 /// The caller may succeed with a retry. If all callers fail, an operator must learn why.
 fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
+    let habits = attempt.settler.booking().habits();
+    let is_mapping = habits.asks_first && !habits.holds;
     let text = match (why.class(), why) {
         (FaultClass::Unavailable, _) => "a request could not be sent to the booking system",
         (FaultClass::Busy { .. }, _) => "the booking system is too busy",
@@ -68,6 +70,9 @@ fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
         (_, Fault::NotAccepted { status: 400 | 422 }) => {
             "the booking system does not accept the request; check the item and the secrets. \
              `reservation-ctl booking check --book ITEM` shows its response"
+        }
+        (_, Fault::NotAccepted { .. }) if is_mapping => {
+            "the booking system does not accept our calls; check BOOKING_URL and the credentials"
         }
         (_, Fault::NotAccepted { .. }) => {
             "the booking system does not accept our calls; check BOOKING_URL and BOOKING_TOKEN"

@@ -71,7 +71,7 @@ impl Settler {
         let outcome = work.instrument(span.clone()).await;
         span.record("outcome", outcome.name());
         report::end(&attempt, &outcome);
-        let is_waiting = attempt.goes_on_waiting(&outcome);
+        let is_waiting = attempt.goes_on_waiting(&outcome) && !attempt.lookup_failed;
         let ended = Ended { outcome, unclaimed_for: attempt.unclaimed_for.take(), is_waiting };
         if attempt.record.operation == Operation::Cancel {
             // On the heap, so that the future of a booking does not grow by it.

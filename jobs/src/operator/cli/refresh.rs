@@ -54,7 +54,8 @@ pub(super) async fn run(
     let refresher = Refresher::new(
         operator.keys.clone(),
         operator.booking.clone().ok_or(OperatorError::NoBookingSystem)?,
-    );
+    )
+    .with_timing(&operator.settings.timing);
     if !operator.settings.capabilities.lookup {
         return Err(
             "the booking system answers no lookups (BOOKING_LOOKUP), so it cannot be asked".into(),

@@ -1,6 +1,7 @@
 //! The provider of the login, and a cache in front of the system.
 
 use jobs::booking::adapter::{Adapter, Fault, Lookup};
+use jobs::booking::age::stamped;
 use jobs::process::boot_clock::skip_for_test;
 use tokio::io::AsyncWriteExt as _;
 
@@ -63,11 +64,17 @@ async fn an_absence_from_a_cache_proves_nothing() {
     let mut mapped = Mapped::with(&[]).await;
     for (status, body) in [(200, list(&[])), (404, "{}".into())] {
         for age in ["Age: 1\r\n", "Age: 0, 90\r\n", "Age: 99999999999999999999\r\n"] {
-            let (found, _) = ask(&mut mapped, status, age, &body).await;
-            assert_eq!(found, Lookup::Unknown(Fault::Cached), "{age}");
+            let ((found, _), stamp) = stamped(0, ask(&mut mapped, status, age, &body)).await;
+            assert_eq!((found, stamp.follows(-1999)), (Lookup::NotFound, false), "{age}");
         }
         assert_eq!(ask(&mut mapped, status, "Age: 0\r\n", &body).await.0, Lookup::NotFound);
     }
+    // The released trait has no room for the stamp.
+    let cached = b"HTTP/1.1 404 Scripted\r\nConnection: close\r\nAge: 1\r\n\r\n{}";
+    let serve = async { mapped.server.next_request().await.write_all(cached).await.unwrap() };
+    let (found, ()) =
+        tokio::join!(jobs::booking::BookingSystem::look_up(&mapped.system, ID), serve);
+    assert!(matches!(found, jobs::booking::LookupResult::Unknown(_)), "{found:?}");
     let (found, _) = ask(&mut mapped, 200, "Age: 90\r\n", &list(&[row(1, "booked")])).await;
     assert!(matches!(found, Lookup::Found(_)));
 }

@@ -1,0 +1,46 @@
+//! Gives the result of a lookup its [`Stamp`]. This is the only place that reads the header `Age`.
+//!
+//! The header travels in the task, as the count in `traffic.rs` does, and for the same reason.
+
+use std::cell::Cell;
+
+use reqwest::header::{AGE, HeaderMap};
+
+use super::adapter::{Fault, Lookup};
+use super::freshness::Stamp;
+use crate::process::boot_clock::BootInstant;
+
+tokio::task_local! {
+    static OLDEST: Cell<Option<u32>>;
+}
+
+/// Runs a lookup that begins at `began_ms`, or later.
+pub async fn stamped<R>(began_ms: i64, lookup: impl Future<Output = R>) -> (R, Stamp) {
+    let began = BootInstant::now();
+    let with_age = async { (lookup.await, OLDEST.with(Cell::get)) };
+    let (result, age_s) = OLDEST.scope(Cell::default(), with_age).await;
+    pass_on(age_s);
+    (result, Stamp { began_ms, took_ms: began.elapsed_ms(), age_s })
+}
+
+/// Runs a lookup for a caller that gets no stamp, and so must get no absence from a cache.
+pub(super) async fn unstamped(lookup: impl Future<Output = Lookup>) -> Lookup {
+    match stamped(0, lookup).await {
+        (Lookup::NotFound | Lookup::Spent, stamp) if !stamp.follows(0) => {
+            Lookup::Unknown(Fault::Outdated)
+        }
+        (found, _) => found,
+    }
+}
+
+/// The HTTP client calls this for the response to every lookup.
+pub(super) fn read(headers: &HeaderMap) {
+    let lines = headers.get_all(AGE).iter().filter_map(|line| line.to_str().ok());
+    let values = lines.flat_map(|line| line.split(',')).map(str::trim);
+    let numbers = values.filter(|v| !v.is_empty() && v.bytes().all(|b| b.is_ascii_digit()));
+    pass_on(numbers.map(|number| number.parse().unwrap_or(u32::MAX)).max());
+}
+
+fn pass_on(age_s: Option<u32>) {
+    let _ = OLDEST.try_with(|oldest| oldest.update(|seen| seen.max(age_s)));
+}

@@ -1,0 +1,186 @@
+//! Decides what a lookup proves. These functions are pure, and the model checker calls them.
+//!
+//! A search may lag, and a cache may answer with an old copy. So each result has a [`Stamp`] with the
+//! time that it speaks for, and each booking has its [`Writes`]. **A result is believed if all our
+//! writes were visible by that time, or if it shows something that only our last write can have
+//! caused.** Otherwise the caller repeats the lookup.
+//!
+//! All times are milliseconds by the database's clock.
+
+/// Proxies that cache nothing still report the duration of the request and the skew of their clock.
+const AGE_WITHOUT_CACHE_MS: i64 = 5_000;
+
+/// When a lookup was made, and how old its response was.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
+pub struct Stamp {
+    pub began_ms: i64,
+    pub took_ms: i64,
+    /// The header `Age` (RFC 9111, section 5.1).
+    pub age_s: Option<u32>,
+}
+
+impl Stamp {
+    /// The stamp of a result that no cache has touched, such as the response to a write.
+    #[must_use]
+    pub const fn at(began_ms: i64) -> Self {
+        Self { began_ms, took_ms: 0, age_s: None }
+    }
+
+    fn age_ms(self) -> i64 {
+        i64::from(self.age_s.unwrap_or(0)) * 1000
+    }
+
+    /// The time that the result speaks for. Caches round `Age` down.
+    #[must_use]
+    pub fn as_of_ms(self) -> i64 {
+        self.began_ms - if self.age_ms() > 0 { self.age_ms() + 1000 } else { 0 }
+    }
+
+    /// Whether the response is no copy from before this time. That checks a refusal.
+    #[must_use]
+    pub fn follows(self, at_ms: i64) -> bool {
+        self.age_ms() == 0 || self.as_of_ms() >= at_ms
+    }
+
+    /// Whether the result cannot show the values from before a write. Where the search does not
+    /// lag, nothing else allows for the copy of the last second, which has `Age: 0`.
+    #[must_use]
+    pub fn shows_write(self, at_ms: i64, lag_ms: i64) -> bool {
+        match self.age_s {
+            None => lag_ms == 0 || self.began_ms >= at_ms + lag_ms,
+            Some(_) => self.began_ms - self.age_ms() - 1000 >= at_ms + lag_ms,
+        }
+    }
+
+    /// Whether a proxy without a cache can have sent this `Age`. Only then may a write name the id
+    /// of a row, because some systems give the id of a deleted booking to the next one.
+    pub(crate) fn is_uncached(self) -> bool {
+        self.age_ms() <= self.took_ms + AGE_WITHOUT_CACHE_MS
+    }
+
+    /// Whether the result is recent enough to tell what staff have decided or changed.
+    #[must_use]
+    pub fn is_current(self, window_ms: i64) -> bool {
+        self.age_ms() <= window_ms || self.is_uncached()
+    }
+
+    /// Whether no cache hides the effect of a call with an unknown outcome. A restored database may
+    /// not know of the call, so without one no cached copy counts.
+    pub(crate) fn follows_window(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
+        called_at_ms.map_or(self.is_uncached(), |at_ms| self.follows(at_ms + window_ms))
+    }
+
+    /// As [`Stamp::follows`], for a caller that also compares the values with that write. Many
+    /// proxies always send `Age: 1`, and that must not delay every request.
+    #[must_use]
+    pub fn nearly_follows(self, at_ms: i64) -> bool {
+        self.age_ms() <= 1000 || self.follows(at_ms)
+    }
+}
+
+/// Our writes to one booking. They are derived from columns that every release writes.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
+pub struct Writes {
+    /// The in-flight window: `BOOKING_TIMEOUT` + `ABSENT_AFTER`.
+    pub window_ms: i64,
+    /// The adapter's `lags_for`.
+    pub lag_ms: i64,
+    /// When the reservation was last stored.
+    pub stored_at_ms: Option<i64>,
+    /// When its last `PATCH` was stored.
+    pub changed_at_ms: Option<i64>,
+    /// The latest possible start of the last call of this key that may have had an effect.
+    pub called_at_ms: Option<i64>,
+    /// When the response came, if every call of this key got one that named the booking.
+    pub answered_at_ms: Option<i64>,
+    /// When a withdrawal may have gone out.
+    pub withdrawn_at_ms: Option<i64>,
+    /// An earlier version of the reservation had the values that this change asks for.
+    pub goes_back: bool,
+    /// The booking had those values shortly before this change, or may have had them.
+    pub had_values: bool,
+}
+
+impl Writes {
+    /// Whether the result is from within the in-flight window after this time.
+    pub(crate) fn is_in_window(&self, stamp: Stamp, at_ms: Option<i64>) -> bool {
+        at_ms.is_some_and(|at_ms| stamp.as_of_ms() < at_ms + self.window_ms)
+    }
+
+    /// Whether no call of this key could take effect any more, or be hidden by a lag.
+    pub(crate) fn have_arrived(&self, stamp: Stamp) -> bool {
+        !self.is_in_window(stamp, self.called_at_ms)
+    }
+
+    /// Whether the result shows the effect of every call of this key, withdrawals included.
+    pub(crate) fn are_visible(&self, stamp: Stamp) -> bool {
+        !self.is_in_window(stamp, self.called_at_ms.max(self.withdrawn_at_ms))
+    }
+
+    /// The time of the last write, of this key or an earlier one.
+    pub(crate) fn last_ms(&self) -> i64 {
+        self.answered_at_ms.or(self.called_at_ms).or(self.stored_at_ms).unwrap_or(i64::MIN)
+    }
+
+    /// Whether the result cannot show an earlier version that had the requested values.
+    pub(crate) fn rule_out_earlier_version(&self, stamp: Stamp) -> bool {
+        let replaced_at_ms = self.stored_at_ms.max(self.changed_at_ms).filter(|_| self.goes_back);
+        replaced_at_ms.is_none_or(|at_ms| stamp.shows_write(at_ms, self.lag_ms))
+    }
+
+    /// Whether only this change can have caused the requested values, if the result shows them.
+    pub(crate) fn explain_values(&self, stamp: Stamp) -> bool {
+        stamp.follows(self.last_ms())
+            && self.rule_out_earlier_version(stamp)
+            && match (self.answered_at_ms, self.had_values) {
+                (Some(_), false) => true,
+                (Some(at_ms), true) => stamp.shows_write(at_ms, self.lag_ms),
+                (None, false) => !self.is_in_window(stamp, self.changed_at_ms),
+                (None, true) => self.have_arrived(stamp),
+            }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Every write is at time 0.
+    #[test]
+    fn each_use_believes_a_lookup_from_its_own_time_on() {
+        let none = Writes { window_ms: 70_000, lag_ms: 60_000, ..Writes::default() };
+        let unknown = Writes { called_at_ms: Some(0), ..none };
+        let answered = Writes { answered_at_ms: Some(0), ..unknown };
+        let withdrawn = Writes { called_at_ms: Some(-99_000), withdrawn_at_ms: Some(0), ..none };
+        let back = Writes { goes_back: true, stored_at_ms: Some(0), ..answered };
+        let second = Writes { changed_at_ms: Some(0), ..unknown };
+        let had = |writes| Writes { had_values: true, ..writes };
+        const NEVER: i64 = -1;
+        type Use<'a> = (&'a str, &'a dyn Fn(Stamp) -> bool, [i64; 6]);
+        // The first second that counts: without `Age`, and with an `Age` of 0, 1, 3, 8 and 90.
+        #[rustfmt::skip]
+        let uses: [Use<'_>; 14] = [
+            ("check a refusal", &|it| it.follows(0), [0, 0, 2, 4, 9, 91]),
+            ("write by a mapping", &|it| it.nearly_follows(0), [0, 0, 0, 4, 9, 91]),
+            ("skip a write", &|it| it.shows_write(0, 0), [0, 1, 2, 4, 9, 91]),
+            ("write to an id", &|it| it.is_uncached(), [0, 0, 0, 0, NEVER, NEVER]),
+            ("follow staff", &|it| it.is_current(70_000), [0, 0, 0, 0, 0, NEVER]),
+            ("final check", &|it| it.follows_window(Some(0), 70_000), [0, 0, 72, 74, 79, 161]),
+            ("first call", &|it| it.follows_window(None, 70_000), [0, 0, 0, 0, NEVER, NEVER]),
+            ("end a key", &|it| unknown.have_arrived(it), [70, 70, 72, 74, 79, 161]),
+            ("clear a withdrawal", &|it| withdrawn.are_visible(it), [70, 70, 72, 74, 79, 161]),
+            ("confirm a move", &|it| answered.explain_values(it), [0, 0, 2, 4, 9, 91]),
+            ("a move back", &|it| back.explain_values(it), [60, 61, 62, 64, 69, 151]),
+            ("to staff's times", &|it| had(answered).explain_values(it), [60, 61, 62, 64, 69, 151]),
+            ("the same, unknown", &|it| had(unknown).explain_values(it), [70, 70, 72, 74, 79, 161]),
+            ("second move, unknown", &|it| second.explain_values(it), [70, 70, 72, 74, 79, 161]),
+        ];
+        for (name, believes, expected) in uses {
+            let first = [None, Some(0), Some(1), Some(3), Some(8), Some(90)].map(|age_s| {
+                let stamp = |s: &i64| Stamp { began_ms: s * 1000, took_ms: 2_100, age_s };
+                (0..300).find(|s| believes(stamp(s))).unwrap_or(NEVER)
+            });
+            assert_eq!(first, expected, "{name}");
+        }
+    }
+}

@@ -1,0 +1,107 @@
+//! Checks a refusal by a lookup. A proxy may have sent our request twice, and then the refusal answers
+//! the second copy while the first took effect.
+//!
+//! A cache may keep the lookup from before the refusal for longer than an attempt lasts. Sending the
+//! request again would only refill that cache, so the next attempt gets the refusal to check.
+
+use std::time::Duration;
+
+use entity::key::Operation;
+use entity::lifecycle::Origin;
+use serde::{Deserialize, Serialize};
+
+use super::attempt::Attempt;
+use super::calls::{Request, Write};
+use super::policy::{Situation, Trigger};
+use crate::booking::adapter::{Fault, Lookup};
+use crate::booking::{Reason, Refusal, Shows};
+use crate::gate::Kind;
+use crate::process::boot_clock::BootInstant;
+
+/// The column `unchecked_refusal`. It lacks the booking system's text, which may name a guest.
+#[derive(Serialize, Deserialize)]
+struct Unchecked {
+    /// Only the next attempt may use it, because a worker of any release may send again.
+    attempt: i64,
+    ended_ms: i64,
+    unknown_send_age_ms: Option<i64>,
+    status: Option<u16>,
+    detail: Option<String>,
+    reason: Option<Reason>,
+}
+
+/// Returns `None` if the booking system offers no lookup. While the caller waits, an inconclusive
+/// lookup is repeated. The release job repeats it after a 429, for as long: at a rate limit, the
+/// write has just used up the call that the lookup needs.
+pub(super) async fn check(
+    attempt: &mut Attempt<'_>,
+    request: Request<'_>,
+    write: &Write,
+) -> Option<Lookup> {
+    if !attempt.settings().capabilities.lookup {
+        return None;
+    }
+    attempt.accepted.keeps_slot = true;
+    let began = BootInstant::now();
+    loop {
+        let Some(turn) = attempt.turn(Kind::Lookup).await else {
+            let retry_after_s = attempt.settler.gate().retry_after_s();
+            return Some(Lookup::Unknown(Fault::NoTurn { retry_after_s }));
+        };
+        let (found, stamp) = attempt.look_up(turn, request).await;
+        let (context, creates) =
+            (attempt.context(request), attempt.record.operation == Operation::Create);
+        let why = match &found {
+            Lookup::Unknown(why) => {
+                attempt.log_unknown("look up", why);
+                why.clone()
+            }
+            // Only our request can have made it.
+            Lookup::Found(_) | Lookup::Pending(_) | Lookup::Held if creates => return Some(found),
+            _ if !stamp.follows(write.ended_ms) => Fault::Outdated,
+            Lookup::Found(booking) | Lookup::Pending(booking)
+                if context.compare(&booking.shown) == Shows::Requested
+                    && !context.writes.rule_out_earlier_version(stamp) =>
+            {
+                Fault::Outdated
+            }
+            _ => return Some(found),
+        };
+        let is_soon_over = why == Fault::Outdated && stamp.is_uncached();
+        let job_waits = attempt.trigger != Trigger::Request
+            && (why.is_429() || is_soon_over)
+            && began.elapsed() < attempt.settings().answer_within;
+        // After a 429, the gate holds the next lookup back.
+        if job_waits && is_soon_over {
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+        if !job_waits && !attempt.pause().await {
+            return Some(Lookup::Unknown(why));
+        }
+    }
+}
+
+/// Leaves the check to the next attempt. This one must end without another write.
+pub(super) async fn hand_over(attempt: &Attempt<'_>, refusal: Refusal, write: &Write) {
+    attempt.log_unknown("look up", &Fault::Outdated);
+    let unchecked = Unchecked {
+        attempt: attempt.record.attempt,
+        ended_ms: write.ended_ms,
+        unknown_send_age_ms: write.before.unknown_send_age_ms,
+        status: refusal.status,
+        detail: refusal.detail,
+        reason: refusal.reason,
+    };
+    let json = serde_json::json!(unchecked).to_string();
+    attempt.repeat(|| attempt.settler.keys().store_unchecked_refusal(&attempt.lease, &json)).await;
+}
+
+/// The refusal that the attempt before this one has left unchecked.
+pub(super) fn take_over(attempt: &Attempt<'_>) -> Option<(Refusal, Write)> {
+    let Unchecked { attempt: number, ended_ms, unknown_send_age_ms, status, detail, reason } =
+        serde_json::from_str(attempt.marks.unchecked_refusal.as_deref()?).ok()?;
+    let before = Situation { unknown_send_age_ms, ..attempt.situation() };
+    let write = Write { before, latest_start: None, ended_ms, is_conclusive: true };
+    (number + 1 == attempt.record.attempt && attempt.origin != Origin::AfterRelease)
+        .then_some((Refusal { status, detail, reason, reason_text: None }, write))
+}
