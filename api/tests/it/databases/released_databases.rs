@@ -1,7 +1,24 @@
 //! Databases that earlier releases have written, with keys in every state, reservations and a
 //! token. They must open whole with this release.
 //!
-//! The programs of each release wrote its files in `released`, by the steps in CONTRIBUTING.md.
+//! The programs of each release wrote its files in `released`, one per database:
+//!
+//! 1. Start `api sandbox`, and `api` with its `BOOKING_URL`, `API_TOKENS`, `SCHEDULER=off`,
+//!    `KEY_RETENTION=3600d`, `BOOKING_IDEMPOTENT=false`, `BOOKING_LOOKUP=false` and
+//!    `BOOKING_CONCURRENCY=1`.
+//! 2. Send the first five of the test's `KEYS`. Change the quantity of `booked` to 3, and delete
+//!    `cancelled`.
+//! 3. Ensure `order-booked`, `order-unknown` and `order-cancelled`. Cancel `order-cancelled` and
+//!    `order-closed`.
+//! 4. Run `jobs --once --job release` and `jobs keys release released --reason sample --force`.
+//! 5. Create a webhook with `--allow-private`, and book `ROOM-103` as `order-17`.
+//! 6. Send `working`, and then `waiting` with `Prefer: respond-async`. Kill `api` while both are
+//!    open.
+//! 7. Save the output of `sqlite3 FILE .dump`, or of `pg_dump --inserts --no-owner --no-privileges
+//!    URL | grep -vE '^(--|SET |\\|$)'`.
+//!
+//! If the records of a client library have changed, also add some to its test `released`.
+//!
 //! The webhook is there from 0.3.0 on, the orders from 0.4.0 on, and the closed orders and the
 //! request with a 202 from 0.5.0 on.
 
@@ -17,6 +34,7 @@ tests!(both [
     a_database_of_release_0_4_opens_whole,
     a_database_of_release_0_5_opens_whole,
     a_database_of_release_0_6_opens_whole,
+    a_database_of_release_0_7_opens_whole,
 ]);
 
 /// The token of the account `acme` in each of these databases.
@@ -60,6 +78,10 @@ async fn a_database_of_release_0_5_opens_whole(case: &Case) {
 
 async fn a_database_of_release_0_6_opens_whole(case: &Case) {
     opens_with_closed_orders_and_a_202(case, "0.6.0").await;
+}
+
+async fn a_database_of_release_0_7_opens_whole(case: &Case) {
+    opens_with_closed_orders_and_a_202(case, "0.7.0").await;
 }
 
 async fn opens_with_closed_orders_and_a_202(case: &Case, release: &str) {
