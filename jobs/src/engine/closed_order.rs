@@ -2,6 +2,20 @@
 //!
 //! The request that closes the order makes the first check, and the release job the later ones.
 //! [`Progress::of_order`] decides for both whether another check follows.
+//!
+//! 1. The request closes the order, in a commit of its own. From then on `ensure` cannot claim its
+//!    key, and the release job takes steps 2 to 5 if the request does not finish them.
+//! 2. It reads the order's own key, and the unsettled keys of `POST /reservations` with its number.
+//!    A key that was not sent gets a stored refusal. Any other unsettled key may still book.
+//! 3. It reads the confirmed reservations. They come after the keys, so a booking that is stored
+//!    meanwhile shows in one of the two reads.
+//! 4. It cancels each reservation under the key that its `DELETE` would use.
+//! 5. `Progress::of_order` decides whether another check follows. The caller gets 204 only if no
+//!    key may book and every booking is cancelled.
+//!
+//! A booking that is left gets a row in `standing_booking` before the checks end. The list *Needs a
+//! person* and its gauge begin with that small table, so they read no finished order.
+//! Why a cancellation failed is in `failed_cancellation`, because its key does not stay.
 
 use entity::database::StoreError;
 use entity::lifecycle::{OrderCheck, OrderId};

@@ -1,9 +1,30 @@
 //! Finds how many calls the booking system can serve at once. It uses no clock and no network.
 //!
-//! A system that has spare workers books at its *baseline latency*. A full one queues our calls, so
-//! they take longer, or it loses them. Each *round* tries a higher limit once, and judges it by a
-//! sample of the bookings that began near it. `ARCHITECTURE.md` has an example. The numbers come
-//! from `simulation`, so judge a change there and not by one system.
+//! A booking system with spare workers books at its *baseline latency*. A full one queues our
+//! calls, so they take longer or get lost.
+//! The limit begins low. In a *trial*, the gate lets one larger batch through, and then keeps to
+//! the proven limit until it has the result.
+//! Only creations and changes count, because refusals, cancellations and lookups may be far
+//! quicker.
+//!
+//! | the trial | the limit |
+//! |---|---|
+//! | is not clearly slower than the baseline | rises to about the trial |
+//! | is clearly slower | becomes trial × baseline ÷ its time |
+//! | loses too many calls to timeouts, 429s or a gateway's errors (`losses.rs`) | falls to half of the trial or less |
+//!
+//! For example, if the baseline is 3 s and a trial of 60 takes 5 s, the limit becomes 36.
+//!
+//! Trials are large in *slow start*, and small after a fall.
+//! The baseline rises only where our own queue cannot be the cause. Otherwise it would follow that
+//! queue, and the gate would stop seeing it.
+//!
+//! A broken system loses calls as a full one does, so the gate does not try to tell them apart
+//! (`incident.rs`).
+//! After a calm time it returns to slow start. If that soon loses calls again, the next calm time
+//! is longer.
+//!
+//! The numbers come from `simulation`, so judge a change there and not by one system.
 
 use std::time::Duration;
 

@@ -356,6 +356,12 @@ async fn what_may_have_reached_the_supplier_is_remembered() {
         vec![held(), Turn::Confirm(SendResult::Unknown(Unknown::TimedOut))],
         vec![held(), Turn::Confirm(refused()), unclear()],
         vec![held(), Turn::Confirm(refused()), Turn::LookUp(LookupResult::Held), lost()],
+        vec![
+            held(),
+            Turn::Confirm(refused()),
+            Turn::LookUp(LookupResult::Held),
+            Turn::Cancel(refused()),
+        ],
         vec![held(), Turn::Confirm(SendResult::Spent), unclear()],
     ] {
         let world = World::new().await;
