@@ -14,7 +14,7 @@ use sea_orm_migration::sea_orm::{ConnectOptions, Database, DatabaseConnection, D
 use crate::session::Sessions;
 pub use crate::sqlite_files::{Identity as FileIdentity, identity};
 use crate::sqlite_files::{OpenedFile, unusable};
-use crate::{postgres_url, server};
+use crate::{postgres_advice, postgres_url, server};
 
 /// Why a database was not opened. The messages never contain the URL, because it may contain a
 /// password.
@@ -191,7 +191,9 @@ pub async fn open(
     let connection =
         match (|| Database::connect(options.clone())).retry(backoff).when(is_locked).await {
             Ok(connection) => connection,
-            Err(error) => return Err(place.unreachable(&error).await),
+            Err(error) => {
+                return Err(postgres_advice::explain(url, place.unreachable(&error).await));
+            }
         };
     if let Place::Postgres(options) = &place {
         let check =

@@ -31,11 +31,15 @@ pub mod locks;
 mod migrations;
 #[doc(hidden)]
 pub mod other_writers;
+#[doc(hidden)]
+pub mod postgres_advice;
 mod postgres_url;
 mod server;
 pub mod session;
 mod sqlite_files;
 pub mod start;
+#[doc(hidden)]
+pub mod tls_advice;
 
 // Release 0.2.0 had these modules here.
 pub use program::{arguments, terminal};
@@ -226,12 +230,31 @@ async fn apply(
             tx.execute_unprepared(KEEP_VACUUM_AWAY).await?;
         }
     }
+    refuse_other_application(&tx).await?;
     Migrator::up(&tx, steps).await?;
     if steps.is_none() {
         event_trigger::repair(&tx).await?;
     }
     can_write(&tx, "UPDATE seaql_migrations SET version = version WHERE false").await?;
     tx.commit().await
+}
+
+/// Every SeaORM application calls its table `seaql_migrations`. The library would report the other
+/// one's migrations as missing files.
+async fn refuse_other_application(db: &impl ConnectionTrait) -> Result<(), DbErr> {
+    let applied = applied(db).await?;
+    if applied.is_empty() || Migrator::migrations().iter().any(|it| applied.contains(it.name())) {
+        return Ok(());
+    }
+    let place = match db.get_database_backend() {
+        DatabaseBackend::Postgres => {
+            "a schema of its own (docs/operate/postgresql.md#a-schema-of-its-own)"
+        }
+        _ => "a file of its own",
+    };
+    Err(DbErr::Migration(format!(
+        "the table seaql_migrations belongs to another application; give this service {place}"
+    )))
 }
 
 /// Writes no row, but fails if the database is read-only, for example a standby.

@@ -29,7 +29,7 @@ const OF_SQLX: [&str; 18] = [
 /// sqlx does not get these. `DATABASE_ACQUIRE_TIMEOUT` limits the time to connect.
 const ONLY_OF_LIBPQ: [&str; 2] = ["channel_binding", "connect_timeout"];
 const SSL_MODE: [&str; 2] = ["sslmode", "ssl-mode"];
-const ROOT_CERTIFICATE: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
+pub(crate) const ROOT_CERTIFICATE: [&str; 3] = ["sslrootcert", "ssl-root-cert", "ssl-ca"];
 
 const ESCAPE: &str =
     "in a password or a name, write ? as %3F, # as %23, / as %2F, @ as %40 and & as %26";
@@ -41,11 +41,7 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     let (authority, path) = rest.split_once('/').unwrap_or((rest, ""));
     let (login, server) = authority.rsplit_once('@').unwrap_or(("", authority));
     let has_host = !server.is_empty() && !server.starts_with(':');
-    let mut parameters: Vec<(&str, &str)> = query
-        .split('&')
-        .filter(|pair| !pair.is_empty())
-        .map(|pair| pair.split_once('=').unwrap_or((pair, "")))
-        .collect();
+    let mut parameters = pairs(query);
     // An unescaped character in a password ends the authority early, so the `@` before the host
     // comes later.
     if url.contains('#')
@@ -131,6 +127,16 @@ fn as_parameter(value: &str) -> String {
     value.replace('&', "%26").replace('+', "%2B")
 }
 
+fn pairs(query: &str) -> Vec<(&str, &str)> {
+    let pairs = query.split('&').filter(|pair| !pair.is_empty());
+    pairs.map(|pair| pair.split_once('=').unwrap_or((pair, ""))).collect()
+}
+
+/// The value as the URL has it, still encoded.
+pub(crate) fn parameter<'a>(url: &'a str, names: &[&str]) -> Option<&'a str> {
+    value(&pairs(url.split_once('?')?.1), names)
+}
+
 fn is_known(name: &str) -> bool {
     OF_SQLX.contains(&name) || ONLY_OF_LIBPQ.contains(&name) || name.starts_with("options[")
 }
@@ -140,6 +146,6 @@ fn value<'a>(parameters: &[(&str, &'a str)], names: &[&str]) -> Option<&'a str> 
     parameters.iter().rev().find(|(name, _)| names.contains(name)).map(|(_, value)| *value)
 }
 
-fn environment(name: &str) -> Option<String> {
+pub(crate) fn environment(name: &str) -> Option<String> {
     std::env::var(name).ok().filter(|value| !value.is_empty())
 }

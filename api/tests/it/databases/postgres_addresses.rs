@@ -5,11 +5,14 @@ use std::os::unix::fs::PermissionsExt as _;
 
 use crate::common::database::Database;
 use crate::common::postgres::{Programs, Server};
+use crate::support::openssl::{openssl, version_1};
 use crate::support::prelude::*;
 use crate::support::service::Exit;
 use tempfile::TempDir;
 
-tests!(postgres [
+tests!(both [the_database_of_another_application_is_explained] postgres [
+    what_only_psql_accepts_is_explained,
+    a_ca_that_nothing_uses_is_warned_about,
     every_form_of_a_socket_is_taken,
     a_password_that_is_rotated_in_its_file_needs_no_restart,
     the_certificate_is_checked_against_those_of_the_system,
@@ -191,4 +194,79 @@ async fn a_server_that_is_too_old_is_named(case: &Case) {
         ended.expect_refusal().stderr.contains("PostgreSQL 13, but this service needs 14"),
         "{ended:?}"
     );
+}
+
+async fn the_database_of_another_application_is_explained(case: &Case) {
+    let up = || case.program("migration").arguments(["up"]).run();
+    up().await.expect_success();
+    case.database.execute("UPDATE seaql_migrations SET version = version || '_of_the_shop'").await;
+    let ended = up().await;
+    assert!(ended.expect_refusal().stderr.contains("of its own"), "{ended:?}");
+}
+
+/// A server that demands TLS and the password `pl+um` of `app`. `root.crt` is its certificate.
+async fn server_with_tls(case: &Case, is_version_1: bool) -> (Server, TempDir) {
+    let (server, programs, folder) = private_server().await;
+    let key = "genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 -out server.key";
+    let mut as_owner = programs.command_at("openssl".as_ref());
+    assert!(as_owner.args(key.split(' ')).current_dir(server.data()).status().unwrap().success());
+    let data = std::path::PathBuf::from(server.data());
+    let sign = "req -x509 -key server.key -subj /CN=database -addext subjectAltName=DNS:localhost \
+         -addext basicConstraints=CA:FALSE";
+    let certificate =
+        if is_version_1 { version_1(&data, "server.key") } else { openssl(&data, sign) };
+    let rules = "host all postgres 127.0.0.1/32 trust\nhostssl all app 127.0.0.1/32 scram-sha-256";
+    for (name, text) in [
+        ("server.crt", &*certificate),
+        ("pg_hba.conf", rules),
+        ("postgresql.auto.conf", "ssl = on"),
+    ] {
+        std::fs::write(data.join(name), text).unwrap();
+    }
+    std::fs::write(case.folder().join("root.crt"), certificate).unwrap();
+    server.start().await;
+    if !is_version_1 {
+        let database =
+            Database::create_on(format!("postgres://postgres@{}", server.address())).await;
+        database.execute("CREATE ROLE app SUPERUSER LOGIN PASSWORD 'pl+um'").await;
+    }
+    (server, folder)
+}
+
+fn url_of(server: &Server, parameters: &str) -> String {
+    let address = server.address().replace("127.0.0.1", "localhost");
+    format!("postgres://app:pl+um@{address}/postgres?{parameters}")
+}
+
+async fn what_only_psql_accepts_is_explained(case: &Case) {
+    let (old, _old_folder) = server_with_tls(case, true).await;
+    let (server, _folder) = server_with_tls(case, false).await;
+    let status = |url| case.program("migration").set("DATABASE_URL", url).arguments(["status"]);
+    status(url_of(&server, "password=pl%2Bum")).run().await.expect_success();
+    for (server, parameters, says) in [
+        (&server, "password=pl+um", "%2B"),
+        (&server, "sslmode=allow", "sslmode=allow never uses TLS"),
+        (&server, "sslmode=verify-full&sslrootcert=root.crt&hostaddr=127.0.0.1", "remove hostaddr"),
+        (&old, "sslmode=require", "version 3"),
+    ] {
+        let ended = status(url_of(server, parameters)).run().await;
+        let message = &ended.expect_refusal().stderr;
+        assert!(message.contains(says) && !message.contains("pl+um"), "{parameters}: {message}");
+    }
+}
+
+async fn a_ca_that_nothing_uses_is_warned_about(case: &Case) {
+    let ((server, _folder), upstream) = (server_with_tls(case, false).await, case.upstream().await);
+    for (parameters, warns) in [
+        ("sslmode=require&sslrootcert=root.crt", true),
+        ("sslrootcert=root.crt", true),
+        ("sslmode=require", false),
+        ("sslmode=verify-full&sslrootcert=root.crt", false),
+    ] {
+        let api = case.api(&upstream).set("DATABASE_URL", url_of(&server, parameters));
+        let service = api.start().await;
+        service.terminate();
+        service.wait_for_exit().await;
+        assert_eq!(service.log().contains("set sslmode=verify-full"), warns, "{parameters}");
+    }
 }

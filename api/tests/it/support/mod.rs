@@ -12,6 +12,7 @@ pub mod gateway;
 pub mod h2;
 pub mod ledger;
 pub mod link;
+pub mod openssl;
 pub mod pgbouncer;
 mod programs;
 pub mod real_systems;
