@@ -1,6 +1,8 @@
 //! Reads the query string strictly: an unknown parameter is an error, so a misspelled one is never
 //! silently ignored.
 
+use chrono::DateTime;
+use entity::timestamp::{NotATimestamp, Timestamp};
 use poem::Request;
 
 use crate::problem::{FieldError, MAX_ERRORS, Problem};
@@ -48,4 +50,19 @@ impl QueryParameters {
 #[must_use]
 pub fn invalid(name: &str, detail: &str) -> Problem {
     Problem::invalid(vec![FieldError::new("", format!("the query parameter `{name}` {detail}"))])
+}
+
+/// Reads RFC 3339, or what the SDKs of OpenAPI Generator put into a query:
+/// `2031-05-02T00:00:00.000000+0000` in Python, and `2031-05-02 00:00:00 UTC` or `+0900` in Ruby.
+pub(crate) fn timestamp(text: &str) -> Result<Timestamp, NotATimestamp> {
+    // A `+` that was not encoded arrives as a space.
+    let text = text.replace(" UTC", " +0000").replace(' ', "+");
+    let of_sdk = |format| {
+        let at = DateTime::parse_from_str(&text, format).ok()?;
+        // chrono also takes "31-5-2", in the year 31.
+        text.starts_with(&at.format("%F").to_string()).then(|| at.timestamp_micros())
+    };
+    Timestamp::parse(&text).or_else(|error| {
+        Timestamp::from_micros(of_sdk("%FT%T%.f%z").or_else(|| of_sdk("%F+%T+%z")).ok_or(error)?)
+    })
 }

@@ -16,7 +16,6 @@ use std::sync::Arc;
 use entity::key::{KeyState, Record};
 use entity::lifecycle::KeyFilter;
 use entity::tables::operator_action::OperatorAction;
-use entity::timestamp::Timestamp;
 use jobs::booking::{LookupResult, is_booking_id};
 use jobs::operator::booking_list::{self, Export, ExportFormat, ListFormat};
 use jobs::operator::many::Decision;
@@ -306,7 +305,7 @@ impl OperatorApi {
             &[&LIST_FORMAT[..], &["complete_at", "account", "older_than_s", "limit", "after"]]
                 .concat(),
         )?;
-        let complete_at = complete_at.0.map(|at| Timestamp::parse(&at)).transpose();
+        let complete_at = complete_at.0.map(|at| crate::query::timestamp(&at)).transpose();
         let complete_at =
             complete_at.map_err(|error| refused(format!("`complete_at` is {error}.")))?;
         let format = list_format(

@@ -112,8 +112,7 @@ impl QueryValue for Timestamp {
     type Schema = DateTime<Utc>;
 
     fn read(text: &str) -> Result<Self, String> {
-        // The `+` of an offset arrives as a space unless the caller wrote it as `%2B`.
-        Self::parse(&text.replace(' ', "+")).map_err(|_| {
+        crate::query::timestamp(text).map_err(|_| {
             "must be an RFC 3339 date-time with offset, such as 2031-05-01T00:00:00+09:00".into()
         })
     }

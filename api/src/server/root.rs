@@ -184,6 +184,13 @@ impl<E> Root<E> {
             (Code::MethodNotAllowed, Some(allow)) => {
                 problem.header(header::ALLOW, allow).to_response(language, &self.public_base)
             }
+            // RFC 5789, section 2.2.
+            (Code::MediaTypeUnsupported, _) if method == Method::PATCH => problem
+                .header(
+                    header::HeaderName::from_static("accept-patch"),
+                    HeaderValue::from_static("application/json"),
+                )
+                .to_response(language, &self.public_base),
             _ => problem.to_response(language, &self.public_base),
         }
     }

@@ -13,6 +13,7 @@ tests!(sqlite [
     a_body_that_is_too_large_or_too_slow_is_refused,
     an_endless_body_is_refused_at_the_first_byte_over_the_limit,
     a_wrong_method_gets_the_allowed_ones,
+    a_patch_of_another_type_gets_the_accepted_one,
 ]);
 
 async fn every_error_is_a_problem_document(case: &Case) {
@@ -273,4 +274,12 @@ async fn every_problem_code_has_a_page(case: &Case) {
         assert!(page.text().contains(code), "{code}: {page:?}");
     }
     service.get("/problems/no-such-code").await.expect_problem(404, "not-found");
+}
+
+async fn a_patch_of_another_type_gets_the_accepted_one(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let patch = service.request("PATCH", &format!("/reservations/{}", case.key())).key("k");
+    let reply = patch.header("Content-Type", "application/json-patch+json").bytes("[]").await;
+    reply.expect_problem(415, "media-type-unsupported");
+    assert_eq!(reply.header("accept-patch"), Some("application/json"));
 }

@@ -197,6 +197,18 @@ async fn a_day_is_listed_by_start_without_gaps(case: &Case) {
         ("starts_from=2031-05-02T00:00:00+09:00", "starts_before=2031-05-03T00:00:00%2B09:00");
     assert_eq!(list(&format!("{from}&{before}")).await, [4, 1, 2, 3, 0]);
     assert_eq!(list(from).await, [4, 1, 2, 3, 0, 5]);
+    // As the SDKs of OpenAPI Generator for Python and for Ruby write it.
+    for same in [
+        "02T00:00:00.000000%2B0900",
+        "02T00:00:00+0900",
+        "01T09:30:00-0530",
+        "02%2000:00:00%20%2B0900",
+        "01+15:00:00+UTC",
+    ] {
+        assert_eq!(list(&format!("starts_from=2031-05-{same}")).await, [4, 1, 2, 3, 0, 5]);
+    }
+    let body = changed(&case.body(), json!({"starts_at": "2031-05-02T00:00:00+0900"}));
+    service.post(&case.key(), &body).await.expect_problem(400, "request-invalid");
     assert_eq!(list(before).await, [6, 4, 1, 2, 3, 0]);
     assert_eq!(list(&format!("{from}&item_code=ROOM&status=confirmed")).await, [4, 1, 5]);
     assert_eq!(list("item_code=BOAT").await, [7, 2, 0]);
@@ -205,6 +217,8 @@ async fn a_day_is_listed_by_start_without_gaps(case: &Case) {
     for query in [
         "starts_from=2031-05-02",
         "starts_from=2031-05-02+00:00:00Z",
+        "starts_from=2031-05-02T00:00:00",
+        "starts_from=2031-05-02T00:00:00%2B09",
         "starts_before=",
         "item_code=",
         "item_code=%00",
