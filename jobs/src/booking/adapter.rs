@@ -243,6 +243,12 @@ pub enum Fault {
     /// Our token, our address or the password of our proxy is wrong.
     #[error("status {status}")]
     NotAccepted { status: u16 },
+    /// The text is the TLS alert, or the title of nginx's page.
+    #[error(
+        "the server needs a valid client certificate ({0}); check BOOKING_CLIENT_CERTIFICATE, its \
+         issuer and its expiry"
+    )]
+    CertificateRefused(&'static str),
     /// `[login]` got this status. `code` is the provider's `error` (RFC 6749, section 5.2).
     #[error("the login failed with status {status}{}", after_colon(.code.as_deref()))]
     LoginRefused { status: u16, code: Option<String> },
@@ -329,7 +335,10 @@ impl Fault {
 
     /// Whether the other side has turned our credentials or our address down.
     pub(crate) const fn is_not_accepted(&self) -> bool {
-        matches!(self, Self::NotAccepted { .. } | Self::LoginRefused { .. })
+        matches!(
+            self,
+            Self::NotAccepted { .. } | Self::LoginRefused { .. } | Self::CertificateRefused(_)
+        )
     }
 
     /// What only a person can put right.
@@ -347,6 +356,7 @@ impl Fault {
             Self::EarlierChangeUndecided => FaultClass::Busy { retry_after_s: 1 },
             Self::NotAccepted { .. }
             | Self::LoginRefused { .. }
+            | Self::CertificateRefused(_)
             | Self::NotInCatalogue
             | Self::Missing
             | Self::Expression => FaultClass::Misconfigured,
@@ -379,7 +389,7 @@ impl Fault {
                 "The request did not reach the booking system.".into()
             }
             Self::Busy { .. } | Self::NoTurn { .. } => "The booking system is too busy.".into(),
-            Self::NotAccepted { .. } | Self::LoginRefused { .. } => {
+            Self::NotAccepted { .. } | Self::LoginRefused { .. } | Self::CertificateRefused(_) => {
                 "The booking system does not accept this service's calls.".into()
             }
             Self::Expression => "This service's mapping cannot build the request.".into(),

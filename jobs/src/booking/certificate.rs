@@ -10,7 +10,8 @@ use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
 
 use super::proxy;
-use crate::process::text_file;
+
+const BEGIN: &str = "-----BEGIN ";
 
 pub(crate) static FILE: OnceLock<PathBuf> = OnceLock::new();
 
@@ -33,11 +34,18 @@ fn read(path: &Path) -> Result<Identity, String> {
     let bytes = std::fs::read(path)
         .map_err(|error| format!("must be the path of a readable file: {error}"))?;
     let no_pem = "is no PEM file; convert a PFX file with `openssl pkcs12 -in FILE -nodes`";
-    let text = text_file::decode(&bytes, encoding_rs::UTF_8).map_err(|_| no_pem)?;
+    // OpenSSL writes the name of a PFX file above the blocks, in no valid encoding.
+    let (text, ..) = encoding_rs::UTF_8.decode(&bytes);
+    if !text.contains(BEGIN) {
+        return Err(no_pem.into());
+    }
     if text.contains("ENCRYPTED PRIVATE KEY") || text.contains("4,ENCRYPTED") {
         return Err("has a key with a password; remove that with `openssl pkey`".into());
     }
-    let pem = text.lines().map(str::trim).collect::<Vec<_>>().join("\n");
+    // Where two files were joined, a line end may be missing, or a byte order mark may be left.
+    let text = text.replace(BEGIN, &format!("\n{BEGIN}"));
+    let lines = text.split(['\n', '\r', '\u{feff}']).map(str::trim);
+    let pem = lines.filter(|line| !line.is_empty()).collect::<Vec<_>>().join("\n");
     let chain = CertificateDer::pem_slice_iter(pem.as_bytes()).collect::<Result<Vec<_>, _>>();
     let chain = chain.map_err(|_| "has a damaged PEM block")?;
     if chain.is_empty() {
@@ -51,6 +59,10 @@ fn read(path: &Path) -> Result<Identity, String> {
         Err(rustls::Error::InconsistentKeys(_)) => {
             Err("has a key that does not belong to its first certificate".into())
         }
-        Err(error) => Err(format!("cannot be used: {error}")),
+        Err(error) => {
+            let error = error.to_string();
+            let why = migration::tls_advice::for_error(&error).unwrap_or(&error);
+            Err(format!("cannot be used: {why}"))
+        }
     }
 }

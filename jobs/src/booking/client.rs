@@ -2,6 +2,7 @@
 //! "not sent" from "nobody knows".
 
 use std::error::Error as _;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use entity::crash_point::{self, Moment};
@@ -10,14 +11,16 @@ use reqwest::{Identity, Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
 use crate::booking::adapter::{Fault, Sent};
+use crate::booking::certificate_refusal::{self, Reuse};
 use crate::booking::{certificate, charset, content_coding, proxy, traffic, transcript};
+use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::{self, TRACE};
 
 /// A longer response is unreadable, both before and after decoding.
 const RESPONSE_LIMIT_BYTES: usize = 1 << 20;
 /// The other side may close an older idle connection at any moment, and the network may forget it.
-/// A request sent just then would be inconclusive without need.
-const POOL_IDLE: Duration = Duration::from_secs(5);
+/// A request sent just then would be inconclusive without need. Apache and uvicorn close after 5 s.
+const POOL_IDLE: Duration = Duration::from_secs(4);
 /// The name of a lookup in [`Client::exchange`].
 pub(super) const LOOK_UP: &str = "look up";
 
@@ -44,6 +47,7 @@ pub(super) struct Client {
     client: reqwest::Client,
     base: Url,
     token: Option<String>,
+    reuse: Arc<Reuse>,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -92,7 +96,8 @@ impl Client {
             let cause = || error.source().unwrap_or(&error).to_string();
             SetUpError::Tls(unreadable_ca_file().unwrap_or_else(cause))
         })?;
-        Ok(Self { client, base, token: settings.token.clone() })
+        let reuse = settings.keep_connections.then(|| settings.timeout.saturating_add(POOL_IDLE));
+        Ok(Self { client, base, token: settings.token.clone(), reuse: Reuse::new(reuse).into() })
     }
 
     /// A request to the address below the base that these `segments` name. `trace` is a UUID:
@@ -151,16 +156,29 @@ impl Client {
         limit_bytes: usize,
     ) -> Result<Reply, Failed> {
         let described = transcript::describe(&request);
-        let reply = Self::send_and_read(request, limit_bytes).await;
+        let reply = self.send_and_read(request, limit_bytes).await;
         if let Some(request) = described {
             transcript::exchanged(&request, &reply);
         }
         reply
     }
 
-    async fn send_and_read(request: RequestBuilder, limit_bytes: usize) -> Result<Reply, Failed> {
+    async fn send_and_read(
+        &self,
+        request: RequestBuilder,
+        limit_bytes: usize,
+    ) -> Result<Reply, Failed> {
         traffic::note_request();
-        let response = request.send().await.map_err(|e| failure(&e))?;
+        let began = BootInstant::now();
+        let response =
+            request.send().await.map_err(|e| match certificate_refusal::in_alert(&e) {
+                Some(why) if !e.is_connect() && self.reuse.was_possible_since(began) => {
+                    Failed::Unknown(why)
+                }
+                Some(why) => Failed::NotSent(why),
+                None => failure(&e),
+            })?;
+        self.reuse.note_response();
         let (status, retry_after_s, json) =
             (response.status(), retry_after_s(response.headers()), is_json(response.headers()));
         if status == 429 {
@@ -170,6 +188,9 @@ impl Client {
         let body = read_limited(response, limit_bytes).await.map_err(Failed::Unknown)?;
         let body = content_coding::decode(&headers, body, limit_bytes).map_err(Failed::Unknown)?;
         let body = charset::to_utf8(&headers, body);
+        if let Some(why) = certificate_refusal::in_page(status.as_u16(), &body) {
+            return Err(Failed::NotSent(why));
+        }
         let json = json && serde_json::from_slice::<serde::de::IgnoredAny>(&body).is_ok();
         Ok(Reply { status: status.as_u16(), headers, retry_after_s, json, body })
     }
@@ -282,6 +303,8 @@ fn advice(cause: &str) -> String {
         unreadable_ca_file().unwrap_or_else(|| {
             "no trusted CA has signed the certificate; name your CA's file in SSL_CERT_FILE".into()
         })
+    } else if let Some(advice) = migration::tls_advice::for_error(cause) {
+        advice.into()
     } else if cause.contains("invalid peer certificate") {
         "check the server's certificate, the host name and this machine's clock".into()
     } else if cause.contains("proxy authorization required") {
@@ -387,7 +410,7 @@ mod tests {
         }
     }
 
-    /// The network may have forgotten it.
+    /// The network may have forgotten it, and Apache is about to close it.
     #[tokio::test]
     async fn a_connection_that_was_idle_for_long_is_not_used_again() {
         let listener = tokio::net::TcpListener::bind(("127.0.0.1", 0)).await.unwrap();
@@ -404,7 +427,7 @@ mod tests {
             stream
         });
         first.unwrap();
-        tokio::time::sleep(POOL_IDLE + Duration::from_millis(500)).await;
+        tokio::time::sleep(Duration::from_millis(4500)).await;
         // On the old connection nobody answers.
         let (second, ()) = tokio::join!(client.get(url).send(), async {
             answer(&mut listener.accept().await.unwrap().0).await

@@ -6,6 +6,7 @@ pub mod adapter;
 #[doc(hidden)]
 pub mod age;
 pub(crate) mod certificate;
+mod certificate_refusal;
 mod charset;
 pub(crate) mod client;
 mod content_coding;

@@ -359,6 +359,9 @@ impl From<Fault> for NoEffect {
                 FaultClass::Misconfigured,
                 Fault::NotAccepted { status } | Fault::LoginRefused { status, .. },
             ) => Self::Misconfigured { status },
+            (FaultClass::Misconfigured, Fault::CertificateRefused(_)) => {
+                Self::Misconfigured { status: 403 }
+            }
             // No request was made, so there is no status.
             (FaultClass::Misconfigured, Fault::Expression) => Self::Misconfigured { status: 0 },
             (FaultClass::Misconfigured, _) => Self::Misconfigured { status: 404 },
@@ -372,6 +375,7 @@ impl From<Fault> for Unknown {
             Fault::TimedOut | Fault::NoTurn { .. } => Self::TimedOut,
             Fault::NoConnection(_) | Fault::Disconnected | Fault::NotBuilt => Self::Disconnected,
             Fault::Busy { .. } => Self::Status(429),
+            Fault::CertificateRefused(_) => Self::Status(403),
             Fault::NotAccepted { status }
             | Fault::LoginRefused { status, .. }
             | Fault::Status { status, .. } => Self::Status(status),
