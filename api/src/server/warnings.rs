@@ -1,13 +1,16 @@
-//! Warns at the start about a setup that works, but lets strangers read or write. Jobs and commands
-//! do not, because cron would mail it every minute.
+//! Warns at the start about a setup that works, but lets strangers read or write, or is probably a
+//! slip. Jobs and commands do not, because cron would mail it every minute.
 
 use std::convert::Infallible;
 
 use entity::database::Database;
-use jobs::config::BookingArgs;
+use jobs::config::months_warning;
+use migration::postgres_advice::unchecked_certificate;
 
-pub(crate) async fn log(db: &Database, booking: &BookingArgs) -> Result<(), Infallible> {
-    if let Some(warning) = booking.clear_text_warning() {
+use crate::config::Settings;
+
+pub(crate) async fn log(db: &Database, settings: &Settings) -> Result<(), Infallible> {
+    for warning in of_settings(settings) {
         tracing::warn!("{warning}");
     }
     match db.other_token_writers().await {
@@ -21,4 +24,24 @@ pub(crate) async fn log(db: &Database, booking: &BookingArgs) -> Result<(), Infa
         Err(error) => tracing::warn!(%error, "cannot check which roles may write to api_token"),
     }
     Ok(())
+}
+
+fn of_settings(Settings { database, booking, keys, schedule, http }: &Settings) -> Vec<String> {
+    let unprotected = [booking.clear_text_warning(), unchecked_certificate(&database.database_url)];
+    let short_durations = [
+        ("ABSENT_AFTER", booking.absent_after),
+        ("ANSWER_WITHIN", booking.answer_within),
+        ("BODY_TIMEOUT", http.body_timeout),
+        ("BOOKING_CONNECT_TIMEOUT", booking.booking_connect_timeout),
+        ("BOOKING_TIMEOUT", booking.booking_timeout),
+        ("DATABASE_ACQUIRE_TIMEOUT", database.database_acquire_timeout),
+        ("DRAIN_DELAY", http.drain_delay),
+        ("IDLE_TIMEOUT", http.idle_timeout),
+        ("LEASE", keys.lease),
+        ("SHUTDOWN_GRACE", schedule.shutdown_grace),
+        ("WAIT_LIMIT", http.wait_limit),
+    ];
+    let months = short_durations.into_iter().filter_map(|(name, it)| months_warning(name, it));
+    let of_mapping = booking.rest.mapping().into_iter().flat_map(|mapping| mapping.warnings());
+    unprotected.into_iter().flatten().map(str::to_owned).chain(months).chain(of_mapping).collect()
 }

@@ -292,8 +292,11 @@ impl Reply {
 
 /// The library skips such a file without an error.
 fn unreadable_ca_file() -> Option<String> {
-    let error = std::fs::File::open(std::env::var_os("SSL_CERT_FILE")?).err()?;
-    Some(format!("SSL_CERT_FILE cannot be read: {error}"))
+    match std::fs::read(std::env::var_os("SSL_CERT_FILE")?) {
+        Ok(file) if String::from_utf8_lossy(&file).contains("BEGIN CERTIFICATE") => None,
+        Ok(_) => Some("SSL_CERT_FILE has no block `BEGIN CERTIFICATE`".into()),
+        Err(error) => Some(format!("SSL_CERT_FILE cannot be read: {error}")),
+    }
 }
 
 /// What to do about a failed connection. The libraries keep the types of these errors private, or

@@ -495,6 +495,13 @@ impl Check<'_> {
             let differences = differences(&booking).join(", ");
             trial.was_found = true;
             if trial.was_changed {
+                if self.mapping.is_some_and(|mapping| mapping.stable_ids)
+                    && trial.ids.insert(booking.booking_id.clone())
+                {
+                    return Err(
+                        "a change has given the booking a new id; remove `stable_ids`".into()
+                    );
+                }
                 trial.ids.clear();
             }
             trial.ids.insert(booking.booking_id);
@@ -577,9 +584,11 @@ impl Check<'_> {
                     "[find] does not show the cancelled booking; remove `keeps_cancelled`".into()
                 );
             }
-            (Some(false), true) => {
-                step("    The system keeps cancelled bookings: write `keeps_cancelled = true`")
-            }
+            (Some(false), true) if self.mapping.is_some_and(|it| it.forgets_cancelled) => {}
+            (Some(false), true) => step(
+                "    The system keeps cancelled bookings: write `keeps_cancelled = true`, or \
+                 `false` if it forgets them later, as Google Calendar does",
+            ),
             (Some(false), false) => step(
                 "    The system hides cancelled bookings, so an absent one counts as cancelled",
             ),

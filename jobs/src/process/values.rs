@@ -27,6 +27,16 @@ pub fn duration_or_zero(text: &str) -> Result<Duration, String> {
     }
 }
 
+/// Returns a warning if a duration that is usually short lasts a month or more.
+#[doc(hidden)]
+#[must_use]
+pub fn months_warning(name: &str, duration: Duration) -> Option<String> {
+    const MONTH: Duration = Duration::from_secs(2_630_016);
+    (duration >= MONTH).then(|| {
+        format!("{name} is {}; M means months, and m minutes", humantime::format_duration(duration))
+    })
+}
+
 pub(crate) fn is_loopback(url: &Url) -> bool {
     let host = url.host_str().unwrap_or_default();
     host == "localhost"

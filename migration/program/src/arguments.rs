@@ -137,13 +137,16 @@ fn quoted_setting(
             || name.starts_with("OTEL_")
             || matches!(name, "LOG_FORMAT" | "RUST_LOG")
     };
-    let is_quoted = |value: &str| {
-        value.len() > 1
-            && ['"', '\''].iter().any(|quote| value.starts_with(*quote) && value.ends_with(*quote))
-    };
     let texts = environment
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
     texts.filter(|(name, value)| is_setting(name) && is_quoted(value)).map(|(name, _)| name).min()
+}
+
+#[doc(hidden)]
+#[must_use]
+pub fn is_quoted(value: &str) -> bool {
+    value.len() > 1
+        && ['"', '\''].iter().any(|quote| value.starts_with(*quote) && value.ends_with(*quote))
 }
 
 /// Whether the default of this setting can lose or repeat a booking: with `BOOKING_ULR`, the

@@ -16,6 +16,12 @@ tests!("needs openssl": sqlite [
     an_event_without_its_transaction_id_is_not_absent,
     the_first_examples_fit_the_file,
     each_file_passes_the_check_unless_it_ignores_the_rooms_answer,
+    a_colleagues_copy_is_not_ours,
+    without_a_stored_id_every_copy_counts,
+    a_postponed_event_is_still_cancelled,
+    garoons_header_names_an_error_without_its_body,
+    google_names_its_quota_and_shows_an_all_day_event,
+    the_files_of_the_last_release_work_unchanged,
 ]);
 
 /// One hour of a day of its own.
@@ -316,7 +322,7 @@ async fn each_file_passes_the_check_unless_it_ignores_the_rooms_answer(case: &Ca
         let calendar = Calendar::start(case, vendor, false).await;
         let words = ["booking", "check", "--book", "ROOM-1", "--clash"];
         let check = || calendar.program(case, "reservation-ctl").arguments(words).run();
-        check().await.expect_success();
+        assert!(!check().await.expect_success().stdout.contains("keeps_cancelled"));
         assert_eq!(calendar.state().standing(), 0);
         if vendor == Vendor::Garoon {
             continue;
@@ -330,5 +336,111 @@ async fn each_file_passes_the_check_unless_it_ignores_the_rooms_answer(case: &Ca
         let failed = check().await;
         assert_eq!(failed.status, Some(1), "{failed:?}");
         assert!(failed.stderr.contains("under two references"), "{failed:?}");
+    }
+}
+
+async fn garoon_office(case: &Case, is_awkward: bool) -> Office<'_> {
+    Office::open(case, Vendor::Garoon, Calendar::start(case, Vendor::Garoon, is_awkward).await)
+        .await
+}
+
+fn copy_newest(calendar: &Calendar) {
+    let copy = calendar.state().newest().clone();
+    calendar.state().events.push(copy);
+}
+
+async fn a_colleagues_copy_is_not_ours(case: &Case) {
+    let office = garoon_office(case, false).await;
+    for (day, is_deleted, result) in [(1, true, "not_found"), (2, false, "same")] {
+        let id = office.booked(day).await;
+        let ours = office.calendar.state().events.len() - 1;
+        copy_newest(&office.calendar);
+        office.calendar.state().events[ours].is_deleted = is_deleted;
+        let refreshed = office.refreshed(&id).await;
+        office.outcome(&office.service.delete(&id)).await.expect_no_content();
+        let deleted = [ours, ours + 1].map(|at| office.calendar.state().events[at].is_deleted);
+        assert_eq!((deleted, refreshed), ([true, false], result.into()));
+    }
+}
+
+async fn without_a_stored_id_every_copy_counts(case: &Case) {
+    let office = garoon_office(case, false).await;
+    let request = office.request(period(1));
+    office.calendar.state().troubles.push_back(Trouble::ResponseLost);
+    office.calendar.state().lags = true;
+    office.stays_open(&request).await;
+    copy_newest(&office.calendar);
+    office.calendar.state().lags = false;
+    office.stays_open(&request).await;
+    office.calendar.state().newest().is_deleted = true;
+    assert_eq!(office.late_outcome(&request).await.expect_reserved().json()["booking_id"], "1");
+}
+
+async fn a_postponed_event_is_still_cancelled(case: &Case) {
+    let office = garoon_office(case, false).await;
+    for day in ["2031-07-08", "2030-01-01", "2037-12-01"] {
+        let id = office.booked(1).await;
+        for (name, hour) in [("start", 10), ("end", 11)] {
+            let at = format!("{day}T{hour}:00:00Z");
+            office.calendar.state().newest().sent[name]["dateTime"] = at.into();
+        }
+        case.age_reservations().await;
+        office.cancel(&id).await;
+    }
+}
+
+async fn garoons_header_names_an_error_without_its_body(case: &Case) {
+    let office = garoon_office(case, true).await;
+    let id = office.booked(1).await;
+    let change = || office.service.patch(&id, &case.key(), "*", &period(3));
+    for (request, theirs, ours) in [
+        (office.request(period(2)), 404, 502),
+        (office.request(period(2)), 400, 422),
+        (change(), 400, 422),
+        (change(), 404, 422),
+    ] {
+        case.age_reservations().await;
+        office.calendar.state().troubles.push_back(Trouble::Error(theirs, "GRN_ANY"));
+        let reply = request.await;
+        assert_eq!((reply.status, reply.text().contains("GRN_ANY")), (ours, ours == 422));
+    }
+    let is_logged = async || office.service.log().contains("does not accept our").then_some(());
+    eventually("the 404 is logged", is_logged).await;
+    assert!(!office.service.log().contains("BOOKING_TOKEN"), "the file does not use it");
+}
+
+async fn google_names_its_quota_and_shows_an_all_day_event(case: &Case) {
+    let calendar = Calendar::start(case, Vendor::Google, false).await;
+    calendar.edit_mapping(|file| file.replace("zone = \"UTC\"", "zone = \"Asia/Tokyo\""));
+    let office = Office::open(case, Vendor::Google, calendar).await;
+    office.calendar.state().troubles.push_back(Trouble::Error(403, "quotaExceeded"));
+    let id = office.booked(1).await;
+    office.calendar.state().newest().sent["end"]["dateTime"] = "2031-07-02T00:00:00Z".into();
+    office.calendar.state().is_all_day = true;
+    assert_eq!(office.refreshed(&id).await, "changed");
+    let now = office.service.reservation(&id).await.json();
+    assert_eq!(
+        [&now["starts_at"], &now["ends_at"]],
+        ["2031-06-30T15:00:00Z", "2031-07-01T15:00:00Z"]
+    );
+    let is_logged = async || office.service.log().contains("quotaExceeded").then_some(());
+    eventually("the log names the quota", is_logged).await;
+}
+
+/// Users keep their copies. The files for other systems need those, so they are only read here.
+async fn the_files_of_the_last_release_work_unchanged(case: &Case) {
+    let files = "tests/it/released/mappings-0.7.0";
+    for name in ["indico", "json-server", "pretix"] {
+        let file = format!("{}/{files}/{name}.toml", env!("CARGO_MANIFEST_DIR"));
+        jobs::booking::rest::Mapping::read(file.as_ref()).unwrap();
+    }
+    for vendor in [Vendor::Microsoft, Vendor::Google, Vendor::Garoon] {
+        let case = Case::new(case.engine).await;
+        let calendar = Calendar::with_file_in(files, &case, vendor, false).await;
+        let words = ["booking", "check", "--book", "ROOM-1", "--clash"];
+        calendar.program(&case, "reservation-ctl").arguments(words).run().await.expect_success();
+        let office = Office::open(&case, vendor, calendar).await;
+        office.books_and_refuses_a_clash().await;
+        office.books_once_through_troubles().await;
     }
 }

@@ -747,6 +747,9 @@ async fn a_change_stores_the_new_id_of_its_booking(case: &Case) {
         ("{booking_id}", "{row.id}"),
         ("{booking_id}", "{row.id}"),
     ];
+    let claims = [&edits[..], &[("format = 1", "format = 1\nstable_ids = true")]].concat();
+    let failed = check(case, &server, &claims).await;
+    assert!(failed.stderr.contains("remove `stable_ids`"), "{failed:?}");
     check(case, &server, &edits).await.expect_success();
     let service = server.program(case, "api", &edits).start().await;
     let id = service.settle(&case.key(), &request("taro")).await.expect_reserved().id();

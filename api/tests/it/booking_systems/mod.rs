@@ -2,7 +2,9 @@
 
 pub(crate) mod adapters;
 mod calendars;
+mod certificates;
 mod content_codings;
+mod expressions;
 mod indico;
 mod mappings;
 mod octo;

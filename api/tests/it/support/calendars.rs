@@ -11,6 +11,7 @@ use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio_rustls::rustls::{ServerConfig, crypto};
 
+use super::openssl::openssl;
 use super::prelude::*;
 use super::service::Setup;
 use crate::common::mock;
@@ -52,8 +53,11 @@ pub enum Trouble {
     Throttled,
     /// The event is gone between our lookup and our deletion.
     StaffWereFaster,
+    /// The vendor answers with this status and code, and does nothing.
+    Error(u16, &'static str),
 }
 
+#[derive(Clone)]
 pub struct Event {
     /// The body of its creation.
     pub sent: Value,
@@ -73,6 +77,8 @@ pub struct State {
     pub has_manager: bool,
     /// Lookups show nothing.
     pub lags: bool,
+    /// Google shows only the dates of the events.
+    pub is_all_day: bool,
     /// The one credential that works is gone. A new login brings another.
     pub has_expired: bool,
     pub logins: usize,
@@ -83,12 +89,6 @@ pub struct Calendar {
     state: Arc<Mutex<State>>,
     folder: PathBuf,
     url: String,
-}
-
-fn openssl(folder: &Path, words: &str) {
-    let mut command = std::process::Command::new("openssl");
-    let made = command.args(words.split_whitespace()).current_dir(folder).output().unwrap();
-    assert!(made.status.success(), "this test needs openssl: {made:?}");
 }
 
 /// Puts TLS in front of a port. `calendar.crt` in the folder is its certificate.
@@ -113,6 +113,10 @@ async fn with_tls(folder: &Path, plain: u16) -> u16 {
 
 impl Calendar {
     pub async fn start(case: &Case, vendor: Vendor, is_awkward: bool) -> Self {
+        Self::with_file_in("../mappings", case, vendor, is_awkward).await
+    }
+
+    pub async fn with_file_in(files: &str, case: &Case, vendor: Vendor, is_awkward: bool) -> Self {
         let state = Arc::new(Mutex::new(State {
             vendor,
             is_awkward,
@@ -120,6 +124,7 @@ impl Calendar {
             troubles: VecDeque::new(),
             has_manager: false,
             lags: false,
+            is_all_day: false,
             has_expired: false,
             logins: 0,
             lookups: 0,
@@ -133,7 +138,7 @@ impl Calendar {
             "token_uri": format!("{origin}/token")
         });
         std::fs::write(folder.join("google.json"), key.to_string()).unwrap();
-        let shipped = format!("{}/../mappings/{name}.toml", env!("CARGO_MANIFEST_DIR"));
+        let shipped = format!("{}/{files}/{name}.toml", env!("CARGO_MANIFEST_DIR"));
         let file = std::fs::read_to_string(shipped).unwrap();
         let file = file.replace("https://login.microsoftonline.com", &origin);
         std::fs::write(folder.join("calendar.toml"), file).unwrap();
@@ -244,6 +249,7 @@ impl State {
         };
         let answer = match (trouble, words[0]) {
             (Some(Trouble::RequestLost), _) => return lost,
+            (Some(Trouble::Error(status, code)), _) => return self.error(status, code),
             (Some(Trouble::Throttled), _) if !(self.vendor == Google && self.is_awkward) => {
                 return throttled;
             }
@@ -404,6 +410,7 @@ impl State {
             Microsoft => {
                 json!({"dateTime": at.format("%FT%T.0000000").to_string(), "timeZone": "UTC"})
             }
+            Google if self.is_all_day => json!({"date": at.format("%F").to_string()}),
             _ => {
                 json!({"dateTime": at.with_timezone(&tokyo).to_rfc3339(), "timeZone": "Asia/Tokyo"})
             }

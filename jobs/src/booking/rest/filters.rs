@@ -2,6 +2,7 @@
 //! number.
 
 use base64::Engine as _;
+use chrono::format::{Parsed, StrftimeItems};
 use chrono::{
     DateTime, Datelike as _, NaiveDate, NaiveDateTime, SecondsFormat, TimeDelta, Timelike as _, Utc,
 };
@@ -9,7 +10,7 @@ use minijinja::value::{Rest, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value, filters};
 
 use super::language::{failure, failure_on};
-use super::remarks;
+use super::{remarks, warnings};
 use crate::booking::shown::Day;
 use crate::booking::zone::Zone;
 
@@ -71,6 +72,14 @@ fn defined(value: &Value) -> Result<&Value, Error> {
     if value.is_undefined() { Err(ErrorKind::UndefinedError.into()) } else { Ok(value) }
 }
 
+/// The sum of two lists and a slice are only iterable.
+fn elements(list: &Value, otherwise: &'static str) -> Result<Vec<Value>, Error> {
+    match defined(list)?.kind() {
+        ValueKind::Seq | ValueKind::Iterable => Ok(list.try_iter()?.collect()),
+        _ => Err(failure(otherwise)),
+    }
+}
+
 /// In a request, a default text also stands for none, which `~` would write as "None". In a
 /// response null stays null, because it may say that there is no further page.
 fn default(state: &State, value: &Value, arguments: Rest<Value>) -> Result<Value, Error> {
@@ -82,12 +91,10 @@ fn default(state: &State, value: &Value, arguments: Rest<Value>) -> Result<Value
 /// The element whose member is `wanted`, in any case, or none. `path` may lead to a nested member.
 /// One element may lack it, as a guest may lack an address. If all do, it is misspelt.
 fn pick(list: &Value, path: &str, wanted: &Value) -> Result<Value, Error> {
-    if defined(list)?.kind() != ValueKind::Seq {
-        return Err(failure("`pick` got no list"));
-    }
+    let all = elements(list, "`pick` got no list")?;
     let wanted = text_of(wanted)?.to_lowercase();
-    let (mut picked, mut is_known) = (None, list.len() == Some(0));
-    for one in list.try_iter()? {
+    let (mut picked, mut is_known) = (None, all.is_empty());
+    for one in all {
         let member = path.split('.').try_fold(one.clone(), |whole, name| whole.get_attr(name));
         let Some(member) = member.ok().filter(|member| !member.is_undefined()) else { continue };
         is_known = true;
@@ -104,19 +111,15 @@ fn pick(list: &Value, path: &str, wanted: &Value) -> Result<Value, Error> {
 
 /// One member of each element. Unlike the library's `map`, it fails if an element lacks it.
 fn pluck(list: &Value, name: &str) -> Result<Vec<Value>, Error> {
-    if defined(list)?.kind() != ValueKind::Seq {
-        return Err(failure("`pluck` got no list"));
-    }
-    list.try_iter()?.map(|one| defined(&one.get_attr(name)?).cloned()).collect()
+    let all = elements(list, "`pluck` got no list")?;
+    all.iter().map(|one| defined(&one.get_attr(name)?).cloned()).collect()
 }
 
 /// The elements whose member is none, false, 0 or empty. Unlike the library's `rejectattr`, it fails
 /// if an element lacks it.
 fn without(list: &Value, name: &str) -> Result<Vec<Value>, Error> {
-    if defined(list)?.kind() != ValueKind::Seq {
-        return Err(failure("`without` got no list"));
-    }
-    let elements = list.try_iter()?.zip(pluck(list, name)?);
+    let all = elements(list, "`without` got no list")?;
+    let elements = all.into_iter().zip(pluck(list, name)?);
     Ok(elements.filter(|(_, member)| !member.is_true()).map(|(one, _)| one).collect())
 }
 
@@ -147,7 +150,7 @@ fn on_text(value: &Value, change: impl FnOnce(&str) -> String) -> Result<Value, 
 /// A truth value, a list or a table becomes its JSON.
 fn string(value: &Value) -> Result<Value, Error> {
     match value.kind() {
-        ValueKind::Bool | ValueKind::Seq | ValueKind::Map => {
+        ValueKind::Bool | ValueKind::Seq | ValueKind::Iterable | ValueKind::Map => {
             Ok(serde_json::to_string(value).map_err(|_| failure("`string` got no JSON"))?.into())
         }
         _ => on_text(value, str::to_owned),
@@ -227,6 +230,14 @@ fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Er
         return Ok(value.clone());
     }
     let (text, zone) = (value.to_string(), zone(zone_name)?);
+    if has_partial_time(&text, format) {
+        let hint = "the format of `read_time` has only a part of a time, so it reads only the day; \
+             write %H:%M, or %I:%M with %p";
+        if remarks::is_building() {
+            return Err(failure(hint));
+        }
+        warnings::doubt(hint);
+    }
     let day = || {
         let day = NaiveDate::parse_from_str(&text, format).ok()?;
         let (start, end) = (zone.start_of(day)?, zone.start_of(day.succ_opt()?)?);
@@ -246,4 +257,12 @@ fn read_time(value: &Value, format: &str, zone_name: &Value) -> Result<Value, Er
     // West of Greenwich, the usual "no end" lies in the year 10000 of UTC.
     let is_no_end = at.year() > 9999 && at - LAST_MINUTE < TimeDelta::days(1);
     Ok(if is_no_end { LAST_MINUTE } else { at }.to_rfc3339_opts(SecondsFormat::AutoSi, true).into())
+}
+
+/// chrono drops an hour that lacks its minutes, or its AM or PM.
+fn has_partial_time(text: &str, format: &str) -> bool {
+    let mut parsed = Parsed::new();
+    chrono::format::parse(&mut parsed, text, StrftimeItems::new(format)).is_ok()
+        && parsed.hour_mod_12().or(parsed.minute()).is_some()
+        && parsed.to_naive_datetime_with_offset(0).is_err()
 }

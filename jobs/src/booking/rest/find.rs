@@ -38,20 +38,24 @@ impl RestBookingSystem {
             .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
             .await?;
         let reference = self.form_of(context.reference);
-        let (rows, complete) = match meaning {
+        let (mut rows, complete) = match meaning {
             Meaning::Absent => return Ok(Vec::new()),
             Meaning::List { rows, complete } => {
                 let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
                 let blame = |mistake| response.blame(mistake);
                 let rows = rows.typed(&response.scope, "a list", list).map_err(blame)?;
-                (rows, complete.is_true(&response.scope).map_err(blame)?)
+                (rows, complete.is_true(&response.scope))
             }
             other => {
-                return self
-                    .only_row(other, &response, &reference, &scope, needed)
-                    .map(|row| vec![row]);
+                let row = self.only_row(other, &response, &reference, &scope, needed)?;
+                // One row does not prove that ours is gone.
+                if self.has_other_id(&row.json, &scope, context) {
+                    return Err(Unanswered::Unknown(Fault::OtherBooking));
+                }
+                return Ok(vec![row]);
             }
         };
+        rows.retain(|row| !self.has_other_id(row, &scope, context));
         let (mut ours, mut unreadable, mut has_others) = (Vec::new(), None::<Mistake>, false);
         let mut doubtful = None;
         for row in rows {
@@ -83,7 +87,7 @@ impl RestBookingSystem {
         match unreadable.or(doubtful.filter(|_| !has_own_row)) {
             _ if !standing.is_empty() => Ok(standing),
             Some(mistake) => Err(mistake.into()),
-            None if complete => {
+            None if complete.map_err(|mistake| response.blame(mistake))? => {
                 // A change may have left a cancelled predecessor.
                 ended.sort_by_key(|row| row.has_id(context.booking_id));
                 Ok(Vec::from_iter(ended.pop()))

@@ -8,6 +8,7 @@ use std::sync::LazyLock;
 use minijinja::value::{Object, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, Expression, UndefinedBehavior, Value, tests};
 
+use super::comparisons;
 use super::filters::{self, FILTERS};
 
 /// The work for about 32 MB of text. A response has at most 1 MiB.
@@ -20,6 +21,7 @@ static ENVIRONMENT: LazyLock<Environment<'static>> = LazyLock::new(|| {
     language.set_fuel(Some(FUEL));
     language.add_global("omit", Value::from_object(Omit));
     filters::add_to(&mut language);
+    language.add_filter(comparisons::FILTER, comparisons::compare);
     language.add_test("defined", tests::is_defined);
     let kinds =
         [ValueKind::Map, ValueKind::None, ValueKind::Number, ValueKind::Seq, ValueKind::String];
@@ -103,6 +105,14 @@ pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, Stri
     }
     refuse_none_as_text(&code)?;
     Ok(compiled)
+}
+
+/// Compiles an expression that [`compile`] has accepted, with the operators of [`comparisons`].
+pub(super) fn compile_condition(
+    source: &str,
+    is_strict: bool,
+) -> Result<Expression<'static, 'static>, Error> {
+    ENVIRONMENT.compile_expression_owned(comparisons::rewrite(source, is_strict))
 }
 
 /// `~` makes none the text "None", and the library has no way to change that. This finds the usual

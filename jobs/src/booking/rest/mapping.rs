@@ -18,11 +18,12 @@ use super::template::{Template, Uses};
 use crate::process::text_file;
 use crate::process::values::{duration, duration_or_zero};
 
-const TABLES: [&str; 15] = [
+const TABLES: [&str; 16] = [
     "format",
     "deduplicates",
     "absent_after",
     "keeps_cancelled",
+    "stable_ids",
     "headers",
     "rules",
     "reference",
@@ -52,6 +53,10 @@ pub struct Mapping {
     pub(crate) absent_after: Duration,
     /// The system still shows a booking after its cancellation.
     pub(crate) keeps_cancelled: bool,
+    /// The file says `keeps_cancelled = false`, so `booking check` does not advise otherwise.
+    pub(crate) forgets_cancelled: bool,
+    /// A booking keeps its id, whoever changes it.
+    pub(crate) stable_ids: bool,
     pub(super) headers: Headers,
     /// They follow the rules of each call.
     pub(super) rules: Vec<Rule>,
@@ -113,10 +118,8 @@ impl Mapping {
         let absent_after = duration_or_zero(absent_after.text()?)
             .map_err(|why| absent_after.place.mistake(format!("is wrong: {why}")))?;
 
-        let keeps_cancelled = file.optional("keeps_cancelled").map_or(Ok(false), |node| {
-            let value = node.scalar().and_then(Value::as_bool);
-            value.ok_or_else(|| node.place.mistake("must be true or false, without quotes"))
-        })?;
+        let keeps_cancelled = file.optional("keeps_cancelled").map(flag).transpose()?;
+        let stable_ids = file.optional("stable_ids").map_or(Ok(false), flag)?;
 
         let mut uses = Uses::default();
         let login = file.optional("login").map(|node| Login::read(node, &mut uses)).transpose()?;
@@ -201,7 +204,9 @@ impl Mapping {
         Ok(Self {
             deduplicates,
             absent_after,
-            keeps_cancelled,
+            keeps_cancelled: keeps_cancelled == Some(true),
+            forgets_cancelled: keeps_cancelled == Some(false),
+            stable_ids,
             headers,
             rules,
             reference,
@@ -273,6 +278,11 @@ fn details(node: Node, uses: &mut Uses) -> Result<Template, Mistake> {
         return Err(node.place.mistake("must be a table, with lines such as url = \"= row.url\""));
     }
     Template::read(node, &["row", "item"], uses)
+}
+
+fn flag(node: Node) -> Result<bool, Mistake> {
+    let value = node.scalar().and_then(Value::as_bool);
+    value.ok_or_else(|| node.place.mistake("must be true or false, without quotes"))
 }
 
 fn deduplicates(node: &Node) -> Result<Option<Duration>, Mistake> {

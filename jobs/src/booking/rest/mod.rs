@@ -4,6 +4,7 @@
 //! this adapter compares the references, and whatever the file does not explain is unknown.
 
 mod change;
+mod comparisons;
 mod continuity;
 mod document;
 mod filters;
@@ -20,7 +21,9 @@ mod rows;
 mod rules;
 mod service_account;
 mod settings;
+mod stable_ids;
 mod template;
+mod warnings;
 
 use std::error::Error;
 use std::sync::Arc;
@@ -299,6 +302,7 @@ impl RestBookingSystem {
                 continue;
             }
             transcript::note(format_args!("rule in line {}: {}", rule.place.line, rule.word));
+            warnings::log_cause(rule, status);
             return Err(match &rule.meaning {
                 Meaning::Refused { reason, text } => {
                     let mut secrets = Secrets::default();

@@ -100,6 +100,10 @@ impl RowReader {
         self.shown.iter().any(|(name, _)| *name == member)
     }
 
+    pub(super) fn id_of(&self, row: &Value, booking: &Scope) -> Result<String, Mistake> {
+        booking_id(&self.id, &booking.and(&Scope::of(&json!({"row": row}))))
+    }
+
     /// Reads one row. `reference` is ours, in the form of the system. A member of [`SHOWN`] that is
     /// not `needed` may be unreadable.
     pub(super) fn owner(

@@ -11,6 +11,7 @@ use crate::booking::adapter::Fault;
 use crate::booking::client::Reply;
 use crate::booking::secrets::Secrets;
 use crate::booking::{Reason, Refusal, transcript};
+use crate::process::log_limiter::LogLimiter;
 
 /// The names that rules have besides those of the booking.
 const RESPONSE: [&str; 4] = ["status", "headers", "body", "text"];
@@ -61,6 +62,8 @@ pub(super) struct Rule {
     pub(super) meaning: Meaning,
     statuses: Vec<u16>,
     when: Option<Template>,
+    pub(super) when_text: Option<String>,
+    pub(super) logs: LogLimiter,
 }
 
 impl Rule {
@@ -80,9 +83,13 @@ impl Rule {
         let statuses =
             statuses.iter().map(|node| node.number(200, 599)).collect::<Result<Vec<_>, _>>()?;
         let mut read = Uses::default();
-        let when = table
-            .optional("when")
-            .map(|node| Template::read_computed(node, &names, &mut read))
+        let when = table.optional("when");
+        let when_text = when.as_ref().and_then(|node| node.text().ok()).map(str::to_owned);
+        let when = when
+            .map(|node| match meanings == FIND {
+                true => Template::read_condition(node, &names, &mut read, false),
+                false => Template::read_computed(node, &names, &mut read),
+            })
             .transpose()?;
         if let Some(when) =
             when.as_ref().filter(|_| !["headers", "body", "text"].iter().any(|name| read.has(name)))
@@ -120,10 +127,15 @@ impl Rule {
                 rows: computed(
                     table.required("rows", "the list of bookings, such as \"= body.results\"")?,
                 )?,
-                complete: computed(table.required(
-                    "complete",
-                    "whether there is no further page, such as \"= body.next is none\"",
-                )?)?,
+                complete: Template::read_condition(
+                    table.required(
+                        "complete",
+                        "whether there is no further page, such as \"= body.next is none\"",
+                    )?,
+                    &names,
+                    uses,
+                    true,
+                )?,
             },
             "absent" => Meaning::Absent,
             "done" => Meaning::Done,
@@ -144,7 +156,15 @@ impl Rule {
             Some(left) => {
                 Err(left.place.mistake(format!("does not belong to this rule for `{word}`")))
             }
-            None => Ok(Self { place: table.place, word, meaning, statuses, when }),
+            None => Ok(Self {
+                place: table.place,
+                word,
+                meaning,
+                statuses,
+                when,
+                when_text,
+                logs: LogLimiter::default(),
+            }),
         }
     }
 

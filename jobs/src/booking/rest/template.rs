@@ -138,6 +138,23 @@ impl Template {
         }
     }
 
+    /// As [`Template::read_computed`], for a condition that may prove a booking absent. See
+    /// [`super::comparisons::compare`].
+    pub(super) fn read_condition(
+        node: Node,
+        names: &[&str],
+        uses: &mut Uses,
+        is_strict: bool,
+    ) -> Result<Self, Mistake> {
+        let source = node.text().unwrap_or_default().replacen('=', "", 1);
+        let mut template = Self::read_computed(node, names, uses)?;
+        if let Form::Expression { compiled, .. } = &mut template.form {
+            **compiled = language::compile_condition(&source, is_strict)
+                .map_err(|_| template.place.mistake("has a comparison that cannot be read"))?;
+        }
+        Ok(template)
+    }
+
     pub(super) fn expression(
         source: &str,
         place: Place,

@@ -78,6 +78,9 @@ pub(super) async fn check(
     if let Some(warning) = booking.clear_text_warning() {
         print_error(format_args!("warning: {warning}"));
     }
+    for warning in booking.rest.mapping().iter().flat_map(|mapping| mapping.warnings()) {
+        print_error(format_args!("warning: {warning}"));
+    }
     let address = url.as_str().trim_end_matches('/').to_owned();
     let (system, settings) =
         (config::booking_system(booking, url, None)?, config::settle_settings(booking, keys));

@@ -1,0 +1,115 @@
+//! Compares numbers as numbers in the rules of `[find]`, also if they arrive as text.
+//!
+//! Every header is a text. MiniJinja orders all numbers below all texts, and "10" below "9". So
+//! `body | length < headers['x-per-page']` would call every page the last one, and the service
+//! would book again. The library has no hook for operators, so each comparison becomes a filter.
+
+use minijinja::{Error, ErrorKind, Value};
+
+use super::language::failure;
+
+/// A mapping cannot name this filter, because `FILTERS` does not list it.
+pub(super) const FILTER: &str = "compare";
+const OPERATORS: [&str; 6] = ["==", "!=", "<=", ">=", "<", ">"];
+/// These bind less tightly than a comparison, so they end its operands.
+const SEPARATORS: [&str; 7] = [",", ":", "=", "and", "or", "if", "else"];
+
+/// Turns `a < b` into `([a, '<', b] | compare(is_strict))`. The `source` must be valid.
+pub(super) fn rewrite(mut source: &str, is_strict: bool) -> String {
+    rewrite_group(&mut source, is_strict)
+}
+
+/// Consumes `rest` up to and including the bracket that closes the group.
+fn rewrite_group(rest: &mut &str, is_strict: bool) -> String {
+    let (mut done, mut term, mut compares) = (String::new(), String::new(), false);
+    loop {
+        let token = next_token(rest);
+        let is_end = matches!(token, "" | ")" | "]" | "}");
+        // Any later `not` belongs to `is not` or `not in`.
+        if is_end || SEPARATORS.contains(&token) || (token == "not" && term.trim().is_empty()) {
+            if std::mem::take(&mut compares) {
+                term = format!(" ([{term}] | {FILTER}({is_strict})) ");
+            }
+            done.extend([&std::mem::take(&mut term), token]);
+            if is_end {
+                return done;
+            }
+        } else if OPERATORS.contains(&token) {
+            compares = true;
+            term.extend([", '", token, "', "]);
+        } else {
+            term.push_str(token);
+            if matches!(token, "(" | "[" | "{") {
+                term.push_str(&rewrite_group(rest, is_strict));
+            }
+        }
+    }
+}
+
+/// Consumes a quoted text, a name with its dots, an operator, or one character.
+fn next_token<'a>(rest: &mut &'a str) -> &'a str {
+    let is_of_name = |c: char| c.is_alphanumeric() || "_.".contains(c);
+    let length = match rest.chars().next() {
+        Some(quote @ ('\'' | '"')) => {
+            let mut is_escaped = false;
+            let closes = |c| {
+                let was_escaped = is_escaped;
+                is_escaped = c == '\\' && !was_escaped;
+                c == quote && !was_escaped
+            };
+            rest[1..].find(closes).map(|at| at + 2)
+        }
+        Some(c) if is_of_name(c) => rest.find(|c| !is_of_name(c)),
+        first => {
+            let operator = OPERATORS.into_iter().find(|operator| rest.starts_with(operator));
+            operator.map(str::len).or(first.map(char::len_utf8))
+        }
+    };
+    let (token, after) = rest.split_at(length.unwrap_or(rest.len()));
+    *rest = after;
+    token
+}
+
+/// Evaluates a `chain` of operands with the operators between them. Values of different kinds have
+/// no order. Unless it `is_strict`, none is below everything, as in `body.error_code > 0`.
+pub(super) fn compare(chain: &Value, is_strict: bool) -> Result<bool, Error> {
+    for link in Vec::from_iter(chain.try_iter()?).windows(3).step_by(2) {
+        let (left, operator, right) = (&link[0], link[1].as_str().unwrap_or_default(), &link[2]);
+        if left.is_undefined() || right.is_undefined() {
+            return Err(ErrorKind::UndefinedError.into());
+        }
+        let is_order = operator.starts_with(['<', '>']);
+        // The ids "07" and "7" stay different.
+        let numbers = number(left).zip(number(right));
+        let numbers = numbers.filter(|_| is_order || left.kind() != right.kind());
+        let (left, right) = numbers.unwrap_or_else(|| (left.clone(), right.clone()));
+        let is_mixed = left.kind() != right.kind() || number(&left).xor(number(&right)).is_some();
+        let has_text = left.as_str().or(right.as_str()).is_some();
+        let has_number = left.is_number() || right.is_number();
+        if is_order && is_mixed && (is_strict || (has_text && has_number)) {
+            return Err(failure(
+                "it compares a number with something else; give `| int` a text with only digits",
+            ));
+        }
+        let holds = match operator {
+            "==" => left == right,
+            "!=" => left != right,
+            "<=" => left <= right,
+            ">=" => left >= right,
+            "<" => left < right,
+            _ => left > right,
+        };
+        if !holds {
+            return Ok(false);
+        }
+    }
+    Ok(true)
+}
+
+fn number(value: &Value) -> Option<Value> {
+    let Some(text) = value.as_str().map(str::trim) else {
+        return value.is_number().then(|| value.clone());
+    };
+    let fraction = || text.parse().ok().filter(|number: &f64| number.is_finite()).map(Value::from);
+    text.parse::<i128>().ok().map(Value::from).or_else(fraction)
+}

@@ -1,0 +1,48 @@
+//! Warns about a mapping that works, but probably not as its author meant.
+
+use std::sync::LazyLock;
+
+use super::Mapping;
+use super::rules::{Meaning, Rule};
+use crate::booking::transcript;
+use crate::process::boot_clock::BootInstant;
+use crate::process::log_limiter::LogLimiter;
+use crate::process::values::months_warning;
+
+static LOGS: LazyLock<LogLimiter> = LazyLock::new(LogLimiter::default);
+
+impl Mapping {
+    /// The lines for the start of a server and for `booking check`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn warnings(&self) -> Vec<String> {
+        let is_quoted =
+            |name: &&String| std::env::var(name).is_ok_and(|it| program::arguments::is_quoted(&it));
+        let quoted = self.secrets.iter().map(|(name, _)| name).filter(is_quoted).map(|name| {
+            format!(
+                "the value of {name} is in quotes, which are sent as a part of it; remove them \
+                 unless they belong to the secret"
+            )
+        });
+        let months = months_warning("`absent_after` in BOOKING_MAPPING", self.absent_after);
+        quoted.chain(months).collect()
+    }
+}
+
+/// Fails `booking check`. A running service only warns.
+pub(super) fn doubt(what: &'static str) {
+    if !transcript::doubt(what) && LOGS.pass(what, BootInstant::now()).is_some() {
+        tracing::warn!("BOOKING_MAPPING: {what}");
+    }
+}
+
+/// The log must not quote a response. But the condition that it has met names the cause, such as
+/// `quotaExceeded`.
+pub(super) fn log_cause(rule: &Rule, status: u16) {
+    if let (Meaning::Busy | Meaning::Misconfigured, Some(when)) = (&rule.meaning, &rule.when_text)
+        && let Some(left_out) = rule.logs.pass(rule.word, BootInstant::now())
+    {
+        let (line, is) = (rule.place.line, rule.word);
+        tracing::warn!(status, line, when, is, left_out, "a rule of BOOKING_MAPPING has matched");
+    }
+}
