@@ -101,7 +101,8 @@ async fn withdraw(service: &Service, creation: &Record) -> Result<bool, Problem>
     service.storage(async move { settler.withdraw(&creation).await }).await
 }
 
-/// Refuses a change or a cancellation while another one of its reservation is not settled.
+/// Refuses a change or a cancellation while another one of its reservation is not settled. A
+/// cancellation first tries to withdraw it.
 pub(super) async fn refuse_if_busy(
     service: &Service,
     request: &KeyedRequest,
@@ -109,9 +110,33 @@ pub(super) async fn refuse_if_busy(
     let Some(id) = request.intent.path_id().map(str::to_owned) else { return Ok(()) };
     let keys = service.keys.clone();
     match service.storage(async move { keys.find_unsettled_change(&id).await }).await? {
-        Some(unsettled) if unsettled.digest != request.digest => Err(reservation_busy(None)),
+        Some(unsettled) if unsettled.digest != request.digest => {
+            let is_free = matches!(request.intent, Intent::Cancel { .. })
+                && Box::pin(withdraw_change(service, request, unsettled)).await?;
+            if is_free { Ok(()) } else { Err(reservation_busy(None)) }
+        }
         Some(_) | None => Ok(()),
     }
+}
+
+/// Returns false if the `change` may have been sent. A cancellation that fails its preconditions or
+/// the rate limit withdraws nothing.
+async fn withdraw_change(
+    service: &Service,
+    cancellation: &KeyedRequest,
+    change: Record,
+) -> Result<bool, Problem> {
+    let (keys, seen) = (service.keys.clone(), change.clone());
+    if !service.storage(async move { keys.is_unsent_change(&seen).await }).await? {
+        return Ok(false);
+    }
+    // An earlier change may have made a new version since `If-Match` was checked.
+    of_reservation(service, cancellation).await?;
+    if !cancellation.is_admitted {
+        service.admit(&cancellation.account, cancellation.digest)?;
+    }
+    let settler = service.settler.clone();
+    service.storage(async move { settler.withdraw_change(&change).await }).await
 }
 
 /// Checks a change of this reservation.

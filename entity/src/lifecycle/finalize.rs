@@ -214,7 +214,7 @@ impl Keys {
         self.complete(&Target::FinalCheck(seen), response, effect, retention_ms).await
     }
 
-    /// Stores the refusal of a creation that is cancelled while it is marked as not sent. A key
+    /// Stores the refusal of a request that is cancelled while it is marked as not sent. A key
     /// without the mark stays as it is.
     ///
     /// # Errors

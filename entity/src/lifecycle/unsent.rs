@@ -14,7 +14,7 @@ use crate::database::batch::{BatchSql, Kind, WriteBatches as _};
 use crate::database::group_commit::Batched;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
-use crate::key::{Event, KeyDigest};
+use crate::key::{Event, KeyDigest, Operation, Record};
 
 /// What a worker says about its request.
 #[doc(hidden)]
@@ -121,6 +121,13 @@ impl Keys {
         mark: Mark,
     ) -> Result<Transition, StoreError> {
         self.marks.commit(&self.db, Write { lease: lease.clone(), version, mark }).await
+    }
+
+    /// Whether a cancellation could withdraw this key now. Only [`Keys::refuse_unsent`] decides the
+    /// race with its worker.
+    #[doc(hidden)]
+    pub async fn is_unsent_change(&self, key: &Record) -> Result<bool, StoreError> {
+        Ok(key.operation == Operation::Change && self.marks(key).await?.is_unsent)
     }
 
     /// Lets [`Keys::take_over_unsent`] pass over this key while its item is paused.

@@ -8,7 +8,7 @@ use entity::key::{Fingerprint, KeyDigest, Operation, Record, State, StoredRespon
 use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, Precondition, Transition,
 };
-use entity::tables::reservation::Reservation;
+use entity::tables::reservation::{self, Reservation};
 use serde::Deserialize;
 use tokio::time::timeout;
 use uuid::Uuid;
@@ -91,6 +91,21 @@ impl Settler {
         })
     }
 
+    /// Stores a refusal for a `change` that is marked as not sent, so that a cancellation can claim
+    /// its reservation. Returns false if the key has no mark: its worker removes it before a call.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the refusal may be stored.
+    pub async fn withdraw_change(&self, change: &Record) -> Result<bool, StoreError> {
+        // The cancellation can still fail, so this does not call the reservation cancelled.
+        let detail =
+            "A request to cancel the reservation withdrew this change. Nothing was changed.";
+        let refusal = Refusal { detail: Some(detail.into()), ..Refusal::default() };
+        let response = representation::refusal_of(change, &self.settings().public_base, &refusal);
+        let kept_ms = millis(self.settings().retention);
+        Ok(self.keys().refuse_unsent(change, &response, kept_ms).await? == Transition::Applied)
+    }
+
     /// Cancels a confirmed reservation as `DELETE` does, under the same key. Run it in a task of its
     /// own, as [`Settler::run`].
     ///
@@ -108,6 +123,14 @@ impl Settler {
         reservation: &Reservation,
     ) -> Result<Cancelled, StoreError> {
         let Reservation { account, id, version, .. } = reservation;
+        // The version is read after the key, and cannot change while that key is unsettled.
+        if let Some(change) = self.keys().find_unsettled_change(id).await?
+            && self.keys().is_unsent_change(&change).await?
+            && let Some(current) = reservation::find(self.keys().db(), account, id).await?
+            && current.version == *version
+        {
+            self.withdraw_change(&change).await?;
+        }
         // As for a request, the turn comes before the claim. So no key waits without a send.
         let lane = Lane::of_cancellations(account, &reservation.details.item_code);
         let mut place = self.gate().line_up(lane, Priority::Settling);

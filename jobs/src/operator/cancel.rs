@@ -107,8 +107,11 @@ impl Operator {
         if let Some(change) = waiting {
             return Ok(Cancellable::Waiting(change));
         }
-        if seen.busy_for_ms.is_some() || self.keys.find_unsettled_change(&seen.id).await?.is_some()
-        {
+        let is_changing = match self.keys.find_unsettled_change(&seen.id).await? {
+            Some(change) => here_only || !self.keys.is_unsent_change(&change).await?,
+            None => false,
+        };
+        if seen.busy_for_ms.is_some() || is_changing {
             return Err(NotDone::busy());
         }
         let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;

@@ -169,7 +169,6 @@ async fn a_change_that_waited_is_sent_after_an_outage(case: &Case) {
     let change = service.patch(&made.id(), &case.key(), "*", &json!({"quantity": 2}));
     assert_eq!(change.prefer("respond-async").await.status, 202);
     eventually("it waits", async || (case.database.number(MARKED).await == 1).then_some(())).await;
-    service.delete(&made.id()).await.expect_problem(409, "reservation-busy");
     service.kill_9();
     case.lapse_leases().await;
     upstream.open().await;

@@ -11,3 +11,4 @@ mod prefer;
 mod refusals;
 mod scenarios;
 mod scope;
+mod withdrawn_changes;
