@@ -14,7 +14,7 @@ use sea_orm_migration::sea_orm::sqlx::sqlite::{SqliteConnectOptions, SqliteConne
 use sea_orm_migration::sea_orm::sqlx::{self, ConnectOptions as _, Connection as _, Row as _};
 
 use crate::connect::{self, ConnectError, Place};
-use crate::sqlite_files::{beside, identity, used_by};
+use crate::sqlite_files::{beside, identity, used_by, with_temporary_folder};
 
 /// Why there is no backup, or why the database is as it was before the restore.
 #[derive(Debug, thiserror::Error)]
@@ -187,7 +187,7 @@ fn sqlite_file(database_url: &str) -> Result<PathBuf, BackupError> {
 
 /// Follows symbolic links, also to a file that is missing. SQLite keeps its log beside that file,
 /// and a rename would replace the link itself.
-fn behind_links(file: &Path) -> PathBuf {
+pub(crate) fn behind_links(file: &Path) -> PathBuf {
     // As many as Linux follows.
     const MAX_LINKS: usize = 40;
     let target =
@@ -203,7 +203,7 @@ fn is_failed_write(error: &sqlx::Error) -> bool {
     )
 }
 
-fn folder(file: &Path) -> &Path {
+pub(crate) fn folder(file: &Path) -> &Path {
     file.parent().filter(|folder| !folder.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
@@ -212,8 +212,7 @@ fn sync_folder(folder: &Path) -> io::Result<()> {
 }
 
 async fn open(file: &Path) -> Result<SqliteConnection, sqlx::Error> {
-    SqliteConnectOptions::new()
-        .filename(file)
+    with_temporary_folder(SqliteConnectOptions::new().filename(file))
         .busy_timeout(LOCK_TIMEOUT)
         .disable_statement_logging()
         .connect()

@@ -13,7 +13,7 @@ use sea_orm_migration::sea_orm::{ConnectOptions, Database, DatabaseConnection, D
 
 use crate::session::Sessions;
 pub use crate::sqlite_files::{Identity as FileIdentity, identity};
-use crate::sqlite_files::{OpenedFile, unusable};
+use crate::sqlite_files::{OpenedFile, unusable, with_temporary_folder};
 use crate::{postgres_advice, postgres_url, server};
 
 /// Why a database was not opened. The messages never contain the URL, because it may contain a
@@ -154,7 +154,8 @@ pub async fn open(
         opened.set(identity(file));
         let (file, opened) = (file.clone(), Arc::clone(&opened));
         options.map_sqlx_sqlite_opts(move |o| {
-            o.pragma("journal_mode", "WAL")
+            with_temporary_folder(o)
+                .pragma("journal_mode", "WAL")
                 .pragma("synchronous", "FULL")
                 // On macOS, the data is on the disk only with these two. Elsewhere they change
                 // nothing.

@@ -10,6 +10,9 @@ use std::time::{Duration, Instant};
 
 use rustix::fs::{Access, Dev, access, major, minor};
 use rustix::io::Errno;
+use sea_orm_migration::sea_orm::sqlx::sqlite::SqliteConnectOptions;
+
+use crate::backup::{behind_links, folder};
 
 /// Device and inode of the file that has this name now.
 #[must_use]
@@ -74,6 +77,30 @@ pub(crate) fn unusable(database: &Path) -> Option<(PathBuf, String)> {
 /// deletes its journal after each commit.
 fn refused(file: &Path, wanted: Access) -> Option<io::Error> {
     access(file, wanted).err().filter(|error| *error != Errno::NOENT).map(io::Error::from)
+}
+
+/// Puts SQLite's temporary files beside the database if it can write to none of its usual folders,
+/// as on a read-only root file system. Savepoints and large sorts need such files. With
+/// `temp_store = MEMORY`, a migration would need memory in proportion to the database.
+///
+/// The pragma holds for the whole process. The alternative, `SQLITE_TMPDIR`, cannot be set safely
+/// once threads run.
+pub(crate) fn with_temporary_folder(options: SqliteConnectOptions) -> SqliteConnectOptions {
+    let is_writable = |folder: &Path| {
+        folder.is_dir() && access(folder, Access::WRITE_OK | Access::EXEC_OK).is_ok()
+    };
+    let named = ["SQLITE_TMPDIR", "TMPDIR"].into_iter().filter_map(std::env::var_os);
+    let mut usual = named.chain(["/var/tmp", "/usr/tmp", "/tmp", "."].map(OsString::from));
+    if usual.any(|folder| is_writable(folder.as_ref())) {
+        return options;
+    }
+    let database = behind_links(options.get_filename());
+    match folder(&database).to_str().filter(|own| is_writable(own.as_ref())) {
+        Some(own) => {
+            options.pragma("temp_store_directory", format!("'{}'", own.replace('\'', "''")))
+        }
+        None => options,
+    }
 }
 
 pub(crate) fn beside(database: &Path, suffix: &str) -> PathBuf {

@@ -6,6 +6,7 @@ mod forgotten_connections;
 mod move_account;
 mod pooler;
 mod postgres_addresses;
+mod read_only_root;
 mod released_databases;
 pub(crate) mod statements;
 mod storage;
