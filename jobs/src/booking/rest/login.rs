@@ -22,6 +22,9 @@ use crate::process::boot_clock::BootInstant;
 
 /// The pause after each refusal in a row. Some providers lock an account after ten.
 const REFUSAL_LASTS_S: [u64; 6] = [1, 4, 16, 64, 256, 900];
+/// With these statuses the login has not reached anything that checks credentials, as during the
+/// deploy of a gateway. It cannot lock an account, and a long pause would drop accepted requests.
+const NOT_ROUTED: [u16; 7] = [301, 307, 308, 404, 405, 410, 421];
 /// A token is kept this long if the response does not say (RFC 6749, section 5.1).
 const DEFAULT_SECONDS: u32 = 300;
 const JWT_GRANT: &str = "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Ajwt-bearer";
@@ -30,6 +33,8 @@ const JWT_GRANT: &str = "grant_type=urn%3Aietf%3Aparams%3Aoauth%3Agrant-type%3Aj
 pub(super) struct Login {
     described: Described,
     seconds: Option<Arc<Template>>,
+    /// The fields of the response that may hold the token, such as `data.token`.
+    token_fields: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -46,7 +51,11 @@ impl Login {
                 Template::expression("body.expires_in", node.place.clone(), &["body"], uses)?;
             let members = Box::new(service_account::Members::read(node, uses)?);
             let described = Described::ServiceAccount(members);
-            return Ok(Self { described, seconds: Some(Arc::new(seconds)) });
+            return Ok(Self {
+                described,
+                seconds: Some(Arc::new(seconds)),
+                token_fields: Vec::new(),
+            });
         }
         let others = ["url", "seconds", "service_account"];
         let mut table = node.table(&[&request::MEMBERS[..], &others].concat())?;
@@ -59,7 +68,22 @@ impl Login {
             seconds.map(|node| Template::read_computed(node, &["body"], uses)).transpose()?;
         let url = url.transpose()?;
         let request = Arc::new(Request::read(&mut table, &["secret"], uses)?);
-        Ok(Self { described: Described::Request(request, url), seconds: seconds.map(Arc::new) })
+        Ok(Self {
+            described: Described::Request(request, url),
+            seconds: seconds.map(Arc::new),
+            token_fields: Vec::new(),
+        })
+    }
+
+    /// Learns from the `uses` of the whole file where the token is. An expression such as
+    /// `login['x-token']` names no field, so any response may then have a token.
+    pub(super) fn used_by(self, uses: &Uses) -> Self {
+        if uses.0.contains_key("login") {
+            return self;
+        }
+        let fields = uses.0.keys().filter_map(|name| name.strip_prefix("login."));
+        let token_fields = fields.filter(|field| *field != "token_type").map(Into::into).collect();
+        Self { token_fields, ..self }
     }
 }
 
@@ -68,6 +92,8 @@ pub(super) struct Session {
     client: Client,
     credentials: Credentials,
     seconds: Option<Arc<Template>>,
+    /// As in [`Login`].
+    token_fields: Vec<String>,
     /// Has `secret`.
     secrets: Value,
     state: Mutex<State>,
@@ -136,7 +162,8 @@ impl Session {
         let client =
             url.map_or_else(|| Ok(booking.clone()), |url| Client::for_login(settings, url))?;
         let (seconds, secrets) = (login.seconds.clone(), secrets.clone());
-        Ok(Self { client, credentials, seconds, secrets, state: Mutex::default() })
+        let token_fields = login.token_fields.clone();
+        Ok(Self { client, credentials, seconds, token_fields, secrets, state: Mutex::default() })
     }
 
     /// The current token. Only one login runs at a time. All who waited for one that failed get its
@@ -153,8 +180,12 @@ impl Session {
                 Attempt { ends_at, result: Ok(token) }
             }
             Err(why) => {
-                // Some providers refuse with 200 and a page.
-                if matches!(why, Fault::LoginRefused { .. } | Fault::Unreadable(_)) {
+                let may_lock_account = match &why {
+                    Fault::LoginRefused { status, .. } => !NOT_ROUTED.contains(status),
+                    // Some providers refuse with 200 and a page.
+                    why => matches!(why, Fault::Unreadable(_)),
+                };
+                if may_lock_account {
                     let step = state.refusals.min(REFUSAL_LASTS_S.len() - 1);
                     pause_s = pause_s.max(REFUSAL_LASTS_S[step]);
                     state.refusals += 1;
@@ -204,10 +235,15 @@ impl Session {
             200..300 if response.is_page => {
                 return Err(Fault::unreadable("the body of the login is not JSON"));
             }
+            200..300 if self.lacks_token(&response) => {
+                let fields = self.token_fields.join("` or `");
+                transcript::note(format_args!("the response to the login has no `{fields}`"));
+                return Err(self.refusal(&response, &remarks.secrets));
+            }
             200..300 => {}
             407 => return Err(Fault::NotAccepted { status: 407 }),
             429 => return Err(Fault::Busy { retry_after_s: response.retry_after_s }),
-            500.. => return Err(reply.inconclusive()),
+            408 | 425 | 500.. => return Err(reply.inconclusive()),
             _ => return Err(self.refusal(&response, &remarks.secrets)),
         }
         let seconds = self.seconds.as_ref().and_then(|seconds| {
@@ -237,6 +273,15 @@ impl Session {
             Token { scope: Scope::of(&json!({"login": response.body})), number: rand::random() };
         // Nine tenths, so that a token does not end on its way.
         Ok((began.plus_ms(i64::from(seconds) * 900), token))
+    }
+
+    /// One field is enough, because an expression may have a default for the others.
+    fn lacks_token(&self, response: &Response) -> bool {
+        let value_of = |field: &String| {
+            field.split('.').try_fold(response.body.as_ref()?, |value, name| value.get(name))
+        };
+        let mut values = self.token_fields.iter().filter_map(value_of);
+        !self.token_fields.is_empty() && values.all(|value| value.is_null() || value == "")
     }
 
     /// The fault goes into the log, so it keeps `error` only if that is a word without a secret.

@@ -210,7 +210,7 @@ impl Mapping {
             headers,
             rules,
             reference,
-            login,
+            login: login.map(|login| login.used_by(&uses)),
             items,
             create,
             find,

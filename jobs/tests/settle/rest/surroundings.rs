@@ -39,6 +39,42 @@ async fn a_refused_login_backs_off() {
     }
 }
 
+/// Counts the logins of a process that calls once per second for 100 s.
+async fn logins_in_100_s(mapped: &mut Mapped, status: u16, body: &str) -> usize {
+    for _ in 0..100 {
+        ask(mapped, status, "", body).await;
+        skip_for_test(Duration::from_secs(1));
+    }
+    mapped.targets().iter().filter(|target| *target == "POST /v1/token").count()
+}
+
+#[tokio::test]
+async fn a_login_that_nobody_has_judged_does_not_back_off() {
+    for status in [307, 404, 405, 408] {
+        let mut mapped = Mapped::with(&[LOGIN]).await;
+        assert_eq!(logins_in_100_s(&mut mapped, status, "<html>No route").await, 100, "{status}");
+    }
+}
+
+#[tokio::test]
+async fn a_login_without_a_token_is_refused() {
+    for (header, body, is_refused) in [
+        ("= login.access_token", r#"{"error":"invalid_client"}"#, true),
+        ("= login.token_type ~ login.token", r#"{"token_type":"Bearer","token":""}"#, true),
+        ("= login.data.token", r#"{"data":{"token":null}}"#, true),
+        ("= login.data.token", r#"{"data":{"token":"t"}}"#, false),
+        ("= login.id_token | default(login.token)", r#"{"token":"t"}"#, false),
+        ("= login.tokens[0].value", r#"{"tokens":[{"value":"t"}]}"#, false),
+        ("= login['x-token']", r#"{"x-token":"t"}"#, false),
+    ] {
+        let mut mapped = Mapped::with(&[("= secret.KEY", header), LOGIN]).await;
+        let (found, _) = ask(&mut mapped, 200, "", body).await;
+        let says_so = matches!(found, Lookup::Unknown(Fault::LoginRefused { status: 200, .. }));
+        let logins = logins_in_100_s(&mut mapped, 200, body).await;
+        assert_eq!((says_so, logins), (is_refused, if is_refused { 5 } else { 1 }), "{body}");
+    }
+}
+
 #[tokio::test]
 async fn a_login_waits_for_its_retry_after() {
     for status in [400, 429, 503] {
