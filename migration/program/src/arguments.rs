@@ -121,6 +121,7 @@ fn one_line(error: &clap::Error, command: &Command) -> String {
     }
     match error.source() {
         Some(why) => format!("invalid value for '{name}': {why}"),
+        None if value.is_empty() => line,
         None => line.replace(value, "..."),
     }
 }

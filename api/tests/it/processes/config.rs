@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 
 tests!(sqlite [
     a_bad_setting_stops_the_start_and_is_named,
+    an_empty_setting_is_named_or_harmless,
     a_misspelt_setting_stops_the_start,
     a_failed_start_prints_no_secret,
     a_port_in_use_stops_the_start,
@@ -177,6 +178,29 @@ async fn a_misspelt_setting_stops_the_start(case: &Case) {
 }
 
 /// `--help` and the tables in `docs/reference/settings.md` have the same settings and defaults.
+async fn an_empty_setting_is_named_or_harmless(case: &Case) {
+    let (upstream, _server) = case.start_service().await;
+    for (program, words) in [("api", ""), ("jobs", "--once"), ("migration", "status")] {
+        let help = case.program(program).arguments(["--help"]).run().await.stdout;
+        let settings = help.split("[env: ").skip(1).filter_map(|it| it.split(['=', ']']).next());
+        let names = Vec::from_iter(settings.chain(["LOG_FORMAT", "RUST_LOG"]));
+        assert!(names.contains(&"DATABASE_URL"), "{help}");
+        for name in names {
+            let setup = case.program(program).set("BOOKING_URL", upstream.url()).set(name, "");
+            let process = setup.arguments(words.split_whitespace()).spawn();
+            let works = eventually("it ends or serves", async || {
+                let serves = process.output().contains("http://").then_some(true);
+                process.exit_status().map(|status| status.success()).or(serves)
+            });
+            if !works.await {
+                let (log, flag) = (process.log(), name.to_lowercase().replace('_', "-"));
+                let is_named = log.contains(name) || log.contains(&format!("--{flag}"));
+                assert!(is_named && log.lines().count() == 1, "{program}, {name}=: {log}");
+            }
+        }
+    }
+}
+
 async fn help_lists_every_setting(case: &Case) {
     let help = case.program("api").arguments(["--help"]).run().await;
     help.expect_success();
