@@ -214,7 +214,7 @@ test("on a phone and in Japanese, what a guest wrote stays text and fits", async
     await page.getByRole("button", { name: "English" }).click();
     await page.getByText("1 match").waitFor();
     await page.getByRole("link", { name: "Keys" }).click();
-    await page.getByText("Keys that need attention").waitFor();
+    await page.getByText("Unsettled keys").waitFor();
     assert.deepEqual(problems, []);
 });
 
@@ -369,7 +369,7 @@ test("the list keeps its place, and Back and Reload show what was shown", async 
         await page.goBack();
         await shows("Fritz Kurz");
         await page.getByRole("link", { name: "Keys" }).click();
-        await page.getByText("Keys that need attention").waitFor();
+        await page.getByText("Unsettled keys").waitFor();
         await page.goBack();
         await shows("Fritz Kurz");
         assert.deepEqual([...addresses.filter((url) => /fritz|kari/i.test(url)), ...problems], []);

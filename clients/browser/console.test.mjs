@@ -202,7 +202,7 @@ test("it works on a phone, in the dark and in Japanese", async () => {
   await colleague.keyboard.press("Enter");
   await colleague.locator("#name", { hasText: reference }).waitFor();
   await page.getByRole("button", { name: "English" }).click();
-  await page.getByText("Keys that need attention").waitFor();
+  await page.getByText("Unsettled keys").waitFor();
   assert.deepEqual(problems, []);
 });
 

@@ -15,7 +15,7 @@ import { agreed, ask, say } from "./session.js";
  * @property {string} text
  * @property {import("./causes.js").Cause} cause
  */
-/** @typedef {{ items: Entry[], more: boolean }} Attention */
+/** @typedef {{ items: Entry[], more: boolean, more_broken_promises?: number }} Attention */
 
 /** What the list shows. It is drawn only when that changes, so a link or a button keeps the focus. */
 let drawn = "";
@@ -73,7 +73,9 @@ export function showAttention(list, changed) {
     const items = list?.items ?? [];
     $("attention").replaceChildren(...items.map((entry) => item(entry, changed)));
     $("attention-note").hidden = items.length > 0 && !list?.more;
-    $("attention-note").textContent = t(list ? (list.more ? "needsMore" : "needsNobody") : "listNotRead");
+    const note = t(list ? (list.more ? "needsMore" : "needsNobody") : "listNotRead");
+    const n = list?.more_broken_promises;
+    $("attention-note").textContent = n ? fill("needsMorePromises", { n }) : note;
 }
 
 $("keep-listed").addEventListener("click", () => /** @type {HTMLDialogElement} */ ($("dismiss")).close());

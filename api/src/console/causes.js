@@ -63,8 +63,26 @@ export const CAUSES = {
     "承認待ちの予約をキャンセルできていません。再試行は続けています",
   ],
   parked: ["the key was parked after a restore, so only a person settles it", "リストア後に保留にしたキーです。担当者が結果を登録してください"],
-  send_again: ["its caller must send it again", "呼び出し元に再送を依頼してください"],
-  order_has_reservation: ["its order has the reservation {value}, so send nothing again", "この注文には予約 {value} があります。再送は不要です"],
+  send_again: [
+    "its caller must send it again, unless it has done so under another key",
+    "別のキーで再送済みでなければ、呼び出し元に再送を依頼してください",
+  ],
+  order_has_reservation: [
+    "its order has the reservation {value} of the same item, so first compare its times and quantity with what the caller wants",
+    "この注文には同じ商品の予約 {value} があります。まず日時と数量を、呼び出し元の希望と照合してください",
+  ],
+  request_under_way: [
+    "this request or a similar one is under way now, so wait for its outcome",
+    "このリクエストか同様のリクエストを処理中です。結果が出るまで待ってください",
+  ],
+  changed_since: [
+    "the reservation has changed since, so first compare it with what the caller wants",
+    "予約はその後変更されています。まず現在の内容を、呼び出し元の希望と照合してください",
+  ],
+  ask_after_restore: [
+    "it may have been booked and cancelled after the restored backup was made, so first ask whether the caller still wants it",
+    "復元したバックアップの作成後に、予約されてキャンセルされた可能性があります。まず呼び出し元に、まだ必要か確認してください",
+  ],
 
   // The booking system says otherwise.
   booking_exists: ["the booking system does not confirm this: it has the booking {value}", "予約システムには予約 {value} があります"],

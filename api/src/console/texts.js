@@ -4,7 +4,7 @@ export const TEXTS = {
   title: ["Reservation console", "予約コンソール"], search: ["Key, reference, booking id, request id or order number", "キー、参照番号、予約 ID、リクエスト ID、注文番号など"],
   reservations: ["Reservations", "予約"], keys: ["Keys", "キー"],
   find: ["Find", "検索"], token: ["Operator token", "運用担当者用トークン"], signIn: ["Sign in", "ログイン"], now: ["Keys now", "現在のキー"],
-  waiting: ["Keys that need attention", "対応が必要なキー"], none: ["None. Every key is settled or has a worker.", "ありません。すべてのキーが確定しているか、処理中です。"],
+  waiting: ["Unsettled keys", "未確定のキー"], none: ["None. Every key is settled or has a worker.", "ありません。すべてのキーが確定しているか、処理中です。"],
   state: ["State", "状態"], reference: ["Reference", "参照番号"], account: ["Account", "アカウント"], age: ["Age", "経過時間"], next: ["Next step", "次の処理"],
   history: ["History", "履歴"], reason: ["Reason, for the audit", "理由（監査記録に残ります）"], bookingId: ["Booking id, if it was booked", "予約システムの ID（予約されていた場合）"],
   ask: ["Ask the booking system", "予約システムに照会"], lookAgain: ["Look again now", "今すぐ再確認"], booked: ["It was booked", "予約されていた"],
@@ -39,7 +39,7 @@ export const TEXTS = {
   fix_lapsed: ["Does a scheduler run? Start api with SCHEDULER=embedded, or start jobs.", "スケジューラーは動いていますか？ api を SCHEDULER=embedded で起動するか、jobs を起動してください。"],
   fix_outcome_unknown: ["Open the keys below. Never guess: a wrong “not booked” can book twice.", "下のキーを開いてください。推測で登録しないでください。誤って「予約なし」とすると二重に予約されることがあります。"],
   not_booked: ["not booked", "予約なし"], held: ["on hold", "仮予約"], rejected: ["rejected", "拒否"], unknown: ["no clear answer", "回答を読み取れません"],
-  pending: ["ended, outcome still unknown", "終了（結果は不明のまま）"], nothingDone: ["Nothing was done", "何も行われていません"], attention: ["needs attention", "対応が必要"],
+  pending: ["ended, outcome still unknown", "終了（結果は不明のまま）"], nothingDone: ["Nothing was done", "何も行われていません"], attention: ["unknown or slow", "結果不明・遅延"],
   olderThan: ["Older than", "経過時間"], any: ["any age", "すべて"], firstPage: ["First page", "最初のページ"], nextPage: ["Next page", "次のページ"],
   selectAll: ["Select all on this page", "このページをすべて選択"], selected: ["{n} selected", "{n} 件を選択中"],
   byList: ["Settle by the booking system's list", "予約システムの一覧でまとめて登録"],
@@ -94,6 +94,10 @@ export const TEXTS = {
   needsPerson: ["Needs a person", "担当者の対応が必要"],
   needsNobody: ["Nothing needs a person.", "担当者の対応が必要なものはありません。"],
   needsMore: ["There are more. They follow when these are done.", "ほかにもあります。これらが片付くと表示されます。"],
+  needsMorePromises: [
+    "There are more, including {n} given-up requests. They follow when these are done.",
+    "打ち切られたリクエスト {n} 件を含め、ほかにもあります。これらが片付くと表示されます。",
+  ],
   needs_not_cancelled: ["The order is closed, but its booking stands.", "注文はキャンセルされましたが、予約が残っています。"],
   needs_cancellation_failing: [
     "The cancellation has not succeeded yet. The service keeps trying.",

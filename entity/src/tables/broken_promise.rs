@@ -38,6 +38,13 @@ pub enum Relation {}
 
 impl ActiveModelBehavior for ActiveModel {}
 
+impl Model {
+    #[must_use]
+    pub fn key_digest(&self) -> Option<KeyDigest> {
+        KeyDigest::from_bytes(&self.digest)
+    }
+}
+
 /// The caller still lacks what it was promised. That ends when its key has a final response, its
 /// order is closed after the claim, the order of an `ensure` has a reservation, or the reservation
 /// is adopted, or cancelled before its change.

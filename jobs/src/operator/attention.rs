@@ -28,6 +28,9 @@ pub struct Attention {
     pub items: Vec<Entry>,
     /// There are more than 50 bookings, broken promises or keys.
     pub more: bool,
+    /// The number of `broken_promise` entries that the list leaves out. Absent if it has them all.
+    #[oai(skip_serializing_if_is_none)]
+    pub more_broken_promises: Option<i64>,
 }
 
 /// A booking that a closed order still has, a request with a 202 that was given up, or a key that
@@ -145,6 +148,9 @@ impl Operator {
         let promises = broken_promise::list(db, (SHOWN + 1).into()).await?;
         let keys = self.keys.for_a_person(PATIENCE_MS, SHOWN + 1).await?;
         let more = bookings.len().max(promises.len()).max(keys.len()) > shown;
+        let all_promises =
+            if promises.len() > shown { broken_promise::count(db).await? } else { 0 };
+        let more_broken_promises = Some(all_promises - i64::from(SHOWN)).filter(|more| *more > 0);
         let mut items = Vec::from_iter(bookings.into_iter().take(shown).map(Entry::of_booking));
         for broken in promises.into_iter().take(shown) {
             let (operation, cause) = (broken.operation, self.advice_for(&broken).await?);
@@ -153,20 +159,7 @@ impl Operator {
         for (key, marks) in keys.into_iter().take(shown) {
             items.push(self.named(key.operation, Entry::of_key(key, &marks)).await?);
         }
-        Ok(Attention { items, more })
-    }
-
-    /// The caller may have booked the order under another key since.
-    async fn advice_for(&self, broken: &broken_promise::Model) -> Result<Cause, StoreError> {
-        let given_up = "the request got a 202 and was given up";
-        if let Some(number) = &broken.client_reference
-            && let Some(found) =
-                reservation::of_order(self.keys.db(), &broken.account, number).await?
-        {
-            let text = format!("{given_up}, but its order has the reservation {}", found.id);
-            return Ok(Cause::about("order_has_reservation", &found.id, text));
-        }
-        Ok(Cause::new("send_again", format!("{given_up}; its caller must send it again")))
+        Ok(Attention { items, more, more_broken_promises })
     }
 
     /// The request of a change or a cancellation names neither its order nor its item.

@@ -1,6 +1,7 @@
 //! What an operator can do with a key: find it, look at its history, and settle it by hand if
 //! nobody else can.
 
+mod advice;
 #[doc(hidden)]
 pub mod attention;
 mod booking_check;
@@ -41,6 +42,9 @@ use crate::booking::adapter::{self, Adapter};
 use crate::engine::representation::UnreadableRequest;
 use crate::engine::settle::{SettleSettings, Settler};
 use crate::gate::Priority;
+
+/// The audit log's word for `keys park`. It outlasts the key's own mark.
+const PARKED: &str = "parked";
 
 /// What the operator found out about an unknown key.
 #[derive(Debug, Clone, PartialEq, Eq)]

@@ -1,6 +1,7 @@
 //! The commands and the API of operators.
 
 mod adopt;
+mod advice;
 mod attention;
 mod command_line;
 mod desk;

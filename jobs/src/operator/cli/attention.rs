@@ -31,9 +31,12 @@ pub(super) async fn run(
 ) -> Result<String, Box<dyn Error>> {
     match command {
         AttentionCommand::List => {
-            let Attention { items, more } = operator.attention().await?;
+            let Attention { items, more, more_broken_promises } = operator.attention().await?;
             if more {
                 print_error("there are more; they follow when these are done");
+            }
+            if let Some(count) = more_broken_promises {
+                print_error(format_args!("{count} more of the kind broken_promise are not shown"));
             }
             Ok(if items.is_empty() { "nothing needs a person\n".into() } else { table(items) })
         }

@@ -9,6 +9,7 @@ use entity::lifecycle::Keys;
 use entity::tables::operator_action::OperatorAction;
 
 use super::{Command, operator_name};
+use crate::operator::PARKED;
 
 /// After a restore: leave the unsettled creations and changes to a person, except bookings that wait for approval
 #[derive(Debug, Args)]
@@ -24,8 +25,7 @@ pub struct Park {
 
 pub(super) async fn run(keys: &Keys, park: &Park) -> Result<String, StoreError> {
     let (reason, operator) = (park.reason.clone(), operator_name());
-    let action =
-        (!park.dry_run).then(|| OperatorAction { said: "parked".into(), reason, operator });
+    let action = (!park.dry_run).then(|| OperatorAction { said: PARKED.into(), reason, operator });
     let parked = keys.park(action.as_ref()).await?;
     let mut text = if parked.is_empty() { String::new() } else { super::keys::list(&parked) };
     let are = if park.dry_run { "would be" } else { "are" };
