@@ -171,7 +171,7 @@ impl KeyDetailBody {
         let nothing_done =
             history.why_nothing_was_done().filter(|_| matches!(found, KeyTrace::Journal(_)));
         let calls = history.journal.into_iter().map(|entry| {
-            let (status, duration_ms) = (entry.status, Some(entry.duration_ms));
+            let (status, duration_ms) = (entry.status, History::duration_ms(&entry));
             let (class, why) = entry.result.split_once(": ").unwrap_or((&entry.result, ""));
             let event = EventBody {
                 result_code: Some(class.replace(' ', "_")),

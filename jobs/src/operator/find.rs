@@ -275,17 +275,22 @@ impl Operator {
     /// # Errors
     /// [`StoreError`]
     pub async fn history(&self, reference: &str) -> Result<History, StoreError> {
+        // The key is read first, so an attempt that begins meanwhile does not look interrupted.
+        let key = self.keys.find_by_reference(reference).await?;
         let mut journal =
             attempt_journal::of_reference(self.keys.db(), reference, JOURNAL_LIMIT).await?;
+        let is_cut = journal.len() as u64 == JOURNAL_LIMIT;
         // An attempt without effect has its end twice: under its key, and under its
         // `client_reference`.
         journal.dedup_by(|one, other| {
             one.unclaimed.is_some() && other.unclaimed.is_some() && one.attempt == other.attempt
         });
-        Ok(History {
-            journal,
-            actions: operator_action::of_reference(self.keys.db(), reference).await?,
-        })
+        let actions = operator_action::of_reference(self.keys.db(), reference).await?;
+        let mut history = History { journal, actions };
+        if let Some(key) = key {
+            history.add_interrupted(&key, &self.keys.marks(&key).await?, is_cut);
+        }
+        Ok(history)
     }
 }
 

@@ -12,6 +12,7 @@ pub mod cancel;
 mod cause;
 pub mod cli;
 mod find;
+mod interrupted;
 pub mod many;
 pub mod person;
 pub mod refresh;

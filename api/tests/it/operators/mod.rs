@@ -7,6 +7,7 @@ mod command_line;
 mod desk;
 mod erase_ended;
 mod erase_files;
+mod interrupted;
 pub(crate) mod operator;
 mod operator_api;
 mod operator_many;

@@ -480,7 +480,7 @@ fn show_history(History { journal, actions }: &History) -> String {
             printable(&entry.what),
             printable(&entry.result),
             entry.status.map_or_else(|| "-".into(), |s| s.to_string()),
-            entry.duration_ms,
+            History::duration_ms(entry).map_or_else(|| "-".into(), |ms| ms.to_string()),
             printable(&entry.worker)
         );
     }
