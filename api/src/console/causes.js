@@ -101,6 +101,10 @@ export const CAUSES = {
   reference_unread: ["its reference is in a skipped row or in another column", "参照番号が、読み取れない行か別の列にあります"],
   rows_skipped: ["the list is not complete, because a row cannot be read", "読み取れない行があるため、一覧は完全ではありません"],
   older_than_list: ["its reservation is older than the list", "予約が一覧の期間より前のものです"],
+  cancellation_goes_on: [
+    "its booking is not cancelled yet; the release job keeps sending the cancellation",
+    "予約はまだキャンセルされていません。解放ジョブがキャンセルの送信を続けます",
+  ],
   needs_later_list: [
     "only a complete list that was made after {value} can tell",
     "{value} より後に作成した、すべての予約を含む一覧でなければ分かりません",

@@ -72,8 +72,7 @@ impl Operator {
                 Some(Difference::OtherBooking(listed, ours.booking_id))
             }
             Some(ours) if standing != Standing::Confirmed && ours.status == Status::Confirmed => {
-                let is_changing =
-                    self.keys.find_unsettled_change(&listed.reference).await?.is_some();
+                let is_changing = self.is_changing(&listed.reference).await?;
                 (!is_changing).then_some(Difference::NotConfirmed(listed))
             }
             Some(ours) if standing == Standing::Confirmed && ours.status == Status::Cancelled => {
@@ -97,12 +96,7 @@ impl Operator {
             .await?
             .filter(|ours| ours.status == Status::Confirmed);
         Ok(match ours.map(|ours| ours.details.quantity) {
-            Some(ours)
-                if ours != listed
-                    && self.keys.find_unsettled_change(reference).await?.is_none() =>
-            {
-                Some(ours)
-            }
+            Some(ours) if ours != listed && !self.is_changing(reference).await? => Some(ours),
             _ => None,
         })
     }
@@ -266,6 +260,12 @@ impl Operator {
             return Ok(Some((key, request)));
         };
         Err(OperatorError::NoSuchBooking(other))
+    }
+
+    /// Whether a change or a cancellation is under way, which may remove a difference. A parked one
+    /// never will.
+    async fn is_changing(&self, id: &str) -> Result<bool, OperatorError> {
+        self.is_left_to_job(self.keys.find_unsettled_change(id).await?.as_ref()).await
     }
 
     /// Whether the release job still has to settle this key. It will make the reservation if there

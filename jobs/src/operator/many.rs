@@ -90,7 +90,11 @@ impl Evidence {
             }
             (Operation::Create, [id]) => Ok(Finding::Booked((*id).to_owned())),
             (Operation::Cancel, [id]) if is_cancelled => Ok(Finding::Booked((*id).to_owned())),
-            (Operation::Cancel, [_]) if is_late => Ok(Finding::NotBooked),
+            // "Not cancelled" would end its retries, and its caller may never ask again.
+            (Operation::Cancel, [_]) => Err(Cause::new(
+                "cancellation_goes_on",
+                "its booking is not cancelled yet; the release job keeps sending the cancellation",
+            )),
             // From here on, only the absence of the booking speaks.
             (_, []) if let Some(gap) = &self.gap => Err(gap.clone()),
             (_, []) if is_late && !begins_earlier => {

@@ -9,6 +9,9 @@ tests!(both [
     a_restored_change_does_not_undo_a_later_one,
     a_restored_order_that_was_booked_under_a_second_uuid_is_adopted,
     every_unsettled_creation_and_change_is_parked_and_no_other_key,
+    a_list_does_not_end_a_restored_cancellation,
+    a_parked_change_hides_no_difference,
+    a_restored_202_may_have_been_booked_and_cancelled,
 ]);
 
 const TABLES: [&str; 2] = ["idempotency_key", "reservation"];
@@ -189,4 +192,69 @@ async fn every_unsettled_creation_and_change_is_parked_and_no_other_key(case: &C
     assert_eq!(case.database.texts(parked).await, [0, 1, 4].map(|at| ids[at].clone()));
     let audit = "SELECT count(*) AS n FROM operator_action WHERE said = 'parked'";
     assert_eq!(case.database.number(audit).await, 3);
+}
+
+/// Writes `list.csv` with one booking.
+fn export(case: &Case, made: &Reply, status: &str, quantity: u8) {
+    let row = format!("{},{},{status},{quantity}", made.id(), made.json()["booking_id"]);
+    let list = format!("reference,booking_id,status,quantity\n{row}\n");
+    std::fs::write(case.folder().join("list.csv"), list).unwrap();
+}
+
+async fn a_list_does_not_end_a_restored_cancellation(case: &Case) {
+    let upstream = case.upstream().await;
+    let setup = case.api(&upstream).set("SCHEDULER", "off").set("ANSWER_WITHIN", "1s");
+    let service = setup.start().await;
+    let made = service.post(&case.key(), &case.body()).await.expect_reserved();
+    upstream.on_change([vec![Status(502)]]);
+    assert_eq!(service.delete(&made.id()).await.status, 503);
+    service.kill_9();
+    case.lapse_leases().await;
+    case.jobs(&upstream).arguments(["--once"]).run().await;
+    back_up(case).await;
+    restore(case).await;
+    let_the_wait_pass(case).await;
+    export(case, &made, "confirmed", 1);
+    let at = made.json()["created_at"].as_str().unwrap().to_owned();
+    let settle =
+        format!("keys settle --bookings list.csv --complete --listed-at {at} --apply --reason r");
+    let settled = ctl(case.jobs(&upstream), &settle).await;
+    assert!(settled.contains("keeps sending the cancellation"), "{settled}");
+    upstream.on_change([]);
+    ctl(case.jobs(&upstream), "keys look-again --all --reason r").await;
+    ctl(case.jobs(&upstream), "--once").await;
+    assert!(upstream.bookings()[0].cancelled);
+}
+
+async fn a_parked_change_hides_no_difference(case: &Case) {
+    let upstream = case.upstream().await;
+    let (service, made) = stalled(case, case.api(&upstream), &case.body()).await;
+    let change = service.patch(&made.id(), &case.key(), "*", &json!({"quantity": 2}));
+    assert_eq!(change.prefer("respond-async").await.status, 202);
+    service.kill_9();
+    let compare = async |status: &str, quantity: u8| {
+        export(case, &made, status, quantity);
+        ctl(case.jobs(&upstream), "bookings compare list.csv").await
+    };
+    assert_eq!(compare("confirmed", 2).await, "1 compared, 0 need attention\n");
+    ctl(case.jobs(&upstream), "keys park").await;
+    assert!(compare("cancelled", 1).await.starts_with(&format!("cancelled  {}", made.id())));
+    assert!(compare("confirmed", 6).await.contains("quantity 6  here 1"));
+}
+
+async fn a_restored_202_may_have_been_booked_and_cancelled(case: &Case) {
+    let upstream = case.upstream().await;
+    let (service, _) = stalled(case, case.api(&upstream), &case.body()).await;
+    let id = service.post(&case.key(), &case.body()).prefer("respond-async").await.id();
+    service.kill_9();
+    back_up(case).await;
+    case.lapse_leases().await;
+    ctl(case.jobs(&upstream), "--once").await;
+    ctl(case.jobs(&upstream), &format!("reservations cancel {id} --reason r")).await;
+
+    restore(case).await;
+    let_the_wait_pass(case).await;
+    ctl(case.jobs(&upstream), &format!("keys release {id} --reason r")).await;
+    let listed = ctl(case.jobs(&upstream), "attention list").await;
+    assert!(listed.contains("still wants it") && !listed.contains("again"), "{listed}");
 }
