@@ -86,7 +86,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         let mapping = booking.rest.mapping().map(AsRef::as_ref);
         stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;
     }
-    stop_signal.unless("the database", note_settings(&db, &settings)).await?;
+    stop_signal.unless("the database", note_settings(&db, &settings, accepted)).await?;
     match settings.http.scheduler {
         SchedulerMode::Embedded => work.schedule(&settings.schedule).await?,
         SchedulerMode::Off => {}
@@ -216,8 +216,13 @@ async fn note_booking_system(
 }
 
 /// As [`note_booking_system`].
-async fn note_settings(db: &Database, settings: &Settings) -> Result<(), Failure> {
-    if let Err(error) = shared::note_settings(db, &settings.booking, &settings.keys).await {
+async fn note_settings(
+    db: &Database,
+    settings: &Settings,
+    accepted: AcceptedArgs,
+) -> Result<(), Failure> {
+    if let Err(error) = shared::note_settings(db, &settings.booking, &settings.keys, accepted).await
+    {
         tracing::warn!(
             %error,
             "cannot note the settings in the database; until the next start, give `jobs` and \

@@ -21,6 +21,8 @@ pub struct Model {
     pub absent_after_ms: i64,
     pub key_retention_ms: i64,
     pub booking_key_retention_ms: i64,
+    /// `None` until a server of 0.8.0 or later has started.
+    pub retry_accepted_for_ms: Option<i64>,
 }
 
 #[derive(Debug, Clone, Copy, EnumIter, DeriveRelation)]

@@ -203,7 +203,8 @@ CREATE TABLE server_settings (
     booking_timeout_ms bigint NOT NULL,
     absent_after_ms bigint NOT NULL,
     key_retention_ms bigint NOT NULL,
-    booking_key_retention_ms bigint NOT NULL
+    booking_key_retention_ms bigint NOT NULL,
+    retry_accepted_for_ms bigint
 );
 CREATE UNIQUE INDEX server_settings_pkey ON server_settings USING btree (id);
 

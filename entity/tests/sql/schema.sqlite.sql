@@ -213,7 +213,7 @@ CREATE TABLE server_settings (
     absent_after_ms          integer NOT NULL,
     key_retention_ms         integer NOT NULL,
     booking_key_retention_ms integer NOT NULL
-) STRICT;
+, retry_accepted_for_ms integer) STRICT;
 
 CREATE TABLE standing_booking (
         reservation_id text  PRIMARY KEY NOT NULL,

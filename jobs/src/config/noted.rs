@@ -9,7 +9,7 @@ use entity::database::{Database, StoreError};
 use entity::tables::server_settings::{self, Model};
 
 use super::booking::AdapterKind;
-use super::{BookingArgs, KeyArgs};
+use super::{AcceptedArgs, BookingArgs, KeyArgs};
 use crate::process::boot_clock::millis;
 
 fn note_of(booking: &BookingArgs, keys: &KeyArgs) -> Model {
@@ -27,6 +27,7 @@ fn note_of(booking: &BookingArgs, keys: &KeyArgs) -> Model {
         absent_after_ms: millis(booking.absent_after),
         key_retention_ms: millis(keys.key_retention),
         booking_key_retention_ms: millis(booking.booking_key_retention),
+        retry_accepted_for_ms: None,
     }
 }
 
@@ -67,8 +68,11 @@ pub async fn note_settings(
     db: &Database,
     booking: &BookingArgs,
     keys: &KeyArgs,
+    accepted: AcceptedArgs,
 ) -> Result<(), StoreError> {
-    let (before, ours) = (server_settings::noted(db).await?, note_of(booking, keys));
+    let retry_accepted_for_ms = Some(millis(accepted.retry_accepted_for));
+    let ours = Model { retry_accepted_for_ms, ..note_of(booking, keys) };
+    let before = server_settings::noted(db).await?;
     if before.as_ref() == Some(&ours) {
         return Ok(());
     }
@@ -97,6 +101,9 @@ pub(crate) struct Follower {
 pub(crate) struct Followed {
     pub(crate) booking: BookingArgs,
     pub(crate) keys: KeyArgs,
+    /// The server's `RETRY_ACCEPTED_FOR`, unless the user gave this program its own. Neither value
+    /// can book twice.
+    pub(crate) accepted: Option<AcceptedArgs>,
     /// `None`: no server of this version has started yet.
     pub(crate) protocol_of_server: Option<String>,
 }
@@ -111,7 +118,7 @@ impl Follower {
     pub(crate) async fn read(&self, db: &Database) -> Result<Followed, StoreError> {
         let (mut booking, mut keys) = (self.booking.clone(), self.keys.clone());
         let Some(noted) = server_settings::noted(db).await? else {
-            return Ok(Followed { booking, keys, protocol_of_server: None });
+            return Ok(Followed { booking, keys, accepted: None, protocol_of_server: None });
         };
         self.warn_once(&noted);
         booking.booking_idempotent &= noted.booking_idempotent == 1;
@@ -123,7 +130,9 @@ impl Follower {
         keys.key_retention = keys.key_retention.max(duration(noted.key_retention_ms));
         // A call must fit into the time of its attempt.
         booking.answer_within = booking.answer_within.max(booking.booking_timeout);
-        Ok(Followed { booking, keys, protocol_of_server: Some(noted.booking_protocol) })
+        let retry_for_ms = noted.retry_accepted_for_ms.filter(|_| !is_given("RETRY_ACCEPTED_FOR"));
+        let accepted = retry_for_ms.map(|ms| AcceptedArgs { retry_accepted_for: duration(ms) });
+        Ok(Followed { booking, keys, accepted, protocol_of_server: Some(noted.booking_protocol) })
     }
 
     /// A default that gives way is no news, and cron mails every line. Another protocol is an error.

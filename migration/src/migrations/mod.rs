@@ -40,6 +40,7 @@ mod m20261226_000048_add_earlier_versions;
 mod m20261228_000050_create_server_settings;
 mod m20261228_000051_create_broken_promise;
 mod m20261228_000052_create_waiting_key;
+mod m20261229_000053_add_retry_accepted_for;
 mod m20261229_000054_add_responses_to_check;
 
 /// The indexes that their migrations may leave to [`crate::late_indexes::build`].
@@ -88,6 +89,7 @@ pub(crate) fn all() -> Vec<Box<dyn MigrationTrait>> {
         Box::new(m20261228_000050_create_server_settings::Migration),
         Box::new(m20261228_000051_create_broken_promise::Migration),
         Box::new(m20261228_000052_create_waiting_key::Migration),
+        Box::new(m20261229_000053_add_retry_accepted_for::Migration),
         Box::new(m20261229_000054_add_responses_to_check::Migration),
     ]
 }

@@ -5,6 +5,7 @@ use crate::support::service::Setup;
 
 tests!(both [
     cron_without_the_settings_of_the_server_books_nothing_twice,
+    cron_retries_a_202_as_long_as_the_server_unless_it_has_its_own_value,
 ] sqlite [
     cron_waits_as_long_as_the_server_and_warns_only_of_its_own_values,
     cron_forgets_a_key_as_early_as_the_server,
@@ -137,4 +138,23 @@ async fn without_a_note_the_release_job_warns_and_goes_on(case: &Case) {
     let run = cron(case, &upstream).run().await;
     assert!(run.expect_success().stderr.contains("no server has noted its settings"), "{run:?}");
     assert_eq!(state(case).await, "completed");
+}
+
+async fn cron_retries_a_202_as_long_as_the_server_unless_it_has_its_own_value(case: &Case) {
+    let (upstream, body) = (case.upstream().await, case.body());
+    let server = case.api(&upstream).set("RETRY_ACCEPTED_FOR", "2h").set("BOOKING_RATE", "1/h");
+    let service = server.set("SCHEDULER", "off").start().await;
+    service.post(&case.key(), &case.body()).await.expect_created();
+    assert_eq!(service.post(&case.key(), &body).prefer("respond-async").await.status, 202);
+    service.kill_9();
+    upstream.on_post(&body, [vec![Status(403)]]);
+    let an_hour_ago = "UPDATE idempotency_key SET unsent_failed_at_ms = created_at_ms - 3600000";
+    case.database.execute(an_hour_ago).await;
+    let own = cron(case, &upstream).set("RETRY_ACCEPTED_FOR", "5m");
+    for (run, expected) in [(cron(case, &upstream), (1, 0)), (own, (2, 1))] {
+        case.lapse_leases().await;
+        run.run().await;
+        let given_up = case.database.number("SELECT count(*) AS n FROM broken_promise").await;
+        assert_eq!((upstream.posts(&body).len(), given_up), expected);
+    }
 }
