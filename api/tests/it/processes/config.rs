@@ -10,6 +10,7 @@ tests!(sqlite [
     a_misspelt_setting_stops_the_start,
     a_failed_start_prints_no_secret,
     a_port_in_use_stops_the_start,
+    a_start_that_cannot_look_up_its_bookings_advises_no_deletion,
     help_lists_every_setting,
     a_flag_overrides_the_environment,
 ] postgres [
@@ -257,4 +258,26 @@ async fn a_flag_overrides_the_environment(case: &Case) {
         .json(&case.body())
         .await
         .expect_problem(400, "key-malformed");
+}
+
+async fn a_start_that_cannot_look_up_its_bookings_advises_no_deletion(case: &Case) {
+    let listen = format!("127.0.0.1:{}", free_port());
+    let sandboxed = case.program("api").set("SANDBOX_LISTEN", listen).start().await;
+    sandboxed.post(&case.key(), &case.body()).await.expect_created();
+    sandboxed.kill_9();
+    let upstream = case.upstream().await;
+    let expect = async |words: &str| {
+        let exit = case.api(&upstream).run().await;
+        let line = exit.expect_refusal().stderr.lines().last().unwrap();
+        assert!(
+            line.contains(words) && !line.contains("delete") && !line.contains("INSERT"),
+            "{line}"
+        );
+    };
+    upstream.on_lookup([vec![Page(200)]]);
+    expect("gives no clear answer").await;
+    upstream.close().await;
+    expect("cannot be reached").await;
+    case.database.execute("INSERT INTO booking_system VALUES (1, '', 'a-mapping')").await;
+    expect("cannot be reached").await;
 }

@@ -10,7 +10,7 @@ use entity::lifecycle::Keys;
 use entity::tables::{booking_system, reservation};
 
 use super::Mapping;
-use crate::booking::{BookingSystem, Context, Standing};
+use crate::booking::{BookingSystem, Context, Standing, Unknown};
 
 /// Staff may have deleted some of them.
 const BOOKINGS_TO_FIND: u64 = 5;
@@ -56,8 +56,11 @@ pub async fn check_continuity(
         )
         .into());
     }
-    if finds_bookings(keys, booking).await? {
-        return Ok(());
+    match finds_bookings(keys, booking).await? {
+        Ok(true) => return Ok(()),
+        Err(why) if is_outage(&why) => return Err(unchecked(&format!("was used {was}"), &why)),
+        // A system of another protocol may respond with anything.
+        Ok(false) | Err(_) => {}
     }
     // A sample has only letters, digits and hyphens.
     let value = ours.map_or_else(|| "NULL".into(), |sample| format!("'{sample}'"));
@@ -90,7 +93,8 @@ pub async fn refuse_bookings_of_sandbox(
         tracing::warn!("the reservations of this database look like those of the sandbox");
         return Ok(());
     }
-    if finds_bookings(keys, booking).await? {
+    let found = finds_bookings(keys, booking).await?;
+    if found.map_err(|why| unchecked("may have reservations of the sandbox", &why))? {
         return Ok(());
     }
     Err("this database has reservations of the sandbox, \
@@ -100,17 +104,39 @@ pub async fn refuse_bookings_of_sandbox(
         .into())
 }
 
+const fn is_outage(why: &Unknown) -> bool {
+    matches!(why, Unknown::TimedOut | Unknown::Disconnected | Unknown::Status(408 | 429 | 500..))
+}
+
+/// The bookings may be real, so this gives no advice that would lose them.
+fn unchecked(doubt: &str, why: &Unknown) -> Box<dyn Error> {
+    let failure = match why {
+        // This also stands for a connection that was never made.
+        Unknown::Disconnected => "cannot be reached".into(),
+        why if is_outage(why) => format!("cannot be reached ({why})"),
+        why => format!("gives no clear answer ({why})"),
+    };
+    format!(
+        "the booking system at BOOKING_URL {failure}. This database {doubt}, so the start must \
+         look its bookings up. Check the booking system and its settings, and start again"
+    )
+    .into()
+}
+
 /// Returns true also if there are none. The reservations of the sandbox count: `ensure` would show
-/// them as booked.
-async fn finds_bookings(keys: &Keys, booking: &dyn BookingSystem) -> Result<bool, Box<dyn Error>> {
+/// them as booked. The inner error: none was found, but a lookup failed.
+async fn finds_bookings(
+    keys: &Keys,
+    booking: &dyn BookingSystem,
+) -> Result<Result<bool, Unknown>, Box<dyn Error>> {
     let latest = reservation::latest_confirmed(keys.db(), BOOKINGS_TO_FIND).await?;
+    let mut found = Ok(latest.is_empty());
     for one in &latest {
-        if matches!(
-            booking.standing(&Context::of(one.reference(), None, Some(one))).await,
-            Standing::Booked(_) | Standing::Ended { .. }
-        ) {
-            return Ok(true);
+        match booking.standing(&Context::of(one.reference(), None, Some(one))).await {
+            Standing::Booked(_) | Standing::Ended { .. } => return Ok(Ok(true)),
+            Standing::Unknown(why) => found = Err(why),
+            Standing::Other | Standing::NotFound => {}
         }
     }
-    Ok(latest.is_empty())
+    Ok(found)
 }
