@@ -8,7 +8,7 @@ use migration::backup::{BackupError, backup, restore};
 pub enum DatabaseCommand {
     /// Save the SQLite database in a new file, also while the service runs
     Backup { file: PathBuf },
-    /// Replace the SQLite database by a backup; stop api and jobs first
+    /// Replace the SQLite database by a backup; first stop api, jobs, and their cron lines and timers
     Restore { file: PathBuf },
 }
 
@@ -31,7 +31,11 @@ pub async fn run(database_url: &str, command: &DatabaseCommand) -> Result<String
                 "the database is restored from {}\n{kept}\
                  it knows nothing newer than the backup, and erased names and deleted webhooks \
                  are back: before you start any process, run `reservation-ctl keys park`, and go on \
-                 with \"After a restore\" in docs/operate/backups.md",
+                 with \"After a restore\" in docs/operate/backups.md\n\
+                 stop cron lines and timers too: a job that runs before `keys park` can book twice \
+                 or undo a later change\n\
+                 a copy for practice still has the live webhooks: follow \"Practise a restore\" on \
+                 the same page",
                 file.display()
             ))
         }
