@@ -82,12 +82,13 @@ async fn a_restored_202_that_was_booked_again_is_not_sent(case: &Case) {
     let release = format!("keys release {id} --reason r");
     let early = jobs().set("ABSENT_AFTER", "1h").arguments(release.split(' ')).run().await;
     assert!(early.expect_refusal().stderr.contains("may still reach"), "it counts as just sent");
+    let item = body["item_code"].as_str().unwrap();
     let (new, booking) = (again["id"].as_str().unwrap(), again["booking_id"].as_str().unwrap());
     case.database
         .execute(&format!(
             "INSERT INTO reservation (id, account, status, item_code, quantity, reserved_by, \
              booking_id, created_at_ms, updated_at_ms, client_reference) \
-             VALUES ('{new}', 'local', 'confirmed', 'A', 1, 'hanako', '{booking}', 1, 1, '17')"
+             VALUES ('{new}', 'local', 'confirmed', '{item}', 1, 'hanako', '{booking}', 1, 1, '17')"
         ))
         .await;
     let_the_wait_pass(case).await;

@@ -183,7 +183,8 @@ async fn an_empty_setting_is_named_or_harmless(case: &Case) {
     let (upstream, _server) = case.start_service().await;
     for (program, words) in [("api", ""), ("jobs", "--once"), ("migration", "status")] {
         let help = case.program(program).arguments(["--help"]).run().await.stdout;
-        let settings = help.split("[env: ").skip(1).filter_map(|it| it.split(['=', ']']).next());
+        let settings =
+            help.split("[env:").skip(1).filter_map(|it| it.trim().split(['=', ']']).next());
         let names = Vec::from_iter(settings.chain(["LOG_FORMAT", "RUST_LOG"]));
         assert!(names.contains(&"DATABASE_URL"), "{help}");
         for name in names {
