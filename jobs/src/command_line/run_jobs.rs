@@ -136,7 +136,7 @@ async fn start_work(
             .into());
     };
     followed.check_protocol()?;
-    let Followed { booking, keys: key_settings, accepted, protocol_of_server } = &followed;
+    let Followed { booking, keys: key_settings, protocol_of_server, .. } = &followed;
     if protocol_of_server.is_none() {
         tracing::warn!(
             "no server has noted its settings in this database yet; until `api` of this version \
@@ -144,8 +144,8 @@ async fn start_work(
         );
     }
     let system = wiring::connect(&keys, booking, url, stop_signal).await?;
-    let accepted = accepted.unwrap_or(arguments.accepted);
-    let mut work = Work::start(keys, system, booking, key_settings, accepted, stop_signal).await?;
+    let mut work =
+        Work::start(keys, system, booking, key_settings, arguments.accepted, stop_signal).await?;
     work.follower = Some(follower);
     Ok(work)
 }

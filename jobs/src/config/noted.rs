@@ -103,7 +103,7 @@ pub(crate) struct Followed {
     pub(crate) keys: KeyArgs,
     /// The server's `RETRY_ACCEPTED_FOR`, unless the user gave this program its own. Neither value
     /// can book twice.
-    pub(crate) accepted: Option<AcceptedArgs>,
+    pub(crate) retry_accepted_for: Option<Duration>,
     /// `None`: no server of this version has started yet.
     pub(crate) protocol_of_server: Option<String>,
 }
@@ -118,7 +118,12 @@ impl Follower {
     pub(crate) async fn read(&self, db: &Database) -> Result<Followed, StoreError> {
         let (mut booking, mut keys) = (self.booking.clone(), self.keys.clone());
         let Some(noted) = server_settings::noted(db).await? else {
-            return Ok(Followed { booking, keys, accepted: None, protocol_of_server: None });
+            return Ok(Followed {
+                booking,
+                keys,
+                retry_accepted_for: None,
+                protocol_of_server: None,
+            });
         };
         self.warn_once(&noted);
         booking.booking_idempotent &= noted.booking_idempotent == 1;
@@ -131,8 +136,13 @@ impl Follower {
         // A call must fit into the time of its attempt.
         booking.answer_within = booking.answer_within.max(booking.booking_timeout);
         let retry_for_ms = noted.retry_accepted_for_ms.filter(|_| !is_given("RETRY_ACCEPTED_FOR"));
-        let accepted = retry_for_ms.map(|ms| AcceptedArgs { retry_accepted_for: duration(ms) });
-        Ok(Followed { booking, keys, accepted, protocol_of_server: Some(noted.booking_protocol) })
+        let retry_accepted_for = retry_for_ms.map(duration);
+        Ok(Followed {
+            booking,
+            keys,
+            retry_accepted_for,
+            protocol_of_server: Some(noted.booking_protocol),
+        })
     }
 
     /// A default that gives way is no news, and cron mails every line. Another protocol is an error.

@@ -147,7 +147,8 @@ impl ReleaseStaleLeases {
         // The adapter keeps the timeout that it got at the start.
         let timeout_ms = &mut settings.timing.booking_timeout_ms;
         *timeout_ms = self.settler.settings().timing.booking_timeout_ms.max(*timeout_ms);
-        self.settler = self.settler.with_settings(settings);
+        let retry_for = followed.retry_accepted_for.unwrap_or(self.settler.retry_for());
+        self.settler = self.settler.with_settings(settings, retry_for);
         Ok(())
     }
 

@@ -80,19 +80,11 @@ impl Promise {
 }
 
 /// What the workers of a process share about their promises.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Promises {
-    /// `RETRY_ACCEPTED_FOR`.
-    pub(super) retry_for: Duration,
     /// The process stops, and a send that began now might not end within the grace.
     pub(super) hand_over: CancellationToken,
     pub(super) looked_up: LookedUp,
-}
-
-impl Promises {
-    pub(super) fn new(retry_for: Duration) -> Self {
-        Self { retry_for, hand_over: CancellationToken::new(), looked_up: LookedUp::default() }
-    }
 }
 
 /// What one attempt knows about the 202 of its key.

@@ -41,7 +41,14 @@ pub struct SettleSettings {
 
 /// Settles keys. Clones share everything.
 #[derive(Debug, Clone)]
-pub struct Settler(Arc<Inner>, Arc<SettleSettings>);
+pub struct Settler(Arc<Inner>, Arc<Settings>);
+
+/// [`SettleSettings`] is released, so it cannot gain a field.
+#[derive(Debug)]
+struct Settings {
+    settle: SettleSettings,
+    retry_accepted_for: Duration,
+}
 
 #[derive(Debug)]
 struct Inner {
@@ -79,14 +86,23 @@ impl Settler {
             gate,
             unclaimed_logs: LogLimiter::default(),
             tasks,
-            promises: Promises::new(retry_accepted_for),
+            promises: Promises::default(),
         });
-        Self(inner, Arc::new(settings))
+        Self(inner, Arc::new(Settings { settle: settings, retry_accepted_for }))
     }
 
     /// Shares everything but the settings.
-    pub(crate) fn with_settings(&self, settings: SettleSettings) -> Self {
-        Self(Arc::clone(&self.0), Arc::new(settings))
+    pub(crate) fn with_settings(
+        &self,
+        settle: SettleSettings,
+        retry_accepted_for: Duration,
+    ) -> Self {
+        Self(Arc::clone(&self.0), Arc::new(Settings { settle, retry_accepted_for }))
+    }
+
+    /// `RETRY_ACCEPTED_FOR`.
+    pub(crate) fn retry_for(&self) -> Duration {
+        self.1.retry_accepted_for
     }
 
     /// The process stops in `time_left`. Requests with a 202 are served as long as a call can end
@@ -117,7 +133,7 @@ impl Settler {
 
     #[must_use]
     pub fn settings(&self) -> &SettleSettings {
-        &self.1
+        &self.1.settle
     }
 
     /// What the workers of this process have done.
@@ -158,7 +174,7 @@ impl Settler {
     #[doc(hidden)]
     #[must_use]
     pub fn gated(&self, priority: Priority) -> impl Adapter + use<> {
-        self.0.gate.gated(Arc::clone(&self.0.booking), priority, self.1.answer_within)
+        self.0.gate.gated(Arc::clone(&self.0.booking), priority, self.settings().answer_within)
     }
 
     /// Only a worker with a turn may call it.

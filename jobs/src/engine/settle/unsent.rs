@@ -30,7 +30,7 @@ impl Attempt<'_> {
         if self.origin == Origin::AfterRelease {
             return;
         }
-        let promises = self.settler.promises();
+        let (promises, retry_for) = (self.settler.promises(), self.settler.retry_for());
         let is_marked = self.marks.is_unsent && self.record.maybe_sent_until_ms.is_none();
         self.accepted.is_looked_up = promises.looked_up.take(&self.record.reference) && is_marked;
         // An earlier version wrote only the mark.
@@ -38,11 +38,11 @@ impl Attempt<'_> {
             return;
         }
         let has_202 = self.accepted.acceptance.accept();
-        let left_ms = self.marks.first_failure_ms_ago.map(|ago| millis(promises.retry_for) - ago);
+        let left_ms = self.marks.first_failure_ms_ago.map(|ago| millis(retry_for) - ago);
         self.accepted.give_up_at = left_ms.map(|ms| BootInstant::now().plus_ms(ms));
         // A marked key gets one try, however late it is.
         self.accepted.is_promised =
-            is_marked || (has_202 && left_ms.unwrap_or(millis(promises.retry_for)) > 0);
+            is_marked || (has_202 && left_ms.unwrap_or(millis(retry_for)) > 0);
         if is_marked {
             (self.accepted.effects, self.accepted.may_be_marked) = (Effects::None, true);
             let age_ms = (self.record.now_ms - self.record.created_at_ms).unsigned_abs();
@@ -88,7 +88,7 @@ impl Attempt<'_> {
             let Some(paused_for) = gate.paused_for(lane) else { continue };
             let paused_ms = millis(paused_for).min(self.started.elapsed_ms());
             self.settler.metrics().promise_is_paused(paused_ms);
-            if paused_ms >= millis(self.settler.promises().retry_for) {
+            if paused_ms >= millis(self.settler.retry_for()) {
                 return Fault::NoTurn { retry_after_s: gate.retry_after_s() };
             }
         }
@@ -120,7 +120,7 @@ impl Attempt<'_> {
 
     /// A call of this attempt has failed.
     pub(super) fn call_failed(&mut self, why: &Fault) {
-        let end = BootInstant::now().plus_ms(millis(self.settler.promises().retry_for));
+        let end = BootInstant::now().plus_ms(millis(self.settler.retry_for()));
         let end = *self.accepted.give_up_at.get_or_insert(end);
         self.accepted.given_up_for = end.left().is_zero().then(|| why.clone());
         self.accepted.last_fault = Some(why.clone());
@@ -169,7 +169,7 @@ impl Attempt<'_> {
     /// The pause after the last call, if the gate makes none for its fault.
     fn own_pause(&self) -> Option<Duration> {
         let (fault, left) = (self.accepted.last_fault.as_ref()?, self.accepted.give_up_at?.left());
-        let pause = pause_after(fault, self.settler.promises().retry_for.saturating_sub(left))?;
+        let pause = pause_after(fault, self.settler.retry_for().saturating_sub(left))?;
         Some(pause.mul_f64(rand::random_range(1.0..1.25)).min(left))
     }
 
