@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 
 tests!(sqlite [
     a_bad_setting_stops_the_start_and_is_named,
-    an_empty_setting_is_named_or_harmless,
+    an_empty_setting_is_named_or_harmless: "slow",
     a_misspelt_setting_stops_the_start,
     a_failed_start_prints_no_secret,
     a_port_in_use_stops_the_start,
