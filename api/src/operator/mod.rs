@@ -255,7 +255,7 @@ impl OperatorApi {
         booking_id_column: Query<Option<String>>,
         /// Name of the column with the status. Others that only look like one are then ignored.
         status_column: Query<Option<String>>,
-        /// Status of a booking that stands, if it is another word than `confirmed`.
+        /// Status of an active booking, if it is not `confirmed`.
         confirmed_status: Query<Option<String>>,
         list: Binary<Vec<u8>>,
     ) -> Result<Json<ListReadingBody>> {
@@ -288,7 +288,7 @@ impl OperatorApi {
         booking_id_column: Query<Option<String>>,
         /// Name of the column with the status. Others that only look like one are then ignored.
         status_column: Query<Option<String>>,
-        /// Status of a booking that stands, if it is another word than `confirmed`.
+        /// Status of an active booking, if it is not `confirmed`.
         confirmed_status: Query<Option<String>>,
         /// Only keys of this account.
         account: Query<Option<String>>,

@@ -15,7 +15,7 @@ pub enum AttentionCommand {
     /// List the bookings that closed orders still have, the requests with a 202 that were given
     /// up, and the keys that do not settle
     List,
-    /// Take a cancellation or a broken promise off the list
+    /// Remove a failed cancellation or a dropped request from the list
     Dismiss {
         /// The ID that the list shows
         id: String,

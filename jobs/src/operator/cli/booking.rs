@@ -36,7 +36,7 @@ pub enum Checks {
         /// Make real bookings of this item_code, change them and cancel them
         #[arg(long, value_name = "ITEM")]
         book: Option<String>,
-        /// More members of the request, such as
+        /// More fields of the request, such as
         /// '{"quantity":1,"contact":{"email":"me@example.com"}}'
         #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
         with: Option<Map<String, Value>>,

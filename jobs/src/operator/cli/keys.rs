@@ -32,7 +32,7 @@ pub enum KeysCommand {
         /// Only keys made at least this long ago, such as 10m
         #[arg(long, value_name = "DURATION", value_parser = duration)]
         older_than: Option<Duration>,
-        /// Number of keys at most
+        /// Maximum number of keys
         #[arg(long, default_value_t = 100)]
         limit: u64,
         /// Only keys after this reference, the last one of the page before
@@ -52,7 +52,7 @@ pub enum KeysCommand {
     },
     /// Settle all outcome_unknown keys by the booking system's list of its bookings
     Settle(Settle),
-    /// Make the reservation of a booking that a restored database has forgotten
+    /// Recreate a reservation that is missing from a restored database
     Adopt {
         /// The reference of the booking, as the booking system shows it
         #[arg(value_parser = reference)]

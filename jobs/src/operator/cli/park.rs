@@ -14,7 +14,7 @@ use crate::operator::PARKED;
 /// After a restore: leave the unsettled creations and changes to a person, except bookings that wait for approval
 #[derive(Debug, Args)]
 pub struct Park {
-    /// The reason, for the audit
+    /// The reason, for the audit log
     #[arg(long, default_value = "a backup was restored")]
     #[arg(value_parser = NonEmptyStringValueParser::new())]
     reason: String,
