@@ -9,7 +9,7 @@ use crate::support::prelude::*;
 use crate::support::service::{Exit, Setup};
 
 tests!(sqlite [
-    a_booking_on_the_second_page_is_not_made_again,
+    a_booking_on_the_second_page_is_not_made_again: "slow",
     numbers_in_texts_are_compared_as_numbers,
     values_without_an_order_prove_no_list_complete,
     a_format_with_a_part_of_a_time_is_reported,
@@ -108,13 +108,15 @@ async fn a_booking_on_the_second_page_is_not_made_again(case: &Case) {
     let setup = system.program("api", &[("true", "body | length < headers['x-per-page']")]);
     let setup = setup.set("BOOKING_TIMEOUT", "1s").set("BOOKING_CONNECT_TIMEOUT", "900ms");
     let (service, key) = (setup.set("ANSWER_WITHIN", "1s").start().await, case.key());
-    let late = "UPDATE idempotency_key SET maybe_sent_until_ms = 1 WHERE maybe_sent_until_ms > 1";
-    for _ in 0..2 {
+    let late = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, next_look_at_ms = 1 \
+         WHERE state = 'outcome_unknown'";
+    eventually("three later attempts have looked", async || {
         let reply = service.post(&key, &request()).await;
         assert!(!reply.is_final(), "{} bookings: {reply:?}", system.count() - 2);
-        service.wait_for_state(&key, "outcome_unknown").await;
         case.database.execute(late).await;
-    }
+        (service.key_record(&key).await?["attempt"].as_u64()? > 4).then_some(())
+    })
+    .await;
     system.rows.lock().unwrap().drain(..2);
     service.settle(&key, &request()).await.expect_reserved();
     assert_eq!(system.count(), 1);
