@@ -1,0 +1,55 @@
+// Every operation with `openapi-generator -g go`. ../../operations.py builds it with one of the
+// other two files, and runs it.
+package main
+
+import (
+	"context"
+	"encoding/json"
+	"log"
+	"net/http"
+	"os"
+
+	sdk "check/reservations"
+)
+
+const wait, old = "wait=20", `"old"`
+
+var ctx = context.Background()
+
+func done(_ *http.Response, err error) {
+	if err != nil {
+		log.Panic(err)
+	}
+}
+
+func must[T any](result T, response *http.Response, err error) T {
+	done(response, err)
+	return result
+}
+
+func argument[T any](at int) (body T) {
+	done(nil, json.Unmarshal([]byte(os.Args[at]), &body))
+	return body
+}
+
+func main() {
+	configuration := sdk.NewConfiguration()
+	configuration.Servers = sdk.ServerConfigurations{{URL: os.Args[1]}}
+	configuration.AddDefaultHeader("Authorization", "Bearer "+os.Args[2])
+	client := sdk.NewAPIClient(configuration)
+	api, keys := client.ReservationsAPI, client.IdempotencyAPI
+	order, change := argument[sdk.CreateReservation](3), argument[sdk.ChangeReservation](4)
+	key := order.GetClientReference()
+
+	must(keys.GetIdempotencyPolicy(ctx).Execute())
+	creation := api.CreateReservation(ctx).CreateReservation(order)
+	id := must(creation.IdempotencyKey(key).Prefer(wait).Execute()).Id
+	list := api.ListReservations(ctx).Status("confirmed").ClientReference(key)
+	cancelOrder := ofVersion(api, id, list.Limit(5).Cursor(os.Args[5]).IfNoneMatch(old))
+	changing := api.ChangeReservation(ctx, id).ChangeReservation(change)
+	must(changing.IdempotencyKey(key).IfMatch("*").Prefer(wait).Execute())
+	must(keys.GetIdempotencyKey(ctx, key).Operation("changeReservation").Execute())
+	must(api.GetReservation(ctx, id).IfNoneMatch(old).Execute())
+	done(api.CancelReservation(ctx, id).IfMatch("*").Execute())
+	cancelOrder()
+}
