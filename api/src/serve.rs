@@ -50,7 +50,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
     let db = shared::open(&settings.database, &mut stop_signal).await?;
     let has_token = stop_signal.unless("the tokens", has_token(&db, &settings)).await?;
     let open = !has_token && is_for_this_machine(&settings)?;
-    stop_signal.unless("the database", warnings::log(&db, &settings)).await?;
+    stop_signal.unless("the database", warnings::log(&db, &settings, accepted)).await?;
     let api_listener = bind(settings.http.listen, "LISTEN")?;
     let api_address = api_listener.local_addr()?;
 

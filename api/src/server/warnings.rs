@@ -4,13 +4,17 @@
 use std::convert::Infallible;
 
 use entity::database::Database;
-use jobs::config::months_warning;
+use jobs::config::{AcceptedArgs, months_warning, retention_warning};
 use migration::postgres_advice::unchecked_certificate;
 
 use crate::config::Settings;
 
-pub(crate) async fn log(db: &Database, settings: &Settings) -> Result<(), Infallible> {
-    for warning in of_settings(settings) {
+pub(crate) async fn log(
+    db: &Database,
+    settings: &Settings,
+    accepted: AcceptedArgs,
+) -> Result<(), Infallible> {
+    for warning in of_settings(settings, accepted) {
         tracing::warn!("{warning}");
     }
     match db.other_token_writers().await {
@@ -26,7 +30,10 @@ pub(crate) async fn log(db: &Database, settings: &Settings) -> Result<(), Infall
     Ok(())
 }
 
-fn of_settings(Settings { database, booking, keys, schedule, http }: &Settings) -> Vec<String> {
+fn of_settings(
+    Settings { database, booking, keys, schedule, http }: &Settings,
+    accepted: AcceptedArgs,
+) -> Vec<String> {
     let unprotected = [booking.clear_text_warning(), unchecked_certificate(&database.database_url)];
     let short_durations = [
         ("ABSENT_AFTER", booking.absent_after),
@@ -38,10 +45,13 @@ fn of_settings(Settings { database, booking, keys, schedule, http }: &Settings) 
         ("DRAIN_DELAY", http.drain_delay),
         ("IDLE_TIMEOUT", http.idle_timeout),
         ("LEASE", keys.lease),
+        ("RETRY_ACCEPTED_FOR", accepted.retry_accepted_for),
         ("SHUTDOWN_GRACE", schedule.shutdown_grace),
         ("WAIT_LIMIT", http.wait_limit),
     ];
     let months = short_durations.into_iter().filter_map(|(name, it)| months_warning(name, it));
+    let months =
+        months.chain(retention_warning("BOOKING_KEY_RETENTION", booking.booking_key_retention));
     let of_mapping = booking.rest.mapping().into_iter().flat_map(|mapping| mapping.warnings());
     unprotected.into_iter().flatten().map(str::to_owned).chain(months).chain(of_mapping).collect()
 }

@@ -24,7 +24,7 @@ pub struct AcceptedArgs {
     /// How long a request with a 202 is tried again after its first failure
     #[arg(long, env, value_name = "DURATION", default_value = "5m")]
     #[arg(value_parser = duration_or_zero, global = true)]
-    pub(crate) retry_accepted_for: Duration,
+    pub retry_accepted_for: Duration,
 }
 
 impl Default for AcceptedArgs {

@@ -19,7 +19,7 @@ pub use noted::note_settings;
 pub(crate) use noted::{Followed, Follower};
 pub use parts::{booking_system, check_booking_system, gate, octo, settle_settings};
 
-pub use crate::process::values::{duration, duration_or_zero, months_warning};
+pub use crate::process::values::{duration, duration_or_zero, months_warning, retention_warning};
 
 /// Checks settings that depend on each other.
 ///

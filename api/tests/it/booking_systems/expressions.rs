@@ -15,6 +15,8 @@ tests!(sqlite [
     a_format_with_a_part_of_a_time_is_reported,
     the_sum_and_a_slice_of_lists_are_lists,
     months_and_quoted_secrets_are_warned_about,
+    months_of_retries_and_of_deduplication_are_warned_about,
+    a_login_without_the_token_in_brackets_is_refused,
     with_stable_ids_a_single_row_with_another_id_is_not_cancelled,
 ]);
 
@@ -131,6 +133,7 @@ async fn numbers_in_texts_are_compared_as_numbers(case: &Case) {
         ("not headers.pages <= body | length * 5", false),
         ("{'a': [1 < 3 < headers['x-per-page']]}.a[0:1][0] if body is not none else 1 > 0", false),
         ("body | length == headers['x-per-page'] and (headers.page < headers.pages)", true),
+        ("not body or body | length == headers.total or body[0].id != 'unknown'", true),
         ("'07' != '7' and '2031-01-09' < '2031-01-10' and none != 0 and '1.5' < 2", true),
         (r"'a\\' < b, or' | length == 10 and 'x' not in headers", true),
     ] {
@@ -149,6 +152,8 @@ async fn values_without_an_order_prove_no_list_complete(case: &Case) {
     for (complete, says) in [
         ("body | length < headers.total", "`| int`"),
         ("headers.page < headers.total", "`| int`"),
+        ("body | length != headers.total", "`| int`"),
+        ("not (true and body | length == headers.total)", "`| int`"),
         ("body | length >= none", "`| int`"),
         ("body | length != headers.typo", "undefined value"),
     ] {
@@ -210,6 +215,40 @@ async fn months_and_quoted_secrets_are_warned_about(case: &Case) {
                 ["BOOKING_MAPPING is 2months", "OUR_KEY is in quotes", "s3cret", "KEY_RETENTION"];
             assert_eq!(says.map(|it| text.contains(it)), [warns, warns, false, false], "{text}");
         }
+    }
+}
+
+async fn months_of_retries_and_of_deduplication_are_warned_about(case: &Case) {
+    let system = System::with_other_bookings(case, 0).await;
+    for (time, warns) in [("10M", true), ("90d", false), ("forever", false)] {
+        let ended = system.check(&[("false", &format!("'{time}'"))]).await;
+        assert_eq!(ended.expect_success().stderr.contains("M means months"), warns, "{time}");
+    }
+    let setup = case.program("api").set("RETRY_ACCEPTED_FOR", "2M");
+    let service = setup.set("BOOKING_KEY_RETENTION", "10M").start().await;
+    service.terminate();
+    service.wait_for_exit().await;
+    for says in ["RETRY_ACCEPTED_FOR is 2months", "BOOKING_KEY_RETENTION is 10months"] {
+        assert!(service.log().contains(says), "{says}");
+    }
+}
+
+/// The system echoes the body of the login.
+async fn a_login_without_the_token_in_brackets_is_refused(case: &Case) {
+    for (reads, field, is_refused) in [
+        ("login['x-token']", "error", true),
+        ("login['x-token']", "x-token", false),
+        ("login['x.token']", "x.token", false),
+        ("login['a'] | default(login['x-' ~ 'token'])", "x-token", false),
+    ] {
+        let system = System::with_other_bookings(case, 0).await;
+        let login = format!(
+            "headers.Key = \"= {reads}\"\n[login]\nmethod = 'POST'\npath = '/token'\n\
+             json = {{ ref = 'theirs', '{field}' = 'abc' }}\n[create]"
+        );
+        let ended = system.check(&[("[create]", &login)]).await;
+        let seen = (ended.stderr.contains("the login failed"), ended.status == Some(0));
+        assert_eq!(seen, (is_refused, !is_refused), "{reads}: {ended:?}");
     }
 }
 

@@ -14,22 +14,30 @@ const OPERATORS: [&str; 6] = ["==", "!=", "<=", ">=", "<", ">"];
 /// These bind less tightly than a comparison, so they end its operands.
 const SEPARATORS: [&str; 7] = [",", ":", "=", "and", "or", "if", "else"];
 
-/// Turns `a < b` into `([a, '<', b] | compare(is_strict))`. The `source` must be valid.
+/// Turns `a < b` into `([a, '<', b] | compare(...))`. The `source` must be valid.
 pub(super) fn rewrite(mut source: &str, is_strict: bool) -> String {
-    rewrite_group(&mut source, is_strict)
+    rewrite_group(&mut source, is_strict, false)
 }
 
 /// Consumes `rest` up to and including the bracket that closes the group.
-fn rewrite_group(rest: &mut &str, is_strict: bool) -> String {
+fn rewrite_group(rest: &mut &str, is_strict: bool, is_group_negated: bool) -> String {
     let (mut done, mut term, mut compares) = (String::new(), String::new(), false);
+    let mut is_negated = is_group_negated;
     loop {
         let token = next_token(rest);
         let is_end = matches!(token, "" | ")" | "]" | "}");
         // Any later `not` belongs to `is not` or `not in`.
         if is_end || SEPARATORS.contains(&token) || (token == "not" && term.trim().is_empty()) {
             if std::mem::take(&mut compares) {
-                term = format!(" ([{term}] | {FILTER}({is_strict})) ");
+                // A body may have a number or a word, as in `body.total != 'unknown'`.
+                let needs_numbers = match (is_strict && term.contains("headers"), is_negated) {
+                    (false, _) => "",
+                    (true, false) => "!=",
+                    (true, true) => "==",
+                };
+                term = format!(" ([{term}] | {FILTER}({is_strict}, '{needs_numbers}')) ");
             }
+            is_negated = if token == "not" { !is_negated } else { is_group_negated };
             done.extend([&std::mem::take(&mut term), token]);
             if is_end {
                 return done;
@@ -40,7 +48,7 @@ fn rewrite_group(rest: &mut &str, is_strict: bool) -> String {
         } else {
             term.push_str(token);
             if matches!(token, "(" | "[" | "{") {
-                term.push_str(&rewrite_group(rest, is_strict));
+                term.push_str(&rewrite_group(rest, is_strict, is_negated));
             }
         }
     }
@@ -72,7 +80,10 @@ fn next_token<'a>(rest: &mut &'a str) -> &'a str {
 
 /// Evaluates a `chain` of operands with the operators between them. Values of different kinds have
 /// no order. Unless it `is_strict`, none is below everything, as in `body.error_code > 0`.
-pub(super) fn compare(chain: &Value, is_strict: bool) -> Result<bool, Error> {
+///
+/// A header that is no number differs from every count. `needs_numbers` is the operator with which
+/// that would prove a list complete.
+pub(super) fn compare(chain: &Value, is_strict: bool, needs_numbers: &str) -> Result<bool, Error> {
     for link in Vec::from_iter(chain.try_iter()?).windows(3).step_by(2) {
         let (left, operator, right) = (&link[0], link[1].as_str().unwrap_or_default(), &link[2]);
         if left.is_undefined() || right.is_undefined() {
@@ -86,7 +97,8 @@ pub(super) fn compare(chain: &Value, is_strict: bool) -> Result<bool, Error> {
         let is_mixed = left.kind() != right.kind() || number(&left).xor(number(&right)).is_some();
         let has_text = left.as_str().or(right.as_str()).is_some();
         let has_number = left.is_number() || right.is_number();
-        if is_order && is_mixed && (is_strict || (has_text && has_number)) {
+        let has_no_order = is_order && is_mixed && (is_strict || (has_text && has_number));
+        if has_no_order || (operator == needs_numbers && has_text && has_number) {
             return Err(failure(
                 "it compares a number with something else; give `| int` a text with only digits",
             ));

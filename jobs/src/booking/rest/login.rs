@@ -76,7 +76,7 @@ impl Login {
     }
 
     /// Learns from the `uses` of the whole file where the token is. An expression such as
-    /// `login['x-token']` names no field, so any response may then have a token.
+    /// `login[0]` names no field, so any response may then have a token.
     pub(super) fn used_by(self, uses: &Uses) -> Self {
         if uses.0.contains_key("login") {
             return self;

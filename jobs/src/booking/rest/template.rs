@@ -164,6 +164,12 @@ impl Template {
         let compiled = language::compile(source).map_err(|what| place.mistake(what))?;
         let (mut used, mut is_secret) =
             (Vec::from_iter(compiled.undeclared_variables(true)), false);
+        if used.iter().any(|name| name == "login")
+            && let Some(fields) = login_fields(source)
+        {
+            used.retain(|name| name != "login");
+            used.extend(fields);
+        }
         used.sort();
         let is_callers = used
             .iter()
@@ -252,6 +258,19 @@ impl Template {
     pub(super) fn is_true(&self, scope: &Scope) -> Result<bool, Mistake> {
         self.typed(scope, "true or false", |value| value.as_bool())
     }
+}
+
+/// Returns `login.x-token` for `login['x-token']`, which the library reports as the whole `login`.
+/// `None`: the expression may read other fields too.
+fn login_fields(source: &str) -> Option<Vec<String>> {
+    let field = |rest: &str| {
+        let quoted = rest.strip_prefix('[')?.split_once(']')?.0.trim();
+        let name = quoted.strip_prefix(['\'', '"'])?.strip_suffix(['\'', '"'])?;
+        (!name.contains(['.', '\\', '\'', '"'])).then(|| format!("login.{name}"))
+    };
+    let is_reported =
+        |rest: &str| rest.strip_prefix('.').is_some_and(|it| it.starts_with(char::is_alphabetic));
+    source.split("login").skip(1).filter(|rest| !is_reported(rest)).map(field).collect()
 }
 
 /// Whether the text has `{name}` or `{{ name }}`, as other tools want it.

@@ -7,7 +7,7 @@ use super::rules::{Meaning, Rule};
 use crate::booking::transcript;
 use crate::process::boot_clock::BootInstant;
 use crate::process::log_limiter::LogLimiter;
-use crate::process::values::months_warning;
+use crate::process::values::{months_warning, retention_warning};
 
 static LOGS: LazyLock<LogLimiter> = LazyLock::new(LogLimiter::default);
 
@@ -25,7 +25,10 @@ impl Mapping {
             )
         });
         let months = months_warning("`absent_after` in BOOKING_MAPPING", self.absent_after);
-        quoted.chain(months).collect()
+        let retention = self
+            .deduplicates
+            .and_then(|it| retention_warning("`deduplicates` in BOOKING_MAPPING", it));
+        quoted.chain(months).chain(retention).collect()
     }
 }
 
