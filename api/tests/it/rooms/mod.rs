@@ -1,11 +1,13 @@
 //! Booking systems that take a request first and decide afterwards.
 //!
-//! The wait after a send lasts ten minutes here, and the tests run the release job themselves. So
+//! In an [`Office`], the wait after a send lasts ten minutes, and the tests run the release job. So
 //! whatever ends without [`Office::let_the_wait_pass`] has ended at once.
 
 mod bookings;
 mod check;
+mod lookups;
 mod moves;
+mod simulation;
 mod storm;
 mod withdrawals;
 

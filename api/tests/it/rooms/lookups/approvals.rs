@@ -1,0 +1,137 @@
+//! Which lookup shows the decision about a request that waits.
+
+use std::time::Duration;
+
+use super::MOVE;
+use crate::rooms::simulation::Protocol::{self, Mapping, Octo};
+use crate::rooms::simulation::{
+    Caller, Change, Fault, Keyed, Kind, Profile, Search, Simulation, Staff, Status, System,
+};
+use crate::support::prelude::*;
+
+tests!("slow": sqlite [
+    times_that_staff_had_set_before_a_move_do_not_confirm_it,
+    times_from_before_the_last_move_do_not_confirm_a_move_back,
+    an_approval_confirms_the_times_that_the_response_showed,
+    an_approval_confirms_a_move_with_the_quantity_that_staff_had_set,
+    an_approval_that_differs_from_the_response_is_listed,
+    a_move_that_expires_with_its_booking_cancels_the_reservation,
+    a_move_that_is_cancelled_with_its_booking_cancels_the_reservation,
+    a_move_that_expires_at_an_octo_supplier_cancels_the_reservation,
+    a_run_fails_if_every_lookup_of_a_waiting_key_fails,
+]);
+
+fn lagging() -> Profile {
+    Profile { absent_after: Duration::from_secs(8), ..Profile::with_approval(Mapping) }
+}
+
+fn padding() -> Profile {
+    Profile { adds_minutes: 15, ..Profile::with_approval(Mapping) }
+}
+
+/// From the send on, the search shows a `moment` at which the booking had the requested times.
+async fn decline_behind_an_old_search(caller: &Caller<'_>, change: Change, moment: Duration) {
+    caller.simulation.system().on_next(Kind::Change, move |system, _| {
+        system.profile.search = Search::StuckAt(moment);
+        None
+    });
+    let change = caller.waiting_change(change).await;
+    caller.expect_to_wait(&change, 2).await;
+    caller.staff(Staff::End(Status::Refused));
+    caller.expect(&change, 422).await;
+}
+
+async fn times_that_staff_had_set_before_a_move_do_not_confirm_it(case: &Case) {
+    let simulation = Simulation::start(case, lagging()).await;
+    let caller = simulation.booked().await;
+    caller.staff(Staff::Move(10));
+    decline_behind_an_old_search(&caller, MOVE, System::now()).await;
+}
+
+async fn times_from_before_the_last_move_do_not_confirm_a_move_back(case: &Case) {
+    let simulation = Simulation::start(case, lagging()).await;
+    let caller = simulation.booked().await;
+    let at_eight = System::now();
+    let change = caller.waiting_change(MOVE).await;
+    caller.staff(Staff::Approve);
+    caller.expect(&change, 200).await;
+    decline_behind_an_old_search(&caller, Change::Move(8), at_eight).await;
+}
+
+async fn an_approval_confirms_the_times_that_the_response_showed(case: &Case) {
+    let simulation = Simulation::start(case, padding()).await;
+    let caller = simulation.booked().await;
+    let change = caller.waiting_change(MOVE).await;
+    caller.staff(Staff::Approve);
+    caller.expect(&change, 200).await;
+}
+
+async fn an_approval_confirms_a_move_with_the_quantity_that_staff_had_set(case: &Case) {
+    let simulation = Simulation::start(case, Profile::with_approval(Mapping)).await;
+    let caller = simulation.booked().await;
+    caller.staff(Staff::Resize(1));
+    let change = caller.waiting_change(MOVE).await;
+    caller.staff(Staff::Approve);
+    caller.require(caller.finish(&change).await == 200, "expected 200");
+}
+
+async fn an_approval_that_differs_from_the_response_is_listed(case: &Case) {
+    let simulation = Simulation::start(case, padding()).await;
+    let moving = (simulation.booked().await, Keyed::change(MOVE), Staff::Resize(1));
+    let booking = (simulation.caller("other"), Keyed::creation(), Staff::Move(9));
+    for (caller, keyed, edit) in [moving, booking] {
+        caller.leave_waiting(&keyed).await;
+        caller.staff(edit);
+        // A lookup of the pending booking must not replace what the response showed.
+        caller.expect_to_wait(&keyed, 2).await;
+        caller.staff(Staff::Approve);
+        let cause = caller.until("it is listed", async || caller.listed().await).await;
+        caller.require(cause == "approved_otherwise", &cause);
+    }
+}
+
+async fn end_a_pending_move(case: &Case, protocol: Protocol, status: Status) {
+    let simulation = Simulation::start(case, Profile::with_approval(protocol)).await;
+    let caller = simulation.booked().await;
+    let change = caller.waiting_change(MOVE).await;
+    caller.staff(Staff::End(status));
+    caller.expect(&change, 422).await;
+}
+
+async fn a_move_that_expires_with_its_booking_cancels_the_reservation(case: &Case) {
+    end_a_pending_move(case, Mapping, Status::Expired).await;
+}
+
+async fn a_move_that_is_cancelled_with_its_booking_cancels_the_reservation(case: &Case) {
+    end_a_pending_move(case, Mapping, Status::Cancelled).await;
+}
+
+async fn a_move_that_expires_at_an_octo_supplier_cancels_the_reservation(case: &Case) {
+    end_a_pending_move(case, Octo, Status::Expired).await;
+}
+
+async fn a_run_fails_if_every_lookup_of_a_waiting_key_fails(case: &Case) {
+    let simulation = Simulation::start(case, Profile::with_approval(Mapping)).await;
+    let caller = simulation.caller("order");
+    caller.leave_waiting(&Keyed::creation()).await;
+    simulation.servers[0].kill_9();
+    case.lapse_leases().await;
+    let run = async || {
+        let due = "UPDATE idempotency_key SET next_look_at_ms = 1 WHERE state = 'outcome_unknown'";
+        case.database.execute(due).await;
+        simulation.program("jobs").arguments(["--once", "--job", "release"]).run().await
+    };
+    run().await.expect_success();
+
+    simulation
+        .system()
+        .on_each(Kind::Lookup, |_, order| (order == "order").then_some(Fault::LostBefore));
+    let an_hour_passes = "UPDATE waiting_key SET since_ms = since_ms - 3600000, \
+         slow_from_ms = slow_from_ms - 3600000";
+    case.database.execute(an_hour_passes).await;
+    let exit = run().await;
+    assert!(exit.status == Some(1) && !exit.stdout.contains("nothing was due"), "{exit:?}");
+
+    simulation.system().stop_faults();
+    run().await.expect_success();
+}

@@ -1,0 +1,93 @@
+//! A cache that ignores `no-cache` and sends `Age` may delay an answer, but never falsifies it.
+
+use std::time::Duration;
+
+use super::MOVE;
+use crate::rooms::simulation::Change::Resize;
+use crate::rooms::simulation::Protocol::{self, Mapping, Octo, Own};
+use crate::rooms::simulation::{Caller, Fault, Keyed, Kind, Profile, Search, Simulation, Staff};
+use crate::support::prelude::*;
+
+tests!("slow": sqlite [
+    a_copy_with_the_requested_quantity_skips_no_write,
+    a_copy_from_this_second_skips_no_write,
+    a_copy_with_the_requested_quantity_overrules_no_refusal,
+    a_copy_with_the_old_quantity_refuses_no_pending_change,
+    a_refresh_undoes_no_change_with_octo,
+    a_refresh_undoes_no_change_with_our_protocol,
+    a_slow_refusal_of_a_cancellation_reaches_its_caller,
+    a_copy_that_is_older_than_absent_after_confirms_an_approved_move,
+]);
+
+/// Longer than the in-flight window, and than a caller waits.
+const LIFETIME: Duration = Duration::from_secs(12);
+
+/// The booking is for three, and the cache has a copy for two with at least this `Age`.
+async fn resized<'a>(simulation: &'a Simulation<'a>, age: u64) -> Caller<'a> {
+    let caller = simulation.booked().await;
+    simulation.system().profile.search = Search::Cache(LIFETIME);
+    caller.refresh().await;
+    caller.expect(&Keyed::change(Resize(3)), 200).await;
+    sleep_ms(age * 1000).await;
+    caller
+}
+
+async fn a_copy_with_the_requested_quantity_skips_no_write(case: &Case) {
+    let simulation = Simulation::start(case, Profile::of(Octo)).await;
+    resized(&simulation, 2).await.expect(&Keyed::change(Resize(2)), 200).await;
+}
+
+async fn a_copy_from_this_second_skips_no_write(case: &Case) {
+    let simulation = Simulation::start(case, Profile::of(Octo)).await;
+    resized(&simulation, 0).await.expect(&Keyed::change(Resize(2)), 200).await;
+}
+
+async fn a_copy_with_the_requested_quantity_overrules_no_refusal(case: &Case) {
+    let simulation = Simulation::start(case, Profile::of(Own)).await;
+    let caller = resized(&simulation, 2).await;
+    simulation.system().on_each(Kind::Change, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    caller.expect(&Keyed::change(Resize(2)), 422).await;
+}
+
+async fn a_copy_with_the_old_quantity_refuses_no_pending_change(case: &Case) {
+    let simulation = Simulation::start(case, Profile::with_approval(Octo)).await;
+    let caller = simulation.booked().await;
+    simulation.system().profile.search = Search::Cache(LIFETIME);
+    let change = caller.waiting_change(Resize(3)).await;
+    tokio::time::sleep(LIFETIME).await;
+    caller.staff(Staff::Approve);
+    caller.expect(&change, 200).await;
+}
+
+async fn refresh_after_a_change(case: &Case, protocol: Protocol) {
+    let simulation = Simulation::start(case, Profile::of(protocol)).await;
+    let caller = resized(&simulation, 2).await;
+    let is_same = async || caller.refresh().await.filter(|result| result == "same");
+    caller.until("a refresh sees the change", is_same).await;
+    caller.expect_agreement().await;
+}
+
+async fn a_refresh_undoes_no_change_with_octo(case: &Case) {
+    refresh_after_a_change(case, Octo).await;
+}
+
+async fn a_refresh_undoes_no_change_with_our_protocol(case: &Case) {
+    refresh_after_a_change(case, Own).await;
+}
+
+async fn a_slow_refusal_of_a_cancellation_reaches_its_caller(case: &Case) {
+    let profile = Profile { search: Search::Cache(LIFETIME), ..Profile::of(Mapping) };
+    let simulation = Simulation::start(case, profile).await;
+    simulation.system().on_each(Kind::Cancel, |_, _| Some(Fault::Refused(Duration::from_secs(2))));
+    simulation.booked().await.expect_delete(422).await;
+}
+
+async fn a_copy_that_is_older_than_absent_after_confirms_an_approved_move(case: &Case) {
+    let profile = Profile::with_approval(Mapping);
+    let simulation = Simulation::start(case, profile).await;
+    let caller = simulation.booked().await;
+    let change = caller.waiting_change(MOVE).await;
+    simulation.system().profile.search = Search::OldCopy(profile.absent_after.as_secs() + 2);
+    caller.staff(Staff::Approve);
+    caller.expect(&change, 200).await;
+}

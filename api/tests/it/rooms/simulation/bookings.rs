@@ -1,0 +1,158 @@
+//! The bookings of one order, and what our writes and staff do to them.
+
+use std::fmt;
+
+use chrono::{DateTime, TimeDelta, Utc};
+
+use super::profile::{Ids, Profile, Protocol};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Status {
+    Held,
+    Pending,
+    Accepted,
+    Refused,
+    Cancelled,
+    Expired,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Values {
+    pub quantity: u64,
+    pub start: DateTime<Utc>,
+}
+
+impl Values {
+    /// Every order begins with two places at 08:00.
+    pub fn first() -> Self {
+        Self { quantity: 2, start: Self::hour(8) }
+    }
+
+    pub fn hour(hour: u64) -> DateTime<Utc> {
+        format!("2099-01-05T{hour:02}:00:00Z").parse().unwrap()
+    }
+
+    pub fn end(&self) -> DateTime<Utc> {
+        self.start + TimeDelta::hours(1)
+    }
+}
+
+/// The members that a write names.
+#[derive(Clone, Debug, Default)]
+pub struct Members {
+    pub quantity: Option<u64>,
+    pub start: Option<DateTime<Utc>>,
+    pub note: Option<String>,
+}
+
+impl Members {
+    fn over(&self, old: Values) -> Values {
+        Values {
+            quantity: self.quantity.unwrap_or(old.quantity),
+            start: self.start.unwrap_or(old.start),
+        }
+    }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Staff {
+    Approve,
+    /// They end a pending booking with this status.
+    End(Status),
+    /// They decline a change, and the booking keeps its old values. A new booking is refused.
+    Restore,
+    Move(u64),
+    Resize(u64),
+    Cancel,
+}
+
+impl Staff {
+    /// Whether no request of ours has asked them to act.
+    pub fn is_edit(self) -> bool {
+        matches!(self, Self::Move(_) | Self::Resize(_) | Self::Cancel)
+    }
+}
+
+#[derive(Clone, PartialEq, Eq)]
+pub struct Booking {
+    pub id: u64,
+    pub reference: String,
+    pub status: Status,
+    pub values: Values,
+    pub note: Option<String>,
+    /// The values before the last change that needed approval.
+    approved: Option<Values>,
+    /// The start in our last write.
+    asked_start: DateTime<Utc>,
+}
+
+impl Booking {
+    pub fn new(id: u64, reference: &str, members: &Members) -> Self {
+        let values = members.over(Values::first());
+        Self {
+            id,
+            reference: reference.to_owned(),
+            status: Status::Held,
+            values,
+            note: members.note.clone(),
+            approved: None,
+            asked_start: values.start,
+        }
+    }
+
+    pub fn is_active(&self) -> bool {
+        matches!(self.status, Status::Pending | Status::Accepted)
+    }
+
+    pub fn is_deleted(&self, profile: &Profile) -> bool {
+        profile.deletes_cancelled && self.status == Status::Cancelled
+    }
+
+    pub fn confirm(&mut self, profile: &Profile) {
+        if self.status == Status::Held {
+            self.status = if profile.decides_later { Status::Pending } else { Status::Accepted };
+        }
+    }
+
+    /// Returns the cancelled predecessor, if the change leaves one.
+    pub fn change(&mut self, members: &Members, new_id: u64, profile: &Profile) -> Option<Self> {
+        let (old, new) = (self.clone(), members.over(self.values));
+        let is_mapping = profile.protocol == Protocol::Mapping;
+        // A room decides about times, also about those that staff have entered before we ask.
+        let asks_anew = new == old.values && new.start != old.asked_start;
+        let needs_approval = match is_mapping {
+            true => new.start != old.values.start || asks_anew,
+            false => new != old.values,
+        };
+        if profile.decides_later && needs_approval && old.status == Status::Accepted {
+            (self.status, self.approved) = (Status::Pending, Some(old.values));
+        }
+        (self.values, self.asked_start, self.note) = (new, new.start, members.note.clone());
+        if profile.ids == Ids::Replaced && (is_mapping || new != old.values) {
+            self.id = new_id;
+        }
+        (is_mapping && self.id != old.id).then_some(Self { status: Status::Cancelled, ..old })
+    }
+
+    pub fn undergo(&mut self, act: Staff) {
+        match (act, self.approved) {
+            (Staff::Move(hour), _) => self.values.start = Values::hour(hour),
+            (Staff::Resize(quantity), _) => self.values.quantity = quantity,
+            (Staff::Cancel, _) => self.status = Status::Cancelled,
+            _ if self.status != Status::Pending => {}
+            (Staff::Approve, _) => self.status = Status::Accepted,
+            (Staff::End(status), _) => self.status = status,
+            (Staff::Restore, None) => self.status = Status::Refused,
+            (Staff::Restore, Some(old)) => {
+                (self.status, self.values, self.asked_start) = (Status::Accepted, old, old.start);
+            }
+        }
+    }
+}
+
+impl fmt::Debug for Booking {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Values { quantity, start } = self.values;
+        write!(f, "#{} {:?} {quantity} at {}", self.id, self.status, start.format("%H:%M"))
+    }
+}

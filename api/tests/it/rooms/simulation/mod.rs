@@ -1,0 +1,58 @@
+//! The real server in front of a simulated booking system that remembers every state it had. So
+//! each final response can be compared with the bookings at the moment of its commit.
+
+mod bookings;
+mod caller;
+mod network;
+mod oracle;
+mod profile;
+mod protocols;
+mod system;
+
+use std::sync::{Arc, Mutex, MutexGuard};
+
+pub use bookings::{Staff, Status, Values};
+pub use caller::{Caller, Cancel, Change, Keyed};
+pub use profile::{Ids, Profile, Protocol, Search};
+pub use system::{Fault, Kind, System};
+
+use crate::common::mock;
+use crate::support::prelude::*;
+use crate::support::service::Setup;
+
+pub struct Simulation<'a> {
+    pub case: &'a Case,
+    pub servers: Vec<Service>,
+    system: Arc<Mutex<System>>,
+    port: u16,
+}
+
+impl<'a> Simulation<'a> {
+    pub async fn start(case: &'a Case, profile: Profile) -> Self {
+        let system = Arc::new(Mutex::new(System::new(profile)));
+        let port = mock::serve(&system, network::serve).await;
+        let mut simulation = Self { case, servers: Vec::new(), system, port };
+        simulation.add_server().await;
+        simulation
+    }
+
+    pub async fn add_server(&mut self) {
+        let server = self.program("api").start().await;
+        self.servers.push(server);
+    }
+
+    /// One of our programs, with settings that describe the system truthfully.
+    pub fn program(&self, name: &'static str) -> Setup {
+        let url = format!("http://127.0.0.1:{}", self.port);
+        let setup = self.case.program(name).set("BOOKING_URL", url);
+        self.system().profile.configure(setup, self.case.folder())
+    }
+
+    pub fn system(&self) -> MutexGuard<'_, System> {
+        self.system.lock().unwrap()
+    }
+
+    pub fn caller(&self, order: &str) -> Caller<'_> {
+        Caller::new(self, order)
+    }
+}

@@ -1,0 +1,198 @@
+//! What a caller and staff do to one order in a storm, and what must hold in the end.
+
+use std::time::{Duration, Instant};
+
+use super::FAULTS_LAST;
+use crate::common::dice::Dice;
+use crate::rooms::simulation::{Caller, Cancel, Change, Fault, Keyed, Kind, Staff, Status, Values};
+use crate::support::prelude::*;
+
+/// Returns the number of responses that were judged.
+pub async fn run(caller: Caller<'_>, seed: u64) -> usize {
+    let dice = |purpose: &str| Dice::of(seed, &format!("{} {purpose}", caller.order));
+    let calm = Instant::now() + FAULTS_LAST;
+    // Withdrawals need slow decisions, and a series of changes needs quick ones.
+    let is_slow = Dice::of(seed, "pace").percent(40);
+    let is_ignored = dice("silence").percent(5);
+    sleep_ms(dice("start").between(0, 4000)).await;
+    let life = async {
+        tokio::join!(call(&caller, dice("caller"), is_slow, calm), edit(&caller, dice("edits")));
+        settle(&caller).await;
+        compare(&caller).await;
+    };
+    tokio::select! {
+        () = life => {}
+        () = left_to_an_operator(&caller, is_ignored, calm) => {}
+        () = decide(&caller, dice("decisions"), is_slow), if !is_ignored => {}
+    }
+    let is_back = caller.has_ended.get() && status(&caller).is_some();
+    caller.require(!is_back, "the order has ended, but its booking is active");
+    caller.judged.get()
+}
+
+/// The status of the active booking.
+fn status(caller: &Caller<'_>) -> Option<Status> {
+    caller.simulation.system().order(&caller.order).active().map(|booking| booking.status)
+}
+
+/// Half of the pauses are so short that a search may still lag behind the last step.
+async fn pause(dice: &mut Dice) {
+    let longest = *dice.one_of(&[50, 300, 2000, 4000]);
+    sleep_ms(dice.between(0, longest)).await;
+}
+
+async fn call(caller: &Caller<'_>, mut dice: Dice, is_slow: bool, calm: Instant) {
+    let way = *dice.one_of(&[Cancel::ById, Cancel::ByOrder]);
+    let (mut keyed, mut moves) = (Keyed::creation(), dice.percent(65));
+    for _ in 0..dice.between(3, 6) {
+        if dice.percent(if is_slow { 55 } else { 8 }) {
+            return withdraw(caller, &keyed, way, &mut dice).await;
+        }
+        match dice.between(1, 10) {
+            1 => {
+                caller.hand_in(&keyed).await;
+                caller.watch(&keyed).await;
+            }
+            2 => {
+                caller.send(&keyed, None).await;
+                if !caller.watch(&keyed).await && dice.percent(50) {
+                    return;
+                }
+            }
+            _ => {}
+        }
+        caller.finish(&keyed).await;
+        // With a mapping, the move of a booking that is pending already waits for no decision.
+        if caller.has_ended.get() || status(caller) == Some(Status::Pending) {
+            return;
+        }
+        if Instant::now() > calm {
+            break;
+        }
+        // A caller who regrets a change does so promptly, while a search may still lag behind it.
+        if caller.values.get() == Values::first() {
+            sleep_ms(dice.between(0, 3000)).await;
+        } else if dice.percent(25) {
+            pause(&mut dice).await;
+        }
+        if dice.percent(15) {
+            caller.refresh().await;
+        }
+        moves ^= dice.percent(20);
+        keyed = Keyed::change(next_change(caller, moves, &mut dice));
+    }
+    if dice.percent(50) {
+        caller.cancel(way).await;
+    }
+}
+
+/// Most changes go back to the first values, if the reservation has others.
+fn next_change(caller: &Caller<'_>, moves: bool, dice: &mut Dice) -> Change {
+    let mut changes = match moves {
+        true => [8, 8, 8, 10, 12].map(Change::Move).to_vec(),
+        false => [2, 2, 2, 3, 4].map(Change::Resize).to_vec(),
+    };
+    changes.retain(|change| !change.shows_in(caller.values.get()));
+    *dice.one_of(&changes)
+}
+
+/// Cancels while the request is under way. Repeating a released one would book anew.
+async fn withdraw(caller: &Caller<'_>, keyed: &Keyed, way: Cancel, dice: &mut Dice) {
+    caller.hand_in(keyed).await;
+    pause(dice).await;
+    tokio::join!(caller.cancel(way), async {
+        if caller.watch(keyed).await {
+            caller.finish(keyed).await;
+        }
+    });
+}
+
+/// Staff decide about whatever is pending, until the order is over.
+async fn decide(caller: &Caller<'_>, mut dice: Dice, is_slow: bool) {
+    loop {
+        sleep_ms(100).await;
+        if status(caller) == Some(Status::Pending) {
+            let is_prompt = !is_slow && dice.percent(50);
+            let longest = if is_prompt { 0 } else { *dice.one_of(&[2000, 4000, 7000]) };
+            sleep_ms(dice.between(0, longest)).await;
+            // A declined creation leaves little to test.
+            let outcomes = if caller.judged.get() == 0 { 50 } else { 20 };
+            caller.staff(match dice.between(1, outcomes) {
+                1 => Staff::End(Status::Expired),
+                2..=3 => Staff::End(Status::Refused),
+                4..=5 => Staff::Restore,
+                _ => Staff::Approve,
+            });
+        }
+    }
+}
+
+/// Staff edit some bookings, also to values that the caller may ask for.
+async fn edit(caller: &Caller<'_>, mut dice: Dice) {
+    use Staff::{Move, Resize};
+    if dice.percent(20) {
+        sleep_ms(dice.between(100, 10_000)).await;
+        caller.staff(*dice.one_of(&[Move(9), Move(10), Resize(1), Resize(3), Staff::Cancel]));
+    }
+}
+
+/// Returns once the order is on the operator's list for a reason that the service cannot remove.
+/// An approval is no such reason.
+async fn left_to_an_operator(caller: &Caller<'_>, is_ignored: bool, calm: Instant) {
+    tokio::time::sleep_until(calm.into()).await;
+    loop {
+        tokio::time::sleep(Duration::from_secs(8)).await;
+        let waits_forever = is_ignored && status(caller) == Some(Status::Pending);
+        if waits_forever {
+            let a_day_passes = format!(
+                "UPDATE waiting_key SET list_at_ms = 1 WHERE reference = '{}'",
+                caller.id()
+            );
+            caller.simulation.case.database.execute(&a_day_passes).await;
+        }
+        let has_reason = {
+            let mut system = caller.simulation.system();
+            let order = system.order(&caller.order);
+            let is_refusal = |call| matches!(call, &(Kind::Cancel, Some(Fault::Refused(_))));
+            order.acts().any(|act| act != Staff::Approve)
+                || (order.active().is_some() && order.calls.iter().any(is_refusal))
+        };
+        if (waits_forever || has_reason) && caller.listed().await.is_some() {
+            return;
+        }
+    }
+}
+
+/// Waits until no late write can arrive, and the service has nothing left to do.
+async fn settle(caller: &Caller<'_>) {
+    let (simulation, id) = (caller.simulation, caller.id());
+    let delay = simulation.system().profile.longest_delay();
+    tokio::time::sleep(delay).await;
+    let open = format!(
+        "SELECT (SELECT count(*) FROM withdrawal WHERE reservation_id = '{id}') + count(*) AS n \
+         FROM idempotency_key WHERE reservation_id = '{id}' \
+         AND (state IN ('in_progress', 'outcome_unknown') OR next_look_at_ms IS NOT NULL)"
+    );
+    caller
+        .until("every key, final check and withdrawal has ended", async || {
+            let is_decided = status(caller) != Some(Status::Pending);
+            (is_decided && simulation.case.database.number(&open).await == 0).then_some(())
+        })
+        .await;
+}
+
+/// Only an edit by staff needs a refresh before both sides agree.
+async fn compare(caller: &Caller<'_>) {
+    if caller.agrees().await {
+        return;
+    }
+    let was_edited = caller.simulation.system().order(&caller.order).was_edited();
+    caller.require(was_edited, "the reservation is not what the system holds");
+    caller
+        .until("a refresh has followed staff", async || {
+            // A refresh only reports a booking that is deleted, or has ended under another id.
+            let is_reported = matches!(&*caller.refresh().await?, "not_found" | "differs");
+            ((is_reported && status(caller).is_none()) || caller.agrees().await).then_some(())
+        })
+        .await;
+}
