@@ -12,6 +12,7 @@ use crate::support::prelude::*;
 tests!("slow": sqlite [
     times_that_staff_had_set_before_a_move_do_not_confirm_it,
     times_from_before_the_last_move_do_not_confirm_a_move_back,
+    a_search_that_still_shows_a_declined_move_confirms_no_other,
     an_approval_confirms_the_times_that_the_response_showed,
     an_approval_confirms_a_move_with_the_quantity_that_staff_had_set,
     an_approval_that_differs_from_the_response_is_listed,
@@ -56,6 +57,21 @@ async fn times_from_before_the_last_move_do_not_confirm_a_move_back(case: &Case)
     caller.staff(Staff::Approve);
     caller.expect(&change, 200).await;
     decline_behind_an_old_search(&caller, Change::Move(8), at_eight).await;
+}
+
+/// The move of a booking that is pending already would wait for no decision.
+async fn a_search_that_still_shows_a_declined_move_confirms_no_other(case: &Case) {
+    let simulation = Simulation::start(case, lagging()).await;
+    let caller = simulation.booked().await;
+    let declined = caller.waiting_change(MOVE).await;
+    tokio::time::sleep(lagging().in_flight_window()).await;
+    let pending = System::now();
+    caller.staff(Staff::Restore);
+    caller.expect(&declined, 422).await;
+    simulation.system().profile.search = Search::StuckAt(pending);
+    let change = caller.waiting_change(Change::Move(12)).await;
+    caller.staff(Staff::Approve);
+    caller.expect(&change, 200).await;
 }
 
 async fn an_approval_confirms_the_times_that_the_response_showed(case: &Case) {
