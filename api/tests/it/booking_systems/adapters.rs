@@ -17,8 +17,8 @@ use std::path::Path;
 tests!(
     both [
         every_adapter_books_once_whatever_breaks,
-        every_adapter_books_once_after_a_crash,
-        every_adapter_survives_a_storm,
+        every_adapter_books_once_after_a_crash: "slow",
+        every_adapter_survives_a_storm: "slow",
         json_server_books_once_whatever_breaks: "needs json-server",
         json_server_books_once_after_a_crash: "needs json-server",
         json_server_survives_a_storm: "needs json-server",

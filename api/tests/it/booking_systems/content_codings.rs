@@ -10,7 +10,7 @@ use crate::support::prelude::*;
 tests!(sqlite [
     a_compressed_response_is_read_for_every_operation,
     an_unknown_content_coding_is_logged_and_recovered_from,
-    decompression_bombs_cost_no_memory,
+    decompression_bombs_cost_no_memory: "slow",
 ]);
 
 /// `Deflate` stands for raw deflate data, which some servers send as `deflate`.

@@ -6,7 +6,7 @@ use crate::support::Engine;
 use crate::support::prelude::*;
 use chrono::DateTime;
 
-tests!(both [time_zones_do_not_matter] sqlite [clock_changes_neither_skip_nor_repeat_a_run]);
+tests!(both [time_zones_do_not_matter] sqlite [clock_changes_neither_skip_nor_repeat_a_run: "slow"]);
 
 const HOUR: f64 = 3600.0;
 

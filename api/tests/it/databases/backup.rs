@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 tests!(sqlite [
-    a_backup_under_load_is_restored_after_a_crash,
+    a_backup_under_load_is_restored_after_a_crash: "slow",
     a_restore_refuses_what_would_lose_data,
     a_restore_keeps_a_symbolic_link,
     a_read_only_backup_is_restored,

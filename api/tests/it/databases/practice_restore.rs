@@ -3,7 +3,7 @@
 use crate::support::prelude::*;
 use crate::support::receiver::{Receiver, Then};
 
-tests!(sqlite [the_copy_reaches_nothing_live, a_restore_says_to_stop_cron]);
+tests!(sqlite [the_copy_reaches_nothing_live: "slow", a_restore_says_to_stop_cron]);
 
 async fn ctl(case: &Case, words: &str) -> String {
     let setup = case.program("reservation-ctl").arguments(words.split(' '));

@@ -5,7 +5,7 @@ use crate::support::prelude::*;
 
 tests!(both [
     each_request_path_sends_the_documented_number_of_statements,
-    a_key_used_by_another_account_costs_the_same_statements,
+    a_key_used_by_another_account_costs_the_same_statements: "slow",
     the_journal_has_every_call_and_no_personal_data,
     a_waiting_duplicate_reads_less_and_less_often,
 ] postgres [

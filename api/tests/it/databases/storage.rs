@@ -12,7 +12,7 @@ tests!(both [
     a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down,
     no_database_connection_is_held_during_a_booking_call,
     stored_responses_keep_their_bytes,
-    a_service_that_cannot_write_is_not_ready,
+    a_service_that_cannot_write_is_not_ready: "slow",
 ] sqlite [
     an_in_memory_database_is_refused,
 ] postgres [

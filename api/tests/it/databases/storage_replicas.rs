@@ -5,10 +5,10 @@ use sea_orm::ConnectionTrait;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 tests!(both [
-    two_hundred_duplicates_at_two_processes_book_once,
+    two_hundred_duplicates_at_two_processes_book_once: "slow",
     concurrent_starts_create_one_schema,
-    a_killed_migration_is_never_half_applied,
-    other_processes_start_while_one_dies_during_its_migration,
+    a_killed_migration_is_never_half_applied: "slow",
+    other_processes_start_while_one_dies_during_its_migration: "slow",
     an_upgrade_under_load_fails_no_request,
     a_key_claimed_by_one_process_is_in_progress_for_the_other,
 ]);

@@ -4,7 +4,7 @@ use crate::support::prelude::*;
 use sea_orm::ConnectionTrait;
 
 tests!(sqlite [
-    the_write_ahead_log_shrinks_after_a_long_read,
+    the_write_ahead_log_shrinks_after_a_long_read: "slow",
 ]);
 
 const MIB: u64 = 1 << 20;

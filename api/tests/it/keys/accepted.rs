@@ -18,7 +18,7 @@ tests!(both [
     the_202_of_a_duplicate_is_kept_if_the_first_request_fails,
     the_202_of_a_duplicate_is_kept_if_the_release_job_has_the_key,
     a_202_whose_order_is_closed_during_a_send_is_not_sent_again,
-    a_throttled_item_leaves_slots_to_others,
+    a_throttled_item_leaves_slots_to_others: "slow",
 ] sqlite [
     a_stopping_process_serves_its_queue,
     a_202_that_only_waits_through_a_pause_is_at_risk,

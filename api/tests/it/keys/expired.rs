@@ -6,8 +6,8 @@ use crate::support::Engine;
 use crate::support::prelude::*;
 
 tests!(both [
-    a_large_backlog_is_deleted_in_batches_without_harm,
-    a_key_claimed_again_survives_the_cleanup_job,
+    a_large_backlog_is_deleted_in_batches_without_harm: "slow",
+    a_key_claimed_again_survives_the_cleanup_job: "slow",
     an_expired_key_leaves_nothing_to_its_next_use,
 ] postgres [
     a_key_claimed_again_during_its_deletion_survives,

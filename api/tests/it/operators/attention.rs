@@ -10,7 +10,7 @@ tests!(both [
     a_refusal_is_listed_until_it_is_dismissed_or_the_booking_is_cancelled,
     a_refusal_is_repeated_only_if_the_shop_asks_again,
     a_refusal_keeps_its_reason_when_an_operator_fails_otherwise,
-    a_cancellation_that_keeps_failing_is_listed_and_goes_on_if_it_is_dismissed,
+    a_cancellation_that_keeps_failing_is_listed_and_goes_on_if_it_is_dismissed: "slow",
     orders_that_the_release_before_has_finished_are_found_without_a_call,
     an_erasure_removes_the_words_of_a_refusal,
     an_unknown_outcome_is_listed_once_only_a_person_can_settle_it,

@@ -4,9 +4,9 @@ use crate::support::prelude::*;
 use crate::support::service::Exit;
 
 tests!(both [
-    only_what_has_ended_and_is_settled_is_erased,
+    only_what_has_ended_and_is_settled_is_erased: "slow",
     only_a_reservation_without_times_ages_by_its_creation,
-    every_batch_is_erased,
+    every_batch_is_erased: "slow",
 ]);
 
 async fn erase(case: &Case, words: &str) -> Exit {

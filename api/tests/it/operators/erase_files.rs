@@ -5,7 +5,7 @@ use crate::support::service::Exit;
 
 tests!(sqlite [
     neither_file_keeps_an_erased_name,
-    an_erasure_beside_a_long_read_says_what_is_left_and_stops_no_booking,
+    an_erasure_beside_a_long_read_says_what_is_left_and_stops_no_booking: "slow",
 ]);
 
 async fn erase(case: &Case, whom: [&str; 2]) -> Exit {

@@ -7,7 +7,7 @@ tests!(both [
     a_lookup_of_a_cancellation_counts_the_other_way_round,
     a_change_is_settled_as_its_booking_shows_it,
     a_recheck_that_died_counts_as_a_send,
-    a_list_settles_many_keys,
+    a_list_settles_many_keys: "slow",
     a_list_that_leaves_a_doubt_settles_nothing,
     the_export_of_another_day_is_not_complete,
     the_release_job_looks_at_all_keys_again,

@@ -5,10 +5,10 @@ use crate::support::service::Setup;
 use std::collections::BTreeSet;
 
 tests!(sqlite [
-    a_bad_setting_stops_the_start_and_is_named,
+    a_bad_setting_stops_the_start_and_is_named: "slow",
     an_empty_setting_is_named_or_harmless: "slow",
     a_misspelt_setting_stops_the_start,
-    a_failed_start_prints_no_secret,
+    a_failed_start_prints_no_secret: "slow",
     a_port_in_use_stops_the_start,
     a_start_that_cannot_look_up_its_bookings_advises_no_deletion,
     help_lists_every_setting,

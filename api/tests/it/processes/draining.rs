@@ -8,7 +8,7 @@ tests!(
     sqlite [
         a_draining_service_closes_kept_connections,
         jobs_stop_while_they_wait_for_a_supplier,
-        a_stuck_log_stops_nothing
+        a_stuck_log_stops_nothing: "slow"
     ]
 );
 

@@ -14,7 +14,7 @@ tests!(both [
 ] sqlite [
     a_sqlite_file_is_created_only_with_its_mode,
     an_unusable_sqlite_side_file_is_named,
-    a_start_that_waits_for_a_writer_names_its_process,
+    a_start_that_waits_for_a_writer_names_its_process: "slow",
     a_start_waits_longer_than_a_request,
 ] postgres [
     a_start_that_waits_for_a_lock_names_its_holder_and_continues,

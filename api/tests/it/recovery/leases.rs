@@ -11,10 +11,10 @@ use std::time::Duration;
 tests!(both [
     a_dead_worker_keeps_its_key_only_until_its_lease_lapses,
     a_slow_claim_is_renewed_before_the_call,
-    a_claim_that_commits_after_its_caller_was_refused_is_undone,
+    a_claim_that_commits_after_its_caller_was_refused_is_undone: "slow",
     a_response_is_stored_once_the_database_accepts_writes,
     a_completed_key_without_a_response_is_reported_and_affects_no_other,
-    many_duplicates_retry_at_different_times_and_delay_no_other_caller,
+    many_duplicates_retry_at_different_times_and_delay_no_other_caller: "slow",
 ] postgres [
     a_claim_that_waits_for_a_lock_ends_with_its_process,
     a_late_claim_with_the_202_of_a_duplicate_is_not_undone,

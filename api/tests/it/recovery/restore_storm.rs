@@ -6,7 +6,7 @@ use std::fmt::Write as _;
 use crate::common::dice::{Dice, seed};
 use crate::support::prelude::*;
 
-tests!(sqlite[after_a_restore_by_the_manual_every_202_is_booked_once_or_listed]);
+tests!(sqlite[after_a_restore_by_the_manual_every_202_is_booked_once_or_listed: "slow"]);
 
 async fn after_a_restore_by_the_manual_every_202_is_booked_once_or_listed(case: &Case) {
     let (upstream, mut dice) = (case.upstream().await, Dice::of(seed(), "restore"));

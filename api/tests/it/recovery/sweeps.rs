@@ -6,7 +6,7 @@ use crate::support::Engine;
 use crate::support::prelude::*;
 
 tests!(both [
-    runs_of_a_job_never_overlap_and_missed_ones_are_skipped,
+    runs_of_a_job_never_overlap_and_missed_ones_are_skipped: "slow",
     a_failing_cleanup_affects_nothing_else_and_catches_up,
     unreadable_rows_do_not_delay_the_others,
     during_a_lock_the_service_reads_and_reports_no_successful_run,

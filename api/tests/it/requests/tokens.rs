@@ -12,7 +12,7 @@ tests!(both [
     the_list_shows_the_last_use_of_a_token,
     a_revoked_token_is_refused_and_stays_revoked,
     checks_run_in_the_documented_order,
-    a_token_rotation_under_load_refuses_no_request,
+    a_token_rotation_under_load_refuses_no_request: "slow",
     the_operator_role_adds_no_rights_over_http,
 ] sqlite [
     a_refusal_names_a_mistake_in_the_header_and_nothing_about_the_token,

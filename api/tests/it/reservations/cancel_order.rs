@@ -10,7 +10,7 @@ tests!(both [
     a_request_that_waits_is_never_sent,
     a_booking_that_shows_later_is_cancelled_without_the_caller,
     a_released_key_is_not_claimed_again,
-    the_release_job_repeats_a_cancellation_until_it_is_refused,
+    the_release_job_repeats_a_cancellation_until_it_is_refused: "slow",
     no_booking_follows_a_204_in_a_race,
     a_keyed_request_with_the_number_is_withdrawn_or_cancelled,
     a_keyed_request_holds_the_204_back_until_it_is_settled,
@@ -20,10 +20,10 @@ tests!(both [
     the_body_names_one_order,
     a_corrected_order_follows_one_that_was_deleted_while_it_waited,
     a_cancellation_counts_once_for_the_rate_limit,
-    a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key,
+    a_throttled_cancellation_holds_no_other_item_back_and_leaves_no_key: "slow",
     the_release_job_cancels_while_bookings_of_a_paused_item_wait,
     an_order_belongs_to_its_account,
-    the_release_job_cancels_a_large_order_unless_a_whole_batch_is_refused,
+    the_release_job_cancels_a_large_order_unless_a_whole_batch_is_refused: "slow",
 ]);
 
 fn order(case: &Case) -> Value {

@@ -11,7 +11,7 @@ tests!(both [
     null_clears_a_member_and_absence_keeps_it,
     a_changed_start_or_end_is_checked_against_the_stored_one,
     one_of_several_concurrent_changes_wins,
-    a_duplicate_is_not_refused_because_of_the_first_one,
+    a_duplicate_is_not_refused_because_of_the_first_one: "slow",
     a_repeated_cancellation_has_the_same_result,
     a_repeated_cancellation_waits_only_for_the_rest_of_its_time,
     a_late_retry_does_not_book_a_cancelled_release,

@@ -8,7 +8,7 @@ tests!(both [
     they_stay_with_the_reservation_and_reach_the_booking_system,
     a_recovery_sends_and_stores_them,
     an_operator_who_settles_the_key_stores_them,
-    they_are_erased_and_no_log_or_event_has_them,
+    they_are_erased_and_no_log_or_event_has_them: "slow",
     erasing_a_name_leaves_a_request_that_has_it_in_its_metadata,
 ] sqlite [
     they_are_part_of_the_request_unless_they_are_empty,

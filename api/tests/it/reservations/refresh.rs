@@ -6,7 +6,7 @@ use crate::support::receiver::{Receiver, Then};
 use std::sync::Arc;
 
 tests!(both [
-    a_cancellation_by_staff_is_followed_with_one_event,
+    a_cancellation_by_staff_is_followed_with_one_event: "slow",
     only_our_booking_shown_as_cancelled_or_expired_cancels,
     the_command_asks_about_all_that_have_not_ended,
     a_change_by_staff_is_taken_over_only_on_request,

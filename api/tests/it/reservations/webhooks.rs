@@ -9,7 +9,7 @@ use crate::support::service::{Exit, Setup};
 use std::collections::{BTreeMap, BTreeSet};
 
 tests!(both [
-    every_event_arrives_in_order_although_everything_fails,
+    every_event_arrives_in_order_although_everything_fails: "slow",
     a_202_is_followed_by_an_event_if_nothing_was_sent,
     the_events_of_an_order_arrive_in_order,
 ] sqlite [

@@ -13,8 +13,8 @@ tests!(
         a_pending_booking_reopens_its_released_key,
     ]
     sqlite [
-        a_refusal_is_final_at_once_if_every_send_was_answered,
-        a_refusal_waits_if_a_send_may_still_arrive,
+        a_refusal_is_final_at_once_if_every_send_was_answered: "slow",
+        a_refusal_waits_if_a_send_may_still_arrive: "slow",
         a_standing_booking_outranks_the_stored_id,
         a_booking_that_is_approved_for_another_hour_is_listed,
         a_refresh_cancels_a_booking_that_a_manager_has_rejected,

@@ -8,8 +8,8 @@ use crate::support::rooms::Then;
 tests!(
     both [
         a_waiting_booking_is_withdrawn_at_once,
-        a_booking_that_is_confirmed_first_is_cancelled_or_listed,
-        a_refused_withdrawal_ends_a_delete_but_not_a_closing,
+        a_booking_that_is_confirmed_first_is_cancelled_or_listed: "slow",
+        a_refused_withdrawal_ends_a_delete_but_not_a_closing: "slow",
     ]
     sqlite [
         a_closed_order_withdraws_a_booking_that_begins_to_wait_later,
