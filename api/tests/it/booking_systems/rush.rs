@@ -116,7 +116,8 @@ async fn replays_conflicts_and_reads_do_not_wait(case: &Case) {
         .patch(&done.id(), &case.key(), "\"old\"", &json!({"quantity": 3}))
         .await
         .expect_problem(412, "version-stale");
-    service.delete(&done.id()).await.expect_problem(409, "reservation-busy");
+    let second = service.patch(&done.id(), &case.key(), "*", &json!({"quantity": 3})).await;
+    second.expect_problem(409, "reservation-busy");
     assert_eq!(service.reservation(&done.id()).await.status, 200);
     assert_eq!((upstream.request_count(), gate_metric(&service, "limit").await), (2, 1));
 

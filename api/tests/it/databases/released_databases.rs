@@ -167,8 +167,8 @@ async fn opens_whole(case: &Case, release: &str) -> (Upstream, Service) {
     database.execute_unprepared(&std::fs::read_to_string(dump).unwrap()).await.unwrap();
     database.close().await.unwrap();
     let mut written = case.database.columns().await;
-    // Each start notes the address of its booking system, and the test has another one.
-    written.retain(|(table, _)| table != "booking_system");
+    // Each start saves its booking system and its settings, and the test has other ones.
+    written.retain(|(table, _)| table != "booking_system" && table != "server_settings");
     let rows = case.database.rows_of(&written).await;
     assert!(rows.len() >= 15, "{rows:?}");
     let as_text = |column: &str| match case.engine {
