@@ -23,14 +23,16 @@ pub enum Obstacle {
 }
 
 /// How the booking was before the first send of a change. 0.7.0 reads every number but 1 as booked.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum BeforeChange {
     #[default]
     Booked = 0,
     /// The change does not wait for approval.
     Pending = 1,
+    /// Staff had set other values.
+    Edited = 2,
     /// Staff had set the requested values, so a lookup that shows them proves no approval.
-    AsRequested = 2,
+    AsRequested = 3,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -68,7 +70,8 @@ impl Marks {
             unchecked_refusal: key.unchecked_refusal,
             before_change: match key.was_pending {
                 Some(1) => BeforeChange::Pending,
-                Some(2) => BeforeChange::AsRequested,
+                Some(2) => BeforeChange::Edited,
+                Some(3) => BeforeChange::AsRequested,
                 _ => BeforeChange::Booked,
             },
             is_waiting: row.try_get::<Option<i64>>("", "waiting_since_ms")?.is_some(),

@@ -11,10 +11,13 @@ pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 /// staff have changed.
 const RESTORED: i64 = 16;
 
+/// The bit that says that a change of ours has overwritten values that staff had set. It stays.
+const OVERWROTE_EDIT: i64 = 32;
+
 /// Notes a change in the statement that stores it. The new values are `$2` to `$5`.
 pub(crate) const NOTE_CHANGE: &str = "changed_at_ms = {now}, \
      noted_changes = coalesce(noted_changes, 0) + 1, \
-     changed_members = (coalesce(changed_members, 0) & 15) | coalesce(nullif( \
+     changed_members = (coalesce(changed_members, 0) & 47) | coalesce(nullif( \
      CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END \
      | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END \
      | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END \
@@ -42,6 +45,12 @@ impl Past {
     pub fn has_changed(&self, member: &str) -> bool {
         let position = CHANGEABLE.iter().position(|name| *name == member);
         position.is_some_and(|position| self.changed_members & (1 << position) != 0)
+    }
+
+    /// Whether the booking had values that no version of the reservation has.
+    #[must_use]
+    pub const fn overwrote_edit(&self) -> bool {
+        self.changed_members & OVERWROTE_EDIT != 0
     }
 
     /// Whether a noted change may have given the member another value in the booking system.
@@ -97,4 +106,25 @@ pub async fn forget_change(
         before.changed_members.into(),
     ];
     db.execute(&FORGET_CHANGE, values).await.map(drop)
+}
+
+statement!(
+    STORE_EDIT = "store overwritten edit",
+    "UPDATE reservation SET changed_members = coalesce(changed_members, 0) | {OVERWROTE_EDIT} \
+     WHERE id{{by_bytes}} = $1"
+);
+
+/// Call it before a change overwrites what staff have set.
+pub async fn store_overwritten_edit(db: &Database, reservation_id: &str) -> Result<(), StoreError> {
+    db.execute(&STORE_EDIT, vec![reservation_id.into()]).await.map(drop)
+}
+
+statement!(
+    STORE_UNDONE = "store undone change",
+    "UPDATE reservation SET changed_at_ms = {{now}} WHERE id{{by_bytes}} = $1"
+);
+
+/// The booking system has put the old values back, and a search may still show the change as pending.
+pub async fn store_undone_change(db: &Database, reservation_id: &str) -> Result<(), StoreError> {
+    db.execute(&STORE_UNDONE, vec![reservation_id.into()]).await.map(drop)
 }

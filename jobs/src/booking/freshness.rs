@@ -117,6 +117,11 @@ impl Writes {
         !self.is_in_window(stamp, self.called_at_ms.max(self.withdrawn_at_ms))
     }
 
+    /// Whether the last withdrawal has an unknown outcome. Such a call is recorded after its mark.
+    pub(crate) fn doubt_withdrawal(&self) -> bool {
+        self.withdrawn_at_ms.is_some_and(|at_ms| self.called_at_ms >= Some(at_ms))
+    }
+
     /// The time of the last write, of this key or an earlier one.
     pub(crate) fn last_ms(&self) -> i64 {
         self.answered_at_ms.or(self.called_at_ms).or(self.stored_at_ms).unwrap_or(i64::MIN)

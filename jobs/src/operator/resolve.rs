@@ -48,6 +48,7 @@ impl Operator {
             Lookup::Unknown(_) => true,
             // Only our request can have made it.
             Lookup::Found(_) | Lookup::Held if reservation.is_none() => true,
+            Lookup::Found(_) if stamp.is_uncached() => true,
             _ => stamp.follows_window(called_at_ms, self.settings.timing.settles_after_ms()),
         };
         Ok(if is_believed { found } else { Lookup::Unknown(Fault::Outdated) }.into())

@@ -20,6 +20,9 @@ tests!(
         a_refresh_cancels_a_booking_that_a_manager_has_rejected,
         an_octo_booking_waits_and_can_be_withdrawn,
         a_cached_search_counts_only_if_it_is_young_enough,
+        a_cached_absence_books_nothing_and_ends_no_final_check,
+        an_approval_from_an_old_copy_confirms_nothing,
+        no_ticket_or_refresh_comes_from_an_old_copy,
         a_cached_search_gives_no_204_after_a_refused_cancellation,
     ]
 );
@@ -243,4 +246,51 @@ async fn a_cached_search_gives_no_204_after_a_refused_cancellation(case: &Case) 
     office.until_idle().await;
     assert_ne!(office.status(&id).await, "cancelled");
     assert_eq!(office.rooms.states(), ["booked"]);
+}
+
+async fn a_cached_absence_books_nothing_and_ends_no_final_check(case: &Case) {
+    let office = Office::open(case).await;
+    office.rooms.lag();
+    office.rooms.on("POST", Then::Empty(504));
+    let id = office.book().prefer("respond-async").await.id();
+    office.until_idle().await;
+    // The cache made its copy 200 s after the call. A restored database does not know of the call.
+    office.rooms.state().age = 500;
+    for called in ["NULL", "created_at_ms - 700000"] {
+        let call = format!("UPDATE idempotency_key SET maybe_sent_until_ms = {called}");
+        case.database.execute(&call).await;
+        office.look_despite_warnings().await;
+        assert_eq!((office.rooms.calls("POST"), office.status(&id).await), (1, "pending".into()));
+    }
+    let release = |words: &[&str]| {
+        let command = ["keys", "release", &id, "--reason", "r"].into_iter().chain(words.to_vec());
+        office.rooms.program(case, "jobs").arguments(command)
+    };
+    release(&[]).run().await.expect_refusal();
+    release(&["--force"]).run().await.expect_success();
+    office.look_despite_warnings().await;
+    let finals = "SELECT count(*) AS n FROM idempotency_key WHERE expires_at_ms IS NOT NULL";
+    assert_eq!(case.database.number(finals).await, 0);
+}
+
+async fn an_approval_from_an_old_copy_confirms_nothing(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.waiting().await;
+    office.rooms.decide(0, "booked");
+    for (age, status) in [(700, "pending"), (500, "confirmed")] {
+        office.rooms.state().age = age;
+        office.look_despite_warnings().await;
+        assert_eq!(office.status(&id).await, status);
+    }
+}
+
+async fn no_ticket_or_refresh_comes_from_an_old_copy(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    for (age, status) in [(700, 503), (500, 200)] {
+        office.rooms.state().age = age;
+        let ticket = office.service.get(&format!("/reservations/{id}/booking")).await;
+        let refresh = office.service.request("POST", &format!("/reservations/{id}/refresh")).await;
+        assert_eq!((ticket.status, refresh.status), (status, status));
+    }
 }

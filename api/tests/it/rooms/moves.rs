@@ -26,6 +26,10 @@ tests!(
         a_move_does_not_trust_a_search_that_may_lag_behind_the_approval,
         an_end_that_is_sent_is_compared_although_no_caller_can_change_it,
         a_cached_search_from_within_the_wait_refuses_no_move,
+        a_move_back_whose_response_is_lost_is_not_sent_again,
+        times_that_an_earlier_move_has_overwritten_confirm_nothing,
+        a_move_that_is_rounded_to_earlier_times_waits_for_the_search,
+        a_replica_without_the_edit_of_staff_does_not_make_us_forget_it,
     ]
 );
 
@@ -33,6 +37,21 @@ impl Office<'_> {
     async fn moving(&self) -> String {
         let id = self.confirmed().await;
         self.until_it_waits(|| self.change(&id, &later())).await
+    }
+
+    /// Moves the booking an hour later. The room accepts that immediately.
+    async fn move_later(&self, id: &str) {
+        self.rooms.on("PATCH", Then::Set(json!({"state": "booked"})));
+        let moved = self.service.patch(id, &self.case.key(), "*", &later()).until_final().await;
+        assert_eq!(moved.status, 200);
+    }
+
+    /// Expects that the move waits, although the search shows these rows.
+    async fn waits_behind(&self, id: &str, change: &Value, rows: Vec<Value>) {
+        self.until_it_waits(|| self.change(id, change)).await;
+        self.rooms.state().search = Some(rows);
+        self.look().await;
+        self.change(id, change).await.expect_problem(409, "outcome-unknown");
     }
 
     async fn starts_at(&self, id: &str) -> Value {
@@ -357,4 +376,45 @@ async fn a_cached_search_from_within_the_wait_refuses_no_move(case: &Case) {
     office.rooms.state().age = 50;
     office.look().await;
     assert_eq!(office.starts_at(&id).await, HOUR[1]);
+}
+
+async fn a_move_back_whose_response_is_lost_is_not_sent_again(case: &Case) {
+    let office = Office::open(case).await;
+    let (id, back) = (office.confirmed().await, json!({"starts_at": HOUR[0], "ends_at": HOUR[1]}));
+    office.move_later(&id).await;
+    office.rooms.on("PATCH", Then::Empty(504));
+    office.until_it_waits(|| office.change(&id, &back)).await;
+    office.rooms.decide(0, "booked");
+    office.let_the_wait_pass().await;
+    office.look().await;
+    assert_eq!((office.starts_at(&id).await, office.rooms.calls("PATCH")), (HOUR[0].into(), 2));
+}
+
+async fn times_that_an_earlier_move_has_overwritten_confirm_nothing(case: &Case) {
+    let office = Office::open(case).await;
+    let (id, nine) = (office.confirmed().await, "2099-01-05T09:00:00Z");
+    office.rooms.set(0, json!({"from": nine}));
+    let edited = office.rooms.state().rows.clone();
+    office.move_later(&id).await;
+    office.waits_behind(&id, &json!({"starts_at": nine, "ends_at": HOUR[1]}), edited).await;
+}
+
+async fn a_move_that_is_rounded_to_earlier_times_waits_for_the_search(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    let first = office.rooms.state().rows.clone();
+    office.move_later(&id).await;
+    office.rooms.on("PATCH", Then::Set(json!({"from": HOUR[0]})));
+    let nearly_back = json!({"starts_at": "2099-01-05T10:05:00Z", "ends_at": HOUR[1]});
+    office.waits_behind(&id, &nearly_back, first).await;
+}
+
+async fn a_replica_without_the_edit_of_staff_does_not_make_us_forget_it(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.lag();
+    office.rooms.set(0, json!({"from": HOUR[1], "until": HOUR[2]}));
+    let edited = office.rooms.state().rows.clone();
+    office.rooms.on("GET", Then::Show(edited.clone()));
+    office.waits_behind(&id, &later(), edited).await;
 }

@@ -3,7 +3,7 @@
 use super::{Office, room};
 use crate::support::client::Request;
 use crate::support::prelude::*;
-use crate::support::rooms::Then;
+use crate::support::rooms::{MAPPING, Then};
 
 tests!(
     both [
@@ -21,6 +21,9 @@ tests!(
         a_move_that_vanishes_between_two_lookups_is_not_withdrawn,
         another_account_withdraws_nothing,
         no_withdrawal_relies_on_a_cached_search,
+        a_lost_withdrawal_is_repeated_within_the_window,
+        a_withdrawal_is_marked_before_it_goes_out,
+        an_absence_proves_no_withdrawal_where_cancelled_bookings_stay,
     ]
 );
 
@@ -244,4 +247,49 @@ async fn no_withdrawal_relies_on_a_cached_search(case: &Case) {
     assert_eq!(office.rooms.calls("DELETE"), 0);
     office.rooms.state().age = 0;
     office.service.delete(&id).until_final().await.expect_no_content();
+}
+
+async fn a_lost_withdrawal_is_repeated_within_the_window(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.waiting().await;
+    office.rooms.on("DELETE", Then::Fail(504));
+    eventually("it is cancelled", async || {
+        office.service.delete(&id).await.expect_problem(503, "outcome-pending");
+        (office.rooms.states() == ["cancelled"]).then_some(())
+    })
+    .await;
+}
+
+impl Office<'_> {
+    /// Lets the release job crash at its withdrawal, which deletes the booking if it arrives.
+    async fn crash_in_withdrawal(&self, moment: &str) -> String {
+        let id = self.waiting().await;
+        self.wish_in_vain(&id).await;
+        self.rooms.state().search = None;
+        self.rooms.on("DELETE", Then::Set(json!({"state": "deleted"})));
+        self.make_due().await;
+        let job = self.rooms.program(self.case, "jobs").arguments(["--once"]);
+        assert_ne!(job.set("CRASH_AT", format!("cancel:{moment}")).run().await.status, Some(0));
+        let long_ago = "UPDATE idempotency_key SET lease_until_ms = 2, maybe_sent_until_ms = 1; \
+             UPDATE waiting_key SET withdrawn_at_ms = withdrawn_at_ms * 0 + 1";
+        self.case.database.execute(long_ago).await;
+        id
+    }
+}
+
+async fn a_withdrawal_is_marked_before_it_goes_out(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.crash_in_withdrawal("after").await;
+    office.check_wishes().await;
+    assert_eq!(office.status(&id).await, "rejected");
+}
+
+async fn an_absence_proves_no_withdrawal_where_cancelled_bookings_stay(case: &Case) {
+    let mapping = format!("keeps_cancelled = true{MAPPING}");
+    std::fs::write(case.folder().join("rooms.toml"), mapping).unwrap();
+    let office = Office::open(case).await;
+    let id = office.crash_in_withdrawal("before").await;
+    office.rooms.state().search = Some(Vec::new());
+    office.check_wishes().await;
+    assert_eq!(office.status(&id).await, "pending");
 }

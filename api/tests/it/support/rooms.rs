@@ -67,6 +67,8 @@ pub enum Then {
     Empty(u16),
     /// The request has no effect, and gets this status.
     Fail(u16),
+    /// Another replica answers this search, with these rows.
+    Show(Vec<Value>),
 }
 
 #[derive(Default)]
@@ -170,6 +172,9 @@ impl State {
             }
             return (status, json!({"error": true}));
         }
+        if let Some(Then::Show(rows)) = then {
+            return (200, rows.into());
+        }
         let last = target.rsplit(['/', '=']).next().unwrap();
         let row = match method {
             "GET" => {
@@ -199,7 +204,7 @@ impl State {
         match then {
             Some(Then::Empty(status)) => return (status, Value::Null),
             Some(Then::Set(members)) => merge(row, &members),
-            Some(Then::Fail(_)) | None => {}
+            Some(Then::Fail(_) | Then::Show(_)) | None => {}
         }
         (200, row.clone())
     }

@@ -56,6 +56,7 @@ impl RestBookingSystem {
             return Err(Unanswered::NoEffect(Fault::NotListedYet));
         }
         let set = context.members_to_set(after);
+        let is_edited = differences.iter().any(|member| *member != "note" && set.contains(member));
         // After a change of nothing here, these members are all that is left to do.
         let to_restore: Vec<_> = differences
             .into_iter()
@@ -80,10 +81,16 @@ impl RestBookingSystem {
         if may_wait && moves && !context.was_sent && is_pending && context.is_recent {
             return Err(Unanswered::NoEffect(Fault::NotListedYet));
         }
-        let state = match context.compare(&row.booking.shown) {
-            _ if is_pending => BeforeChange::Pending,
+        let shown = match context.compare(&row.booking.shown) {
             Shows::Requested => BeforeChange::AsRequested,
-            Shows::Old | Shows::Other | Shows::Nothing => BeforeChange::Booked,
+            _ if is_edited && self.mapping.booking.may_be_pending => BeforeChange::Edited,
+            _ => BeforeChange::Booked,
+        };
+        let state = match context.before_change {
+            _ if is_pending => BeforeChange::Pending,
+            BeforeChange::Pending => shown,
+            // Another replica may not show the edit yet.
+            stored => stored.max(shown),
         };
         if may_wait && !context.was_sent && state != context.before_change {
             return Err(Unanswered::NoEffect(Fault::StoreFirst(state)));

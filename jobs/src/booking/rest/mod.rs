@@ -428,7 +428,11 @@ impl Adapter for RestBookingSystem {
         let find = self.find(context, if is_cancellation { &[] } else { &SHOWN });
         let (found, stamp) = stamped(context.now_ms, find).await;
         match found.map(|row| row.filter(|row| row.tells_of(context.booking_id))) {
-            // The engine concludes nothing from this.
+            // This system would show the booking if our withdrawal had arrived.
+            Ok(None) if context.writes.doubt_withdrawal() && self.must_show(context) => {
+                Lookup::Unknown(Fault::Missing)
+            }
+            // The engine knows whether we may have deleted it.
             Ok(None) if context.is_waiting => Lookup::NotFound,
             // The booking exists, and the search lags. After a refused cancellation, "not found"
             // would count as cancelled.

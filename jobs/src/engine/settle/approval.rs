@@ -7,6 +7,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 
 use entity::key::Obstacle;
 use entity::tables::reservation::Details;
+use entity::tables::reservation_past::store_undone_change;
 use entity::tables::waiting_key::Model;
 use serde_json::json;
 
@@ -129,7 +130,13 @@ impl<'a, 'b> Approval<'a, 'b> {
         }
         match (next, booking) {
             (Next::Confirm, Some(booking)) => return Break(ApprovalOutcome::Approved(booking)),
-            (Next::Refuse, _) => return Break(ApprovalOutcome::Refused),
+            (Next::Refuse, Some(_)) => {
+                let Attempt { settler, record, .. } = &*self.attempt;
+                let store = || store_undone_change(settler.keys().db(), &record.reservation_id);
+                let stored = self.attempt.repeat(store).await;
+                return Break(stored.map_or(ApprovalOutcome::Waits, |()| ApprovalOutcome::Refused));
+            }
+            (Next::Refuse, None) => return Break(ApprovalOutcome::Refused),
             (Next::LoseSlot, _) => return Break(ApprovalOutcome::Lost),
             (Next::EndWithdrawn, _) => return Break(ApprovalOutcome::Withdrawn),
             (Next::Confirm | Next::Wait | Next::AskPerson | Next::Withdraw, _) => {}
@@ -312,7 +319,7 @@ impl<'a, 'b> Approval<'a, 'b> {
                 row.withdrawn_at_ms = Some(self.attempt.now_ms());
                 self.attempt.set_obstacle(None).await;
             }
-            Sent::Unknown(_) => row.withdrawn_at_ms = Some(self.attempt.now_ms()),
+            Sent::Unknown(_) => row.withdrawn_at_ms = Some(now_ms),
             Sent::Refused(_) if facts.is_final() => row.refused_wish_ms = wish,
             Sent::NoEffect(why) => self.attempt.log_unknown("cancel", &why),
             _ => {}

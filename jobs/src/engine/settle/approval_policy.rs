@@ -98,6 +98,7 @@ impl Waiting {
         let is_current = self.stamp.is_current(self.writes.window_ms);
         match seen {
             _ if may_be_withdrawn && !seen.is_active() => self.after_cancelled(),
+            Seen::Pending if self.is_unwanted && self.writes.doubt_withdrawal() => Next::Withdraw,
             _ if may_be_withdrawn && !self.disproves_withdrawal(seen) => Next::Wait,
             Seen::Declined => Next::LoseSlot,
             _ if self.may_be_predecessor(seen) => Next::Wait,

@@ -64,7 +64,9 @@ impl Attempt<'_> {
             called_at_ms: self.situation().unknown_send_age_ms.map(|age| self.now_ms() - age),
             answered_at_ms: row.filter(|_| self.is_answered()).map(|row| row.since_ms),
             withdrawn_at_ms: row.and_then(|row| row.withdrawn_at_ms),
-            goes_back: request.goes_back,
+            // The system may have rounded the new values to earlier ones.
+            goes_back: request.goes_back
+                || (claimed_at_ms.is_some() && row.is_some_and(|row| row.adjusted.is_some())),
             had_values: restores || self.marks.before_change == BeforeChange::AsRequested,
         }
     }

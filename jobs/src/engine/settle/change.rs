@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use entity::database::Database;
 use entity::extras::Extras;
-use entity::key::Operation;
+use entity::key::{BeforeChange, Operation};
 use entity::lifecycle::{Effect, Transition};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
@@ -106,6 +106,7 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         }
     }
     let goes_back = match update.filter(|update| update.before.version > 1) {
+        Some(_) if past.is_some_and(|past| past.overwrote_edit()) => true,
         // Without a lag, knowing the answer would save a second at most.
         Some(update) => habits.lags_for.is_zero() || update.may_go_back(db).await,
         None => false,
@@ -164,9 +165,6 @@ impl Change<'_, '_> {
         match Approval::new(attempt, self.request, update.details).read(found, stamp) {
             // A pending booking with the old values may have been pending all along.
             Some((Seen::Pending, Some(booking))) if self.shows_change(&booking) => {
-                if !writes.rule_out_earlier_version(stamp) {
-                    return Some(Round::Inconclusive);
-                }
                 Some(self.wait(update, Some(booking), None).await)
             }
             Some((Seen::Booked, Some(booking)))
@@ -241,7 +239,13 @@ impl Change<'_, '_> {
             (Sent::NoEffect(Fault::StoreFirst(before)), _) => {
                 attempt.accepted.sent_nothing();
                 attempt.marks.before_change = before;
-                let store = || attempt.settler.keys().store_before_change(&attempt.lease, before);
+                let (keys, id) = (attempt.settler.keys(), &attempt.record.reservation_id);
+                let store = || async {
+                    if before == BeforeChange::Edited {
+                        reservation_past::store_overwritten_edit(keys.db(), id).await?;
+                    }
+                    keys.store_before_change(&attempt.lease, before).await
+                };
                 match attempt.repeat(store).await {
                     Some(Transition::Applied) => Round::LinedUp,
                     stored => Round::Ended(store::ended(stored, Outcome::Pending)),
