@@ -289,7 +289,7 @@ UPDATE reservation
 
 -- entity::lifecycle::finalize::CHANGE
 UPDATE reservation
-  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = (coalesce(changed_members, 0) & 15) | coalesce(nullif( CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16), earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
+  SET quantity = $2, starts_at_us = $3, ends_at_us = $4, note = $5, version = $6, updated_at_ms = $7, booking_id = $9, changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, noted_changes = coalesce(noted_changes, 0) + 1, changed_members = (coalesce(changed_members, 0) & 47) | coalesce(nullif( CASE WHEN quantity IS DISTINCT FROM $2 THEN 1 ELSE 0 END | CASE WHEN starts_at_us IS DISTINCT FROM $3 THEN 2 ELSE 0 END | CASE WHEN ends_at_us IS DISTINCT FROM $4 THEN 4 ELSE 0 END | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16), earlier_versions = CASE WHEN length(earlier_versions) > 60000 THEN earlier_versions ELSE coalesce(earlier_versions, '') || '[' || version || ',' || updated_at_ms || ',' || quantity || ',' || coalesce(CAST(starts_at_us AS text), 'null') || ',' || coalesce(CAST(ends_at_us AS text), 'null') || ']' END, busy_until_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $8
   WHERE id COLLATE "C" = $1
   AND version = $6 - 1
   AND status = 'confirmed';
@@ -985,6 +985,16 @@ UPDATE reservation
 -- entity::tables::reservation_past::READ
 SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
   WHERE reference COLLATE "C" = $1), 0) FROM reservation
+  WHERE id COLLATE "C" = $1;
+
+-- entity::tables::reservation_past::STORE_EDIT
+UPDATE reservation
+  SET changed_members = coalesce(changed_members, 0) | 32
+  WHERE id COLLATE "C" = $1;
+
+-- entity::tables::reservation_past::STORE_UNDONE
+UPDATE reservation
+  SET changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
   WHERE id COLLATE "C" = $1;
 
 -- entity::tables::reservation_versions::READ
