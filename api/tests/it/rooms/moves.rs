@@ -416,5 +416,6 @@ async fn a_replica_without_the_edit_of_staff_does_not_make_us_forget_it(case: &C
     office.rooms.set(0, json!({"from": HOUR[1], "until": HOUR[2]}));
     let edited = office.rooms.state().rows.clone();
     office.rooms.on("GET", Then::Show(edited.clone()));
+    office.rooms.on("PATCH", Then::Set(json!({"state": "pending"})));
     office.waits_behind(&id, &later(), edited).await;
 }

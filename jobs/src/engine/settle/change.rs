@@ -129,7 +129,7 @@ impl Change<'_, '_> {
             } else if let Some(round) = self.instead_of_send().await {
                 round
             } else {
-                self.send().await
+                self.send_once().await
             };
             return match (round, self.update) {
                 (Round::Applied(applied), Some(update)) => self.store_change(update, applied).await,
@@ -206,7 +206,7 @@ impl Change<'_, '_> {
         }
     }
 
-    async fn send(&mut self) -> Round {
+    async fn send_once(&mut self) -> Round {
         let (attempt, request) = (&mut *self.attempt, self.request);
         let Some(turn) = attempt.turn_to_send().await else { return Round::Stop };
         let (system, key) = (attempt.settler.booking(), attempt.record.reference.clone());
