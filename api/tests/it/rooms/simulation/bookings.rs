@@ -32,6 +32,11 @@ impl Values {
         format!("2099-01-05T{hour:02}:00:00Z").parse().unwrap()
     }
 
+    /// The system rounds an earlier start up to 08:00.
+    pub(super) fn rounded(start: DateTime<Utc>) -> DateTime<Utc> {
+        start.max(Self::hour(8))
+    }
+
     pub fn end(&self) -> DateTime<Utc> {
         self.start + TimeDelta::hours(1)
     }
@@ -49,7 +54,7 @@ impl Members {
     fn over(&self, old: Values) -> Values {
         Values {
             quantity: self.quantity.unwrap_or(old.quantity),
-            start: self.start.unwrap_or(old.start),
+            start: self.start.map_or(old.start, Values::rounded),
         }
     }
 }

@@ -34,7 +34,7 @@ impl Change {
 
     pub fn shows_in(self, values: Values) -> bool {
         match self {
-            Self::Move(hour) => values.start == Values::hour(hour),
+            Self::Move(hour) => values.start == Values::rounded(Values::hour(hour)),
             Self::Resize(quantity) => values.quantity == quantity,
         }
     }
@@ -280,6 +280,7 @@ impl<'a> Caller<'a> {
     fn judge(&self, answer: Answer, period: RangeInclusive<Duration>) {
         let mut system = self.simulation.system();
         system.note_at(*period.end(), &self.order, format!("answer  {answer:?}"));
+        system.order(&self.order).judged_at = System::now();
         let protocol = system.profile.protocol;
         let is_true = system.order(&self.order).bears_out(answer, period, protocol);
         drop(system);
@@ -306,6 +307,7 @@ impl<'a> Caller<'a> {
 
     async fn exchange(&self, name: &str, request: Request) -> Option<Reply> {
         let began = Instant::now();
+        self.simulation.system().order(&self.order).requests.push(System::now());
         let reply = request.attempt().await.ok();
         let got = reply.as_ref().map_or_else(
             || "no response".to_owned(),

@@ -3,12 +3,13 @@
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
+use chrono::{DateTime, Utc};
 use serde_json::Value;
 
 use super::bookings::{Booking, Staff, Status, Values};
 use super::caller::Change;
 use super::profile::Protocol;
-use super::system::Order;
+use super::system::{Kind, Order, Version};
 
 /// A worker decides on its last calls: a lookup, a write, and the lookup that checks it.
 const DECIDING_CALLS: usize = 3;
@@ -84,7 +85,35 @@ impl Order {
             return false;
         };
         let lookup = self.responses.iter().rfind(|(made, _)| *made < write.since);
-        lookup.is_some_and(|(_, shows)| *shows < edit.since)
+        lookup.is_some_and(|(_, shows)| *shows < edit.since) && !self.showed_edit(edit, write)
+    }
+
+    /// Whether any replica showed the edit to the request that made the first change. After a fault
+    /// or an earlier change, the service may have had to discard that response.
+    fn showed_edit(&self, edit: &Version, write: &Version) -> bool {
+        let is_first =
+            self.count(Kind::Change) == 1 && self.calls.iter().all(|call| call.1.is_none());
+        let asked = self.requests.iter().copied().rfind(|at| *at < write.since);
+        let period = asked.unwrap_or(write.since)..write.since;
+        is_first
+            && self
+                .responses
+                .iter()
+                .any(|(made, shows)| period.contains(made) && *shows >= edit.since)
+    }
+
+    /// Whether staff have declined the open move to this start, and the service must know that it
+    /// had arrived. One lookup does not prove that, because its server may have been killed.
+    pub(super) fn has_declined(&self, start: DateTime<Utc>) -> bool {
+        let [.., write, decision] = self.versions.as_slice() else { return false };
+        let lookups = self.calls.iter().rev().take_while(|call| **call == (Kind::Lookup, None));
+        let responses = self.responses.iter().rev().take(lookups.count());
+        let pending = responses.filter(|(_, shows)| (write.since..decision.since).contains(shows));
+        decision.staff == Some(Staff::Restore)
+            && self.judged_at < write.since
+            && !self.was_edited()
+            && write.bookings.iter().any(|one| one.is_active() && one.values.start == start)
+            && pending.count() >= DECIDING_CALLS
     }
 
     pub fn was_edited(&self) -> bool {

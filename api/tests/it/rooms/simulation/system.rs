@@ -66,6 +66,10 @@ pub struct Order {
     pub calls: Vec<(Kind, Option<Fault>)>,
     /// When each response was made, and the moment that it showed.
     pub responses: Vec<(Duration, Duration)>,
+    /// When the caller sent each request.
+    pub requests: Vec<Duration>,
+    /// When the caller last had a final response.
+    pub judged_at: Duration,
     /// A write that the service must never send.
     pub violation: Option<&'static str>,
     bookings_made: usize,
@@ -199,6 +203,12 @@ impl System {
             self.assign(&call.target, guest);
         }
         let order = self.owner(&call.target);
+        if call.kind == Kind::Change
+            && self.profile.protocol == Protocol::Mapping
+            && call.members.start.is_some_and(|start| self.order(&order).has_declined(start))
+        {
+            self.order(&order).violation = Some("a declined move was sent again");
+        }
         let fault = self.scripts.remove(&call.kind).and_then(|mut script| {
             let fault = script(self, &order);
             self.scripts.insert(call.kind, script);
@@ -243,9 +253,14 @@ impl System {
             Search::Current | Search::ConstantAge(_) => (now, None),
             Search::Lags(lag) => (now - lag, None),
             Search::Replicas(lag) => {
-                // The old replica does most harm while a decision is open.
+                // The old replica does most harm while a decision is open, or after staff have set values.
                 let status = self.order(order).active().map(|booking| booking.status);
-                let chance = if status == Some(Status::Pending) { 70 } else { 25 };
+                let act = self.order(order).versions.last().and_then(|version| version.staff);
+                let chance = match (status, act) {
+                    (Some(Status::Pending), _) => 70,
+                    (_, Some(Staff::Restore | Staff::Move(_))) => 55,
+                    _ => 25,
+                };
                 let lags = Dice::of(self.order(order).calls.len() as u64, order).percent(chance);
                 (if lags { now - lag } else { now }, None)
             }

@@ -4,8 +4,21 @@ use std::time::{Duration, Instant};
 
 use super::FAULTS_LAST;
 use crate::common::dice::Dice;
-use crate::rooms::simulation::{Caller, Cancel, Change, Fault, Keyed, Kind, Staff, Status, Values};
+use crate::rooms::simulation::{
+    Caller, Cancel, Change, Fault, Keyed, Kind, Search, Staff, Status, Values,
+};
 use crate::support::prelude::*;
+
+/// Moves that follow each other while a search lags. Single draws would rarely line them up.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Series {
+    /// Staff move the booking to 10:00, and the caller then asks for these hours.
+    Edited(&'static [u64]),
+    /// Staff decline the second move, which goes back to the first times.
+    Declined,
+    /// The system rounds the second move to the first times.
+    Rounded,
+}
 
 /// Returns the number of responses that were judged.
 pub async fn run(caller: Caller<'_>, seed: u64) -> usize {
@@ -14,16 +27,26 @@ pub async fn run(caller: Caller<'_>, seed: u64) -> usize {
     // Withdrawals need slow decisions, and a series of changes needs quick ones.
     let is_slow = Dice::of(seed, "pace").percent(40);
     let is_ignored = dice("silence").percent(5);
+    let series = draw_series(&caller, dice("series"));
     sleep_ms(dice("start").between(0, 4000)).await;
     let life = async {
-        tokio::join!(call(&caller, dice("caller"), is_slow, calm), edit(&caller, dice("edits")));
+        if let Some(series) = series {
+            if move_in_series(&caller, series, calm).await && series == Series::Rounded {
+                return move_rounded(&caller).await;
+            }
+        } else {
+            tokio::join!(
+                call(&caller, dice("caller"), is_slow, calm),
+                edit(&caller, dice("edits"))
+            );
+        }
         settle(&caller).await;
         compare(&caller).await;
     };
     tokio::select! {
         () = life => {}
         () = left_to_an_operator(&caller, is_ignored, calm) => {}
-        () = decide(&caller, dice("decisions"), is_slow), if !is_ignored => {}
+        () = decide(&caller, dice("decisions"), is_slow && series.is_none(), series), if !is_ignored => {}
     }
     let is_back = caller.has_ended.get() && status(&caller).is_some();
     caller.require(!is_back, "the order has ended, but its booking is active");
@@ -86,6 +109,53 @@ async fn call(caller: &Caller<'_>, mut dice: Dice, is_slow: bool, calm: Instant)
     }
 }
 
+fn draw_series(caller: &Caller<'_>, mut dice: Dice) -> Option<Series> {
+    use Series::{Declined, Edited, Rounded};
+    let profile = caller.simulation.system().profile;
+    let series = *dice.one_of(&[Edited(&[10]), Edited(&[12, 10]), Declined, Declined, Rounded]);
+    let has_replicas = matches!(profile.search, Search::Replicas(_));
+    (profile.decides_later && has_replicas && dice.percent(50)).then_some(series)
+}
+
+/// Returns whether the last move got 200.
+async fn move_in_series(caller: &Caller<'_>, series: Series, calm: Instant) -> bool {
+    caller.finish(&Keyed::creation()).await;
+    // Both replicas show the approval by then.
+    let lag = caller.simulation.system().profile.absent_after;
+    tokio::time::sleep(lag).await;
+    let hours: &[u64] = match series {
+        Series::Edited(hours) => {
+            caller.staff(Staff::Move(10));
+            hours
+        }
+        Series::Declined => &[10, 8, 12],
+        Series::Rounded => &[10],
+    };
+    let mut has_moved = false;
+    for change in hours.iter().copied().map(Change::Move) {
+        if status(caller) != Some(Status::Accepted) || Instant::now() > calm {
+            return false;
+        }
+        if !change.shows_in(caller.values.get()) {
+            has_moved = caller.finish(&Keyed::change(change)).await == 200;
+        }
+    }
+    has_moved
+}
+
+/// Only the system's response tells the service of the rounding, and without it the key needs an
+/// operator. So this judges an early 200, and leaves the order as it is.
+async fn move_rounded(caller: &Caller<'_>) {
+    let keyed = Keyed::change(Change::Move(7));
+    for _ in 0..3 {
+        if caller.send(&keyed, None).await.is_some_and(|reply| reply.status == 200) {
+            caller.finish(&keyed).await;
+            return;
+        }
+        sleep_ms(400).await;
+    }
+}
+
 /// Most changes go back to the first values, if the reservation has others.
 fn next_change(caller: &Caller<'_>, moves: bool, dice: &mut Dice) -> Change {
     let mut changes = match moves {
@@ -108,10 +178,16 @@ async fn withdraw(caller: &Caller<'_>, keyed: &Keyed, way: Cancel, dice: &mut Di
 }
 
 /// Staff decide about whatever is pending, until the order is over.
-async fn decide(caller: &Caller<'_>, mut dice: Dice, is_slow: bool) {
+async fn decide(caller: &Caller<'_>, mut dice: Dice, is_slow: bool, series: Option<Series>) {
     loop {
         sleep_ms(100).await;
         if status(caller) == Some(Status::Pending) {
+            if series == Some(Series::Declined) && caller.judged.get() == 2 {
+                // The 422 comes after the in-flight window, and a replica must still lag then.
+                sleep_ms(dice.between(2000, 6000)).await;
+                caller.staff(Staff::Restore);
+                continue;
+            }
             let is_prompt = !is_slow && dice.percent(50);
             let longest = if is_prompt { 0 } else { *dice.one_of(&[2000, 4000, 7000]) };
             sleep_ms(dice.between(0, longest)).await;
