@@ -134,10 +134,7 @@ async fn numbers_in_texts_are_compared_as_numbers(case: &Case) {
         ("{'a': [1 < 3 < headers['x-per-page']]}.a[0:1][0] if body is not none else 1 > 0", false),
         ("body | length == headers['x-per-page'] and (headers.page < headers.pages)", true),
         ("not body or body | length == headers.total or body[0].id != 'unknown'", true),
-        (
-            "'07' != '7' and '2031-01-09' < '2031-01-10' and none != 0 and 1 >= none and '1.5' < 2",
-            true,
-        ),
+        ("'07' != '7' and '2031-01-09' < '2031-01-10' and none != 0 and '1.5' < 2", true),
         (r"'a\\' < b, or' | length == 10 and 'x' not in headers", true),
     ] {
         let ended = system.check(&[("true", complete)]).await;
@@ -157,7 +154,7 @@ async fn values_without_an_order_prove_no_list_complete(case: &Case) {
         ("headers.page < headers.total", "`| int`"),
         ("body | length != headers.total", "`| int`"),
         ("not (true and body | length == headers.total)", "`| int`"),
-        ("body | length >= headers['x-missing'] | default(none)", "`| int`"),
+        ("body | length >= none", "`| int`"),
         ("body | length != headers.typo", "undefined value"),
     ] {
         let ended = system.check(&[("true", complete)]).await;

@@ -29,9 +29,8 @@ fn rewrite_group(rest: &mut &str, is_strict: bool, is_group_negated: bool) -> St
         // Any later `not` belongs to `is not` or `not in`.
         if is_end || SEPARATORS.contains(&token) || (token == "not" && term.trim().is_empty()) {
             if std::mem::take(&mut compares) {
-                // A body may have a number, a word or null, as in `body.total != 'unknown'`.
-                let is_strict = is_strict && term.contains("headers");
-                let needs_numbers = match (is_strict, is_negated) {
+                // A body may have a number or a word, as in `body.total != 'unknown'`.
+                let needs_numbers = match (is_strict && term.contains("headers"), is_negated) {
                     (false, _) => "",
                     (true, false) => "!=",
                     (true, true) => "==",
