@@ -121,7 +121,8 @@ pub async fn store_overwritten_edit(db: &Database, reservation_id: &str) -> Resu
 
 statement!(
     STORE_UNDONE = "store undone change",
-    "UPDATE reservation SET changed_at_ms = {{now}} WHERE id{{by_bytes}} = $1"
+    "UPDATE reservation SET changed_at_ms = {{now}}, \
+     changed_members = coalesce(changed_members, 0) | {RESTORED} WHERE id{{by_bytes}} = $1"
 );
 
 /// The booking system has put the old values back, and a search may still show the change as pending.

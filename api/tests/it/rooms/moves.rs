@@ -30,6 +30,7 @@ tests!(
         times_that_an_earlier_move_has_overwritten_confirm_nothing,
         a_move_that_is_rounded_to_earlier_times_waits_for_the_search,
         a_replica_without_the_edit_of_staff_does_not_make_us_forget_it,
+        a_note_does_not_repeat_a_declined_move_that_the_search_still_shows,
     ]
 );
 
@@ -418,4 +419,16 @@ async fn a_replica_without_the_edit_of_staff_does_not_make_us_forget_it(case: &C
     office.rooms.on("GET", Then::Show(edited.clone()));
     office.rooms.on("PATCH", Then::Set(json!({"state": "pending"})));
     office.waits_behind(&id, &later(), edited).await;
+}
+
+async fn a_note_does_not_repeat_a_declined_move_that_the_search_still_shows(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.moving().await;
+    let pending = office.rooms.state().rows.clone();
+    office.rooms.set(0, json!({"state": "booked", "from": HOUR[0], "until": HOUR[1]}));
+    office.let_the_wait_pass().await;
+    office.look().await;
+    office.rooms.state().search = Some(pending);
+    let note = office.service.patch(&id, &case.key(), "*", &json!({"note": "n"})).await;
+    assert_eq!((note.status, office.rooms.calls("PATCH")), (503, 1));
 }

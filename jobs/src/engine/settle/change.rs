@@ -238,6 +238,10 @@ impl Change<'_, '_> {
             }
             (Sent::NoEffect(Fault::StoreFirst(before)), _) => {
                 attempt.accepted.sent_nothing();
+                // Two replicas may disagree about that for as long as one lags.
+                if attempt.marks.before_change == BeforeChange::Pending {
+                    tokio::time::sleep(std::time::Duration::from_millis(250)).await;
+                }
                 attempt.marks.before_change = before;
                 let (keys, id) = (attempt.settler.keys(), &attempt.record.reservation_id);
                 let store = || async {
