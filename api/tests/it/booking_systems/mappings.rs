@@ -17,7 +17,7 @@ tests!("needs json-server": both [
     a_change_that_needs_an_erased_person_is_refused,
     two_bookings_under_one_reference_wait_for_a_person,
     no_operator_cancels_here_only_what_may_stand,
-    a_cancelled_order_is_cancelled_once_its_host_approves,
+    a_cancelled_order_is_withdrawn_before_its_host_decides,
     a_misspelt_filter_or_member_books_once,
     a_mistake_in_the_settings_stops_the_start,
     no_process_speaks_another_language_than_its_database,
@@ -226,7 +226,7 @@ async fn no_operator_cancels_here_only_what_may_stand(case: &Case) {
     cancel().await.expect_success();
 }
 
-async fn a_cancelled_order_is_cancelled_once_its_host_approves(case: &Case) {
+async fn a_cancelled_order_is_withdrawn_before_its_host_decides(case: &Case) {
     let server = JsonServer::start(case).await;
     let edits = [STATES, ("json.room =", "json.state = \"pending\"\njson.room =")];
     let service = server.program(case, "api", &edits).start().await;
@@ -235,12 +235,10 @@ async fn a_cancelled_order_is_cancelled_once_its_host_approves(case: &Case) {
     let ensure = service.request("POST", "/reservations/ensure").json(&order);
     let id = ensure.prefer("respond-async").await.id();
     eventually("the host is asked", async || server.rows().await.pop()).await;
-    service.delete(&id).await.expect_problem(409, "reservation-busy");
-    let cancel = || service.request("POST", "/reservations/cancel").json(&number);
-    cancel().await.expect_problem(503, "outcome-pending");
-    server.call("PATCH", "/bookings/1", &json!({"state": "booked"})).await;
-    eventually("the booking is gone", async || server.rows().await.is_empty().then_some(())).await;
-    cancel().until_final().await.expect_no_content();
+    let cancel = service.request("POST", "/reservations/cancel").json(&number);
+    cancel.until_final().await.expect_no_content();
+    assert!(server.rows().await.is_empty());
+    assert_eq!(service.reservation(&id).await.json()["status"], "rejected");
 }
 
 async fn a_misspelt_filter_or_member_books_once(case: &Case) {

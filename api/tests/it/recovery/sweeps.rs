@@ -139,7 +139,11 @@ async fn a_release_job_survives_the_end_of_its_sessions(case: &Case) {
 async fn a_failing_cleanup_affects_nothing_else_and_catches_up(case: &Case) {
     let upstream = case.upstream().await;
     let url = match case.engine {
-        Engine::Postgres => case.database.owner_url().await,
+        Engine::Postgres => {
+            // The role must create the tables to own them.
+            case.database.recreate("").await;
+            case.database.owner_url().await
+        }
         Engine::Sqlite => case.database.url(),
     };
     let setup = case
