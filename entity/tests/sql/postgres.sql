@@ -994,7 +994,7 @@ UPDATE reservation
 
 -- entity::tables::reservation_past::STORE_UNDONE
 UPDATE reservation
-  SET changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint
+  SET changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, changed_members = coalesce(changed_members, 0) | 16
   WHERE id COLLATE "C" = $1;
 
 -- entity::tables::reservation_versions::READ

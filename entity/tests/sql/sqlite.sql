@@ -934,7 +934,7 @@ UPDATE reservation
 
 -- entity::tables::reservation_past::STORE_UNDONE
 UPDATE reservation
-  SET changed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER)
+  SET changed_at_ms = CAST(round(unixepoch('subsec') * 1000) AS INTEGER), changed_members = coalesce(changed_members, 0) | 16
   WHERE id = $1;
 
 -- entity::tables::reservation_versions::READ
