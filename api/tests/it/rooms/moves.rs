@@ -30,6 +30,7 @@ tests!(
         times_that_an_earlier_move_has_overwritten_confirm_nothing,
         a_move_that_is_rounded_to_earlier_times_waits_for_the_search,
         a_replica_without_the_edit_of_staff_does_not_make_us_forget_it,
+        a_booking_that_expires_before_a_move_is_repeated_cancels_the_reservation,
         a_note_does_not_repeat_a_declined_move_that_the_search_still_shows,
     ]
 );
@@ -431,4 +432,18 @@ async fn a_note_does_not_repeat_a_declined_move_that_the_search_still_shows(case
     office.rooms.state().search = Some(pending);
     let note = office.service.patch(&id, &case.key(), "*", &json!({"note": "n"})).await;
     assert_eq!((note.status, office.rooms.calls("PATCH")), (503, 1));
+}
+
+async fn a_booking_that_expires_before_a_move_is_repeated_cancels_the_reservation(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    let booked = office.rooms.state().rows.clone();
+    (0..20).for_each(|_| office.rooms.on("PATCH", Then::Fail(504)));
+    assert_eq!(office.change(&id, &later()).prefer("respond-async").await.status, 202);
+    office.let_the_wait_pass().await;
+    office.rooms.decide(0, "expired");
+    office.rooms.on("GET", Then::Show(booked));
+    office.look_despite_warnings().await;
+    office.look_despite_warnings().await;
+    assert_eq!(office.status(&id).await, "cancelled");
 }

@@ -291,7 +291,10 @@ impl Change<'_, '_> {
             return Round::Refused(refusal);
         };
         let is_outdated = found == Lookup::Unknown(Fault::Outdated);
+        let decides_later = self.attempt.settler.booking().habits().decides_later;
         match (found, self.update) {
+            // An earlier call may have ended with the booking. The next round finds that out.
+            (Lookup::Lost, _) if decides_later && !is_first => Round::Inconclusive,
             // A system may refuse a copy because it still decides about the first.
             (Lookup::Pending(booking), Some(update))
                 if self.shows_change(&booking) || (!is_first && refusal.status.is_some()) =>
