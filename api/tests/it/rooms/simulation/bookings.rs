@@ -32,9 +32,9 @@ impl Values {
         format!("2099-01-05T{hour:02}:00:00Z").parse().unwrap()
     }
 
-    /// The system rounds an earlier start up to 08:00.
+    /// The system rounds an earlier start on that day up to 08:00.
     pub(super) fn rounded(start: DateTime<Utc>) -> DateTime<Utc> {
-        start.max(Self::hour(8))
+        if start < Self::hour(0) { start } else { start.max(Self::hour(8)) }
     }
 
     pub fn end(&self) -> DateTime<Utc> {
