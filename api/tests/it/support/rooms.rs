@@ -173,6 +173,11 @@ impl State {
             return (status, json!({"error": true}));
         }
         if let Some(Then::Show(rows)) = then {
+            // A program that starts looks up an unused reference.
+            if !target.ends_with(rows[0]["reference"].as_str().unwrap()) {
+                self.script.entry("GET").or_default().push_front(Then::Show(rows));
+                return (200, json!([]));
+            }
             return (200, rows.into());
         }
         let last = target.rsplit(['/', '=']).next().unwrap();
