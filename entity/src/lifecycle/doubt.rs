@@ -1,11 +1,10 @@
 //! A reference is *doubted* if a booking system that makes holds answered its repetition with 5xx.
 //! The reference may be spent, or the request may still take effect.
+//! If that mark is lost, the next worker only sends under the same reference again.
 //!
-//! A refusal is *unchecked* while every lookup is older than it.
-//!
-//! A lost note only costs time: the next worker sends under the same reference again.
+//! A refusal is *unchecked* while every lookup is older than it, or its hold is not yet cancelled.
 
-use super::{Keys, Lease};
+use super::{Keys, Lease, Transition};
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 
@@ -25,9 +24,9 @@ impl Keys {
         &self,
         lease: &Lease,
         json: &str,
-    ) -> Result<(), StoreError> {
+    ) -> Result<Transition, StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), json.into()];
-        self.db.execute(&UNCHECKED_REFUSAL, values).await.map(drop)
+        Ok(Transition::from_rows(self.db.execute(&UNCHECKED_REFUSAL, values).await?))
     }
 
     /// Notes the doubt for all later attempts of the key, also after a release.

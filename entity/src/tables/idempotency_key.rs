@@ -76,7 +76,7 @@ pub mod row {
         pub obstacle: Option<Obstacle>,
         /// A [`BeforeChange`](crate::key::BeforeChange).
         pub was_pending: Option<i64>,
-        /// A refusal that no lookup was recent enough to check, as JSON.
+        /// A refusal that a later worker has to check by a lookup, as JSON.
         pub unchecked_refusal: Option<String>,
     }
 

@@ -325,6 +325,75 @@ async fn a_hold_whose_confirmation_is_refused_is_cancelled() {
     assert!(is_completed(&run(&world, leased, Trigger::Request, turns).await.0, 201));
 }
 
+/// Leaves a key whose confirmation was refused, and whose cancellation has an unknown outcome.
+async fn lose_the_cancellation(world: &World) -> LeasedKey {
+    let leased = world.claim().await;
+    let turns = [
+        held(),
+        Turn::Confirm(SendResult::Refused(Refusal::said(409, Some("sold_out"), None))),
+        Turn::LookUp(LookupResult::Held),
+        Turn::Cancel(SendResult::Unknown(Unknown::TimedOut)),
+    ];
+    assert_eq!(run(world, leased.clone(), Trigger::Request, turns).await.0, Outcome::Pending);
+    leased
+}
+
+#[tokio::test]
+async fn no_call_goes_out_while_the_cancellation_of_a_hold_may_arrive() {
+    let world = World::new().await;
+    let mut leased = lose_the_cancellation(&world).await;
+    for trigger in [Trigger::Request, JOB] {
+        leased = world.take_over(&leased, None).await;
+        assert_eq!(run(&world, leased.clone(), trigger, []).await.0, Outcome::Pending);
+    }
+}
+
+#[tokio::test]
+async fn a_lookup_tells_what_the_lost_cancellation_of_a_hold_has_done() {
+    let found = || Turn::LookUp(LookupResult::Found(booking()));
+    let cancelled = Turn::Cancel(SendResult::Done { status: 200, result: () });
+    for (turns, status) in [
+        (vec![Turn::LookUp(LookupResult::Held), cancelled], 422),
+        (vec![Turn::LookUp(LookupResult::HoldCancelled)], 422),
+        (vec![Turn::LookUp(LookupResult::NotFound)], 422),
+        (vec![Turn::LookUp(LookupResult::Spent)], 422),
+        (vec![found(), found()], 201),
+    ] {
+        let world = World::new().await;
+        let first = lose_the_cancellation(&world).await;
+        let age = format!("maybe_sent_until_ms = maybe_sent_until_ms - 2 * {SETTLES_AFTER_MS}");
+        world.execute(&format!("UPDATE idempotency_key SET {age}")).await;
+        let (outcome, _) = run(&world, world.take_over(&first, None).await, JOB, turns).await;
+        assert!(is_completed(&outcome, status), "{outcome:?}");
+        assert_eq!(outcome.reason(), (status == 422).then_some(Reason::SoldOut));
+    }
+}
+
+#[tokio::test]
+async fn only_the_owner_of_the_lease_cancels_a_hold() {
+    let world = World::new().await;
+    let leased = world.claim().await;
+    world.take_over(&leased, None).await;
+    let turns = [held(), Turn::Confirm(refused()), Turn::LookUp(LookupResult::Held)];
+    assert_eq!(run(&world, leased, Trigger::Request, turns).await.0, Outcome::LeaseLost);
+}
+
+/// A worker in between may have sent the request again.
+#[tokio::test]
+async fn only_the_next_attempt_checks_the_refusal_that_a_worker_has_left() {
+    for takeovers in [1, 2] {
+        let world = World::new().await;
+        let mut leased = world.claim().await;
+        let refusal = r#"{"attempt":1,"ended_ms":0,"status":409}"#;
+        world.keys.store_unchecked_refusal(&leased.lease, refusal).await.unwrap();
+        for _ in 0..takeovers {
+            leased = world.take_over(&leased, Some(0)).await;
+        }
+        let (outcome, _) = run(&world, leased, JOB, [Turn::LookUp(LookupResult::NotFound)]).await;
+        assert_eq!(is_completed(&outcome, 422), takeovers == 1, "{outcome:?}");
+    }
+}
+
 /// A question outlasts most of the lease, and the locked database prevents its renewal. The next
 /// worker may soon book, or confirm the hold.
 #[tokio::test]

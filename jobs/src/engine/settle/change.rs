@@ -22,7 +22,8 @@ use super::attempt::Attempt;
 use super::calls::{Request, Write};
 use super::outcome::Outcome;
 use super::policy::Trigger;
-use super::{counts, refusal, store};
+use super::refusal::{self, Inherited};
+use super::{counts, store};
 use crate::booking::adapter::{Applied, Fault, Lookup, Sent};
 use crate::booking::shown::{self, Shown};
 use crate::booking::{Booking, Context, Refusal, Shows, is_same_id};
@@ -124,7 +125,7 @@ impl Change<'_, '_> {
         let mut unchecked = refusal::take_over(self.attempt);
         let is_unheard = unchecked.is_some() && self.attempt.trigger != Trigger::Request;
         loop {
-            let round = if let Some((refusal, write)) = unchecked.take() {
+            let round = if let Some(Inherited::Refusal(refusal, write)) = unchecked.take() {
                 self.refused_or_applied(refusal, &write).await
             } else if let Some(round) = self.instead_of_send().await {
                 round

@@ -15,7 +15,8 @@ use super::attempt::Attempt;
 use super::calls::{Request, Write};
 use super::outcome::Outcome;
 use super::policy::{Situation, Step, Timing, Trigger};
-use super::{refusal, wanted};
+use super::refusal::{self, Inherited};
+use super::wanted;
 use crate::booking::adapter::{Fault, Lookup, Sent};
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal};
 use crate::engine::representation;
@@ -68,7 +69,10 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         attempt,
     };
     let mut next = match refusal::take_over(creation.attempt) {
-        Some((refusal, write)) => creation.refused_or_booked(refusal, write).await,
+        Some(Inherited::Refusal(refusal, write)) => {
+            creation.refused_or_booked(refusal, write).await
+        }
+        Some(Inherited::HoldCancellation(refusal)) => creation.check_cancellation(&refusal).await,
         None => creation.begin(),
     };
     loop {
@@ -328,14 +332,43 @@ impl Creation<'_, '_> {
     }
 
     /// Cancels a hold that will not be confirmed. Otherwise nobody else can book the place until
-    /// the hold expires.
+    /// the hold expires. The mark is committed first, because a delayed cancellation would hit the
+    /// booking if the next worker confirmed the hold.
     async fn cancel_hold(&mut self, refusal: &Refusal) -> Next {
+        if !refusal::store_hold_cancellation(self.attempt, refusal).await {
+            return Continue(Step::Stop);
+        }
         let Some(turn) = self.attempt.turn_to_send().await else { return Continue(Step::Stop) };
         let key = self.attempt.record.reference.clone();
         match self.attempt.cancel(turn, Request { details: None, ..self.request }, &key).await {
             (Sent::Done { .. }, _) => self.reject(refusal).await,
             (_, write) => self.stop_in_doubt(&write),
         }
+    }
+
+    /// Finds out what an earlier cancellation of the hold has done, once it can no longer arrive.
+    async fn check_cancellation(&mut self, refusal: &Refusal) -> Next {
+        self.attempt.accepted.saw_effect();
+        if !self.attempt.situation().refusal_is_trusted(self.timing) {
+            return Continue(Step::Stop);
+        }
+        if !self.attempt.settings().capabilities.lookup {
+            return self.begin();
+        }
+        let Some(turn) = self.attempt.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
+        let (found, stamp) = self.attempt.look_up(turn, self.request).await;
+        let writes = self.attempt.writes(self.request);
+        let why = match found {
+            Lookup::Unknown(why) => why,
+            _ if !stamp.follows_window(writes.called_at_ms, writes.window_ms) => Fault::Outdated,
+            Lookup::Held => return self.cancel_hold(refusal).await,
+            // A copy of our confirmation has booked, or a worker of 0.7.0 has.
+            Lookup::Found(_) | Lookup::Pending(_) => return Continue(Step::LookUp),
+            _ => return self.reject(refusal).await,
+        };
+        self.attempt.log_unknown("look up", &why);
+        self.attempt.lookup_failed = true;
+        Continue(Step::Stop)
     }
 
     /// Commits a new reference before it is used, so every later worker finds it. One attempt does

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use entity::key::Operation;
-use entity::lifecycle::Origin;
+use entity::lifecycle::{Origin, Transition};
 use serde::{Deserialize, Serialize};
 
 use super::attempt::Attempt;
@@ -21,13 +21,27 @@ use crate::process::boot_clock::BootInstant;
 /// The column `unchecked_refusal`. It lacks the booking system's text, which may name a guest.
 #[derive(Serialize, Deserialize)]
 struct Unchecked {
-    /// Only the next attempt may use it, because a worker of any release may send again.
-    attempt: i64,
-    ended_ms: i64,
-    unknown_send_age_ms: Option<i64>,
+    /// `None`: the refusal is certain, and the cancellation of its hold may have gone out.
+    #[serde(flatten)]
+    call: Option<RefusedCall>,
     status: Option<u16>,
     detail: Option<String>,
     reason: Option<Reason>,
+}
+
+#[derive(Serialize, Deserialize)]
+struct RefusedCall {
+    /// Only the next attempt may check it, because a worker of any release may send again.
+    attempt: i64,
+    ended_ms: i64,
+    unknown_send_age_ms: Option<i64>,
+}
+
+/// What an earlier attempt has left to check.
+pub(super) enum Inherited {
+    Refusal(Refusal, Write),
+    /// It may have cancelled the hold because of this refusal.
+    HoldCancellation(Refusal),
 }
 
 /// Returns `None` if the booking system offers no lookup. While the caller waits, an inconclusive
@@ -84,24 +98,37 @@ pub(super) async fn check(
 /// Leaves the check to the next attempt. This one must end without another write.
 pub(super) async fn hand_over(attempt: &Attempt<'_>, refusal: Refusal, write: &Write) {
     attempt.log_unknown("look up", &Fault::Outdated);
-    let unchecked = Unchecked {
+    let call = RefusedCall {
         attempt: attempt.record.attempt,
         ended_ms: write.ended_ms,
         unknown_send_age_ms: write.before.unknown_send_age_ms,
-        status: refusal.status,
-        detail: refusal.detail,
-        reason: refusal.reason,
     };
-    let json = serde_json::json!(unchecked).to_string();
-    attempt.repeat(|| attempt.settler.keys().store_unchecked_refusal(&attempt.lease, &json)).await;
+    store(attempt, refusal, Some(call)).await;
 }
 
-/// The refusal that the attempt before this one has left unchecked.
-pub(super) fn take_over(attempt: &Attempt<'_>) -> Option<(Refusal, Write)> {
-    let Unchecked { attempt: number, ended_ms, unknown_send_age_ms, status, detail, reason } =
+/// Tells every later attempt that the hold may be cancelled. Returns whether that is committed.
+pub(super) async fn store_hold_cancellation(attempt: &Attempt<'_>, refusal: &Refusal) -> bool {
+    store(attempt, refusal.clone(), None).await == Some(Transition::Applied)
+}
+
+async fn store(
+    attempt: &Attempt<'_>,
+    Refusal { status, detail, reason, .. }: Refusal,
+    call: Option<RefusedCall>,
+) -> Option<Transition> {
+    let json = serde_json::json!(Unchecked { call, status, detail, reason }).to_string();
+    attempt.repeat(|| attempt.settler.keys().store_unchecked_refusal(&attempt.lease, &json)).await
+}
+
+pub(super) fn take_over(attempt: &Attempt<'_>) -> Option<Inherited> {
+    let Unchecked { call, status, detail, reason } =
         serde_json::from_str(attempt.marks.unchecked_refusal.as_deref()?).ok()?;
+    let refusal = Refusal { status, detail, reason, reason_text: None };
+    let Some(RefusedCall { attempt: number, ended_ms, unknown_send_age_ms }) = call else {
+        return Some(Inherited::HoldCancellation(refusal));
+    };
     let before = Situation { unknown_send_age_ms, ..attempt.situation() };
     let write = Write { before, latest_start: None, ended_ms, is_conclusive: true };
     (number + 1 == attempt.record.attempt && attempt.origin != Origin::AfterRelease)
-        .then_some((Refusal { status, detail, reason, reason_text: None }, write))
+        .then_some(Inherited::Refusal(refusal, write))
 }

@@ -55,7 +55,7 @@ async fn closed_at_ms(attempt: &Attempt<'_>, order: &OrderId) -> Option<Option<i
 }
 
 /// The latest request to withdraw this waiting key. The check of a closed order makes one for a
-/// change, and for a creation the closing is one by itattempt.
+/// change, and for a creation the closing is one by itself.
 pub(super) async fn withdrawal_requested_at_ms(
     attempt: &Attempt<'_>,
     details: &Details,

@@ -3,6 +3,7 @@
 
 mod approvals;
 mod caches;
+mod holds;
 mod proxies;
 mod withdrawals;
 

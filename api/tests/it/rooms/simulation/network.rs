@@ -24,6 +24,8 @@ pub async fn serve(system: Arc<Mutex<System>>, mut wire: Wire) {
         }
         let ((status, body), mut age) = match protocols::catalogue(&request) {
             Some(body) => ((200, body), None),
+            // `booking check` asks for a path that no system has.
+            None if request.start_line.contains("no-such-path") => return,
             None => {
                 let (outcome, age) = deliver(&system, protocols::read(&request), deadline).await;
                 (protocols::write(&outcome, &profile), age)
@@ -60,6 +62,7 @@ async fn deliver(
     match fault {
         None => carry_out(),
         Some(Fault::Busy) => (Outcome::Failed(429), None),
+        Some(Fault::Spent) => (Outcome::Gone, None),
         Some(Fault::LostBefore) => LOST,
         Some(Fault::LostAfter) => {
             carry_out();

@@ -30,6 +30,8 @@ pub enum Fault {
     /// The call is refused, and the response takes this long.
     Refused(Duration),
     Busy,
+    /// The supplier refuses the reference, as after the expiry of its hold.
+    Spent,
 }
 
 /// A request, whatever its protocol.
