@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::MOVE;
 use crate::rooms::simulation::Protocol::{self, Mapping, Octo};
 use crate::rooms::simulation::{
-    Caller, Change, Fault, Keyed, Kind, Profile, Search, Simulation, Staff, Status, System,
+    Caller, Change, Fault, Ids, Keyed, Kind, Profile, Search, Simulation, Staff, Status, System,
 };
 use crate::support::prelude::*;
 
@@ -13,6 +13,7 @@ tests!("slow": sqlite [
     times_that_staff_had_set_before_a_move_do_not_confirm_it,
     times_from_before_the_last_move_do_not_confirm_a_move_back,
     a_search_that_still_shows_a_declined_move_confirms_no_other,
+    a_withdrawal_does_not_go_to_the_pending_booking_of_an_earlier_move,
     an_approval_confirms_the_times_that_the_response_showed,
     an_approval_confirms_a_move_with_the_quantity_that_staff_had_set,
     an_approval_that_differs_from_the_response_is_listed,
@@ -72,6 +73,22 @@ async fn a_search_that_still_shows_a_declined_move_confirms_no_other(case: &Case
     let change = caller.waiting_change(Change::Move(12)).await;
     caller.staff(Staff::Approve);
     caller.expect(&change, 200).await;
+}
+
+async fn a_withdrawal_does_not_go_to_the_pending_booking_of_an_earlier_move(case: &Case) {
+    let simulation = Simulation::start(case, Profile { ids: Ids::Replaced, ..lagging() }).await;
+    let caller = simulation.booked().await;
+    let first = caller.waiting_change(MOVE).await;
+    let pending = System::now();
+    caller.staff(Staff::Approve);
+    caller.expect(&first, 200).await;
+    simulation.system().on_next(Kind::Change, move |system, _| {
+        system.profile.search = Search::StuckAt(pending);
+        None
+    });
+    caller.waiting_change(Change::Move(12)).await;
+    caller.expect_delete(204).await;
+    caller.require(caller.calls(Kind::Cancel) == 1, "the replaced booking got a cancellation");
 }
 
 async fn an_approval_confirms_the_times_that_the_response_showed(case: &Case) {

@@ -15,6 +15,9 @@ tests!("slow": sqlite [
     a_copy_with_the_old_quantity_refuses_no_pending_change,
     a_refresh_undoes_no_change_with_octo,
     a_refresh_undoes_no_change_with_our_protocol,
+    a_copy_from_before_a_change_is_no_ticket,
+    a_copy_from_before_the_booking_does_not_report_it_missing,
+    a_copy_from_before_a_lost_cancellation_does_not_repeat_it,
     a_slow_refusal_of_a_cancellation_reaches_its_caller,
     a_copy_that_is_older_than_absent_after_confirms_an_approved_move,
 ]);
@@ -73,6 +76,37 @@ async fn a_refresh_undoes_no_change_with_octo(case: &Case) {
 
 async fn a_refresh_undoes_no_change_with_our_protocol(case: &Case) {
     refresh_after_a_change(case, Own).await;
+}
+
+/// Asks for the booking until the response is no 503.
+async fn ticket(caller: &Caller<'_>) -> Value {
+    let target = format!("/reservations/{}/booking", caller.id());
+    let ask = async || {
+        let reply = caller.simulation.servers[0].get(&target).await;
+        (reply.status != 503).then(|| reply.json())
+    };
+    caller.until("the booking is shown", ask).await
+}
+
+async fn a_copy_from_before_a_change_is_no_ticket(case: &Case) {
+    let simulation = Simulation::start(case, Profile::of(Own)).await;
+    assert_eq!(ticket(&resized(&simulation, 2).await).await["quantity"], 3);
+}
+
+async fn a_copy_from_before_the_booking_does_not_report_it_missing(case: &Case) {
+    let profile = Profile { search: Search::OldCopy(4), ..Profile::of(Own) };
+    let simulation = Simulation::start(case, profile).await;
+    assert_eq!(ticket(&simulation.booked().await).await["status"], "confirmed");
+}
+
+/// The id of the cancelled booking may be a stranger's by then.
+async fn a_copy_from_before_a_lost_cancellation_does_not_repeat_it(case: &Case) {
+    let profile = Profile { search: Search::OldCopy(3), ..Profile::of(Mapping) };
+    let simulation = Simulation::start(case, profile).await;
+    simulation.system().on_next(Kind::Cancel, |_, _| Some(Fault::LostAfter));
+    let caller = simulation.booked().await;
+    caller.expect_delete(204).await;
+    caller.require(caller.calls(Kind::Cancel) == 1, "the cancellation was sent again");
 }
 
 async fn a_slow_refusal_of_a_cancellation_reaches_its_caller(case: &Case) {
