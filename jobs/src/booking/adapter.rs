@@ -94,6 +94,8 @@ pub struct Habits {
     pub decides_later: bool,
     /// A change tells the system the end. If not, the system may move the end with the start.
     pub sets_end: bool,
+    /// A mapping describes the system, so the credentials and the states come from its file.
+    pub is_mapping: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.

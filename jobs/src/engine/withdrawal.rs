@@ -25,7 +25,8 @@ impl Settler {
     /// Whether this protocol knows pending bookings. Any expression of a mapping may give that state.
     #[must_use]
     pub fn may_wait(&self) -> bool {
-        self.booking().habits().asks_first
+        let habits = self.booking().habits();
+        habits.decides_later || habits.is_mapping
     }
 
     /// Cancels the reservation of this waiting key, and tries for `ANSWER_WITHIN`. `Busy`: the booking

@@ -50,11 +50,6 @@ impl RestBookingSystem {
             return Err(refused("The booking system no longer has this booking.".into()));
         };
         let differences = row.booking.shown.differences(before);
-        // A search that lags shows the values before our own last change, and they would undo it.
-        let lagging = self.lagging(context);
-        if differences.iter().any(|member| old[member] == new[member] && lagging.contains(member)) {
-            return Err(Unanswered::NoEffect(Fault::NotListedYet));
-        }
         let set = context.members_to_set(after);
         let is_edited = differences.iter().any(|member| *member != "note" && set.contains(member));
         // After a change of nothing here, these members are all that is left to do.

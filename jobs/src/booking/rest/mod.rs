@@ -490,6 +490,7 @@ impl Adapter for RestBookingSystem {
 
     fn habits(&self) -> Habits {
         Habits {
+            is_mapping: true,
             holds: false,
             asks_first: true,
             repeats_changes: true,

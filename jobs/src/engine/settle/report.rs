@@ -54,8 +54,7 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
 
 /// The caller may succeed with a retry. If all callers fail, an operator must learn why.
 fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
-    let habits = attempt.settler.booking().habits();
-    let is_mapping = habits.asks_first && !habits.holds;
+    let is_mapping = attempt.settler.booking().habits().is_mapping;
     let text = match (why.class(), why) {
         (FaultClass::Unavailable, _) => "a request could not be sent to the booking system",
         (FaultClass::Busy { .. }, _) => "the booking system is too busy",
