@@ -7,6 +7,7 @@
 
 pub mod auth;
 pub mod body;
+mod compat;
 pub mod config;
 pub mod console;
 pub mod entity_tag;
@@ -20,7 +21,6 @@ pub mod operator;
 pub mod problem;
 pub mod query;
 pub mod rate_limit;
-mod released;
 pub mod reservations;
 pub mod sandbox;
 pub mod serve;
@@ -29,4 +29,4 @@ pub mod state;
 pub mod storage;
 
 #[doc(hidden)]
-pub use released::{octo, tokens, webhooks};
+pub use compat::{octo, tokens, webhooks};

@@ -24,10 +24,10 @@ use tokio_util::sync::CancellationToken;
 
 use crate::auth::CREATE_TOKEN;
 use crate::body::BodyLimits;
+pub use crate::compat::serve;
 use crate::config::{SchedulerMode, Settings};
 use crate::first_request::{self, PageExample};
 use crate::openapi::swagger_ui::UsesSandbox;
-pub use crate::released::serve;
 use crate::sandbox;
 use crate::server::app::{AppSettings, app};
 use crate::server::middleware::is_loopback_name;

@@ -7,19 +7,19 @@
 //!
 //! This crate knows SQL and the database's clock. It does not know HTTP or the booking system.
 
+mod compat;
 pub mod crash_point;
 pub mod database;
 pub mod extras;
 pub mod key;
 pub mod lifecycle;
-mod released;
 #[doc(hidden)]
 pub mod search;
 pub mod tables;
 pub mod timestamp;
 
 #[doc(hidden)]
-pub use released::{
+pub use compat::{
     api_token, api_token_use, attempt_journal, booking_reference, daily_count, idempotency_key,
     job_run, operator_action, reservation, webhook,
 };

@@ -14,12 +14,12 @@
 
 pub mod booking;
 pub mod command_line;
+mod compat;
 pub mod config;
 pub mod engine;
 pub mod gate;
 pub mod operator;
 pub mod process;
-mod released;
 pub mod scheduled;
 pub mod webhooks;
 #[doc(hidden)]

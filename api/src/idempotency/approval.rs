@@ -37,7 +37,7 @@ pub(crate) async fn cancel(
     };
     let key = match service.storage(read).await? {
         (Some(key), _) if problem.code() == Code::ReservationBusy => key,
-        // An earlier request has made its wish, so "nothing was done" would soon be untrue.
+        // An earlier withdrawal is stored, so "nothing was done" would soon be untrue.
         (_, Some(_)) => return Err(outcome_pending_soon()),
         (_, None) => return Err(problem),
     };

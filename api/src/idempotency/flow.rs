@@ -17,8 +17,8 @@ use super::stored::{self, Stored};
 use super::turn::{self, Waited};
 use super::wait_policy::WaitPolicy;
 use super::{approval_detail, order, outcome, problems};
+pub use crate::compat::respond;
 use crate::problem::{Code, Problem};
-pub use crate::released::respond;
 use crate::state::Service;
 
 /// How often others may change the key or the reservation under a request before its caller gets

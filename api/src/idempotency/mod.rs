@@ -26,4 +26,4 @@ mod wait_policy;
 pub mod waiters;
 pub(crate) mod waiting_room;
 
-pub use crate::released::request;
+pub use crate::compat::request;

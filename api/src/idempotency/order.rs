@@ -7,8 +7,8 @@
 
 use entity::key::{Record, State, StoredResponse};
 use entity::lifecycle::{ClaimResult, ERASED_NAME, Meaning, OrderId, gives_way};
+use entity::tables::change_history::{self, CHANGEABLE, ChangeHistory};
 use entity::tables::reservation::{self, Reservation, Status};
-use entity::tables::reservation_past::{self, CHANGEABLE, Past};
 use jobs::engine::representation;
 use serde_json::Value;
 
@@ -93,8 +93,8 @@ async fn show(
     let mut mismatch = body::mismatch(&read(&stored.canonical()), &sent);
     if !mismatch.is_empty() {
         let (db, id) = (service.db().clone(), found.id.clone());
-        let past = service.storage(async move { reservation_past::of(&db, &id).await }).await?;
-        mismatch.retain(|member| !may_differ(member, found, &past, &sent));
+        let history = service.storage(async move { change_history::of(&db, &id).await }).await?;
+        mismatch.retain(|member| !may_differ(member, found, &history, &sent));
     }
     if !mismatch.is_empty() {
         let detail = "This order already has a reservation with other values. Nothing was done. \
@@ -114,13 +114,13 @@ async fn show(
 /// Whether the reservation may show another value than the request that made it. That request is
 /// gone after its retention, so such a member does not count.
 ///
-/// For example, a cancelled reservation of version 4 was altered twice. If `past` has noted one
+/// For example, a cancelled reservation of version 4 was altered twice. If `history` has noted one
 /// change and the name is erased, both are explained. If the name is still there, an earlier release
 /// made the other change without a note, so any member that a `PATCH` can change may differ.
-fn may_differ(member: &str, found: &Reservation, past: &Past, sent: &Value) -> bool {
+fn may_differ(member: &str, found: &Reservation, history: &ChangeHistory, sent: &Value) -> bool {
     // Each change, cancellation and erasure adds one to the version.
     let alterations = found.version - 1 - i64::from(found.status == Status::Cancelled);
-    let unnoted = alterations - past.noted_changes;
+    let unnoted = alterations - history.noted_changes;
     let is_erased = unnoted > 0 && found.details.reserved_by == ERASED_NAME;
     // A caller who sends that name itself proves no erasure.
     let has_other_changes = unnoted > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
@@ -131,10 +131,10 @@ fn may_differ(member: &str, found: &Reservation, past: &Past, sent: &Value) -> b
         "note" => found.details.note.is_none(),
         _ => false,
     };
-    past.has_changed(name)
+    history.has_changed(name)
         || (has_other_changes && CHANGEABLE.contains(&name))
         || (is_erased && !IMPERSONAL.contains(&member))
-        || (past.is_adopted && is_unknown)
+        || (history.is_adopted && is_unknown)
 }
 
 /// The key of the order belongs to another body, which may still book.

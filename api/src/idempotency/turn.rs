@@ -95,7 +95,7 @@ pub(super) async fn wait(
         Stored::Unfinished(_) => Err(no_turn(service, request, true)),
         Stored::New => {
             if !has_duplicate && request.intent.operation() == Operation::Create {
-                service.settler.journal().note_no_turn(&request.account, &request.body);
+                service.settler.journal().log_no_turn(&request.account, &request.body);
             }
             Err(no_turn(service, request, has_duplicate))
         }

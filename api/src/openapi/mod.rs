@@ -1,11 +1,11 @@
 //! The OpenAPI document, and Swagger UI that shows it.
 
+mod compat;
 pub mod document;
 mod events;
 mod examples;
 pub mod operator;
 pub mod parameters;
-mod released;
 pub mod responses;
 pub mod schemas;
 pub mod swagger_ui;

@@ -141,4 +141,4 @@ impl<'a, T: QueryValue> ApiExtractor<'a> for Query<T> {
 }
 
 #[doc(hidden)]
-pub use super::released::{HeaderParameter, Parameter, QueryParameter};
+pub use super::compat::{HeaderParameter, Parameter, QueryParameter};

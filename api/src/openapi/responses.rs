@@ -399,4 +399,4 @@ fn headers(
 }
 
 #[doc(hidden)]
-pub use super::released::{Documented, documented};
+pub use super::compat::{Documented, documented};

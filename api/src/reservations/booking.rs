@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 
 use chrono::{DateTime, Utc};
+use entity::tables::change_history::{self, ChangeHistory};
 use entity::tables::reservation::{Reservation, Status};
-use entity::tables::reservation_past::{self, Past};
 use entity::timestamp::Timestamp;
 use jobs::booking::Context;
 use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
@@ -131,8 +131,8 @@ pub(crate) async fn of(
         return Err(misconfigured("The booking system answers no lookups, so it cannot be asked."));
     }
     let (db, id) = (service.db().clone(), reservation.id.clone());
-    let past = service.storage(async move { reservation_past::of(&db, &id).await }).await?;
-    let body = ask(service, reservation, past).await.map_err(|why| {
+    let history = service.storage(async move { change_history::of(&db, &id).await }).await?;
+    let body = ask(service, reservation, history).await.map_err(|why| {
         tracing::warn!(reservation = reservation.id, %why, "cannot read the booking");
         unanswered(&why, why.for_caller())
     })?;
@@ -145,7 +145,7 @@ pub(crate) async fn of(
 async fn ask(
     service: &Service,
     reservation: &Reservation,
-    past: Past,
+    history: ChangeHistory,
 ) -> Result<BookingBody, Fault> {
     // A guest waits for the ticket, so the call does not go last as a refresh does.
     let system = service.settler.gated(Priority::New);
@@ -153,16 +153,16 @@ async fn ask(
     let window_ms = service.settler.settings().timing.settles_after_ms();
     let context = match reservation.status {
         Status::Cancelled => context,
-        _ => context.with_past(&past, window_ms),
+        _ => context.with_history(&history, window_ms),
     };
     let inspect = tokio::time::timeout(service.answer_within, system.inspect(&context));
-    let (found, stamp) = stamped(past.now_ms, inspect).await;
+    let (found, stamp) = stamped(history.now_ms, inspect).await;
     match found.unwrap_or(Err(Fault::TimedOut))? {
         _ if !system.habits().lags_for.is_zero() && !stamp.is_current(window_ms) => {
             Err(Fault::Cached)
         }
-        _ if !stamp.nearly_follows(past.changed_at_ms) => Err(Fault::Outdated),
-        None if !stamp.nearly_follows(past.stored_at_ms) => Err(Fault::Outdated),
+        _ if !stamp.nearly_follows(history.changed_at_ms) => Err(Fault::Outdated),
+        None if !stamp.nearly_follows(history.stored_at_ms) => Err(Fault::Outdated),
         Some(found) => Ok(found.into()),
         // Many systems delete what is cancelled.
         None if reservation.status == Status::Cancelled => Ok(BookingBody {

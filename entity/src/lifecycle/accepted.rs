@@ -77,7 +77,7 @@ impl Keys {
     }
 
     /// Starts `RETRY_ACCEPTED_FOR`, unless it runs already.
-    pub async fn note_failure(&self, lease: &Lease) -> Result<(), StoreError> {
+    pub async fn store_failure(&self, lease: &Lease) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into()];
         self.db.execute(&NOTE_FAILURE, values).await.map(drop)
     }

@@ -57,7 +57,7 @@ impl Keys {
             return Ok(false);
         }
         if let Some(reference) = booked_as {
-            booking_reference::note_adopted(&tx, &new.id, reference).await?;
+            booking_reference::store_adopted(&tx, &new.id, reference).await?;
         }
         action
             .write(&tx, Subject { reference: &new.id, account: &new.account, attempt: 0 })

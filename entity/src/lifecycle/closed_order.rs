@@ -165,7 +165,7 @@ impl Keys {
     }
 
     /// As [`Keys::end_order_checks`], if no booking is left for the cleanup job to find.
-    pub async fn note_order_cancelled(&self, check: &OrderCheck) -> Result<(), StoreError> {
+    pub async fn store_order_cancelled(&self, check: &OrderCheck) -> Result<(), StoreError> {
         self.end_checks(check, true).await
     }
 

@@ -12,10 +12,10 @@ use super::{Keys, Lease, Transition};
 use crate::database::sql::{Sql, statement};
 use crate::database::{StoreError, Transaction};
 use crate::key::{Event, Record, State, StoredResponse};
+use crate::tables::change_history::NOTE_CHANGE;
 use crate::tables::operator_action::OperatorAction;
 use crate::tables::reservation::Details;
 use crate::tables::reservation::{self, FIELDS, Reservation, Status};
-use crate::tables::reservation_past::NOTE_CHANGE;
 use crate::tables::reservation_versions::KEEP_VERSION;
 use crate::tables::webhook::event;
 

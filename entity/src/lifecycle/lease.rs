@@ -118,7 +118,7 @@ impl Keys {
     }
 
     /// As [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first.
-    /// It leaves those that [`Keys::note_item`] has given one of the `paused_items`.
+    /// It leaves those that [`Keys::store_item`] has given one of the `paused_items`.
     #[doc(hidden)]
     pub async fn take_over_unsent(
         &self,

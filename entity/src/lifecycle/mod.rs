@@ -52,11 +52,11 @@ pub use unsent::Mark;
 
 use sea_orm::{DbErr, QueryResult};
 
+#[doc(hidden)]
+pub use crate::compat::Verdict;
 use crate::database::group_commit::GroupCommit;
 use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Record};
-#[doc(hidden)]
-pub use crate::released::Verdict;
 use crate::tables::reservation::Reservation;
 
 /// The idempotency keys of a database. Clones share their batches, so a process should make it only

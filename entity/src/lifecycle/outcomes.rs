@@ -74,7 +74,7 @@ pub(super) async fn give_up(
     values: Vec<sea_orm::Value>,
 ) -> Result<Transition, StoreError> {
     let Some(row) = tx.query(sql, values).await?.pop() else { return Ok(Transition::NotApplied) };
-    broken_promise::note(tx, Row::read(&row)?.key).await?;
+    broken_promise::store(tx, Row::read(&row)?.key).await?;
     Ok(Transition::Applied)
 }
 

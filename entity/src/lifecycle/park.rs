@@ -53,7 +53,7 @@ impl Keys {
     }
 
     /// Puts the key on the list for a person, or takes it off. This changes no decision.
-    pub async fn note_obstacle(
+    pub async fn store_obstacle(
         &self,
         seen: &Record,
         obstacle: Option<Obstacle>,

@@ -132,7 +132,7 @@ impl Keys {
 
     /// Lets [`Keys::take_over_unsent`] pass over this key while its item is paused.
     #[doc(hidden)]
-    pub async fn note_item(&self, lease: &Lease, item_code: &str) -> Result<(), StoreError> {
+    pub async fn store_item(&self, lease: &Lease, item_code: &str) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), item_code.into()];
         self.db.execute(&NOTE_ITEM, values).await.map(drop)
     }

@@ -76,7 +76,7 @@ impl Keys {
     ///
     /// # Errors
     /// [`StoreError`]: noting it again is harmless.
-    pub async fn note_waiting(
+    pub async fn store_waiting(
         &self,
         lease: &Lease,
         mut row: Model,

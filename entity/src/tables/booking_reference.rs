@@ -120,7 +120,7 @@ async fn insert(db: &Database, sql: &Sql, values: Vec<sea_orm::Value>) -> Result
 }
 
 /// Notes the reference of a reservation that an operator adds.
-pub(crate) async fn note_adopted(
+pub(crate) async fn store_adopted(
     tx: &Transaction<'_>,
     reservation_id: &str,
     reference: &str,

@@ -89,7 +89,7 @@ statement!(
 
 /// Follows the statement that unclaims or releases this key, in its transaction. A key without a
 /// 202 leaves no row.
-pub(crate) async fn note(tx: &Transaction<'_>, key: key::Model) -> Result<(), StoreError> {
+pub(crate) async fn store(tx: &Transaction<'_>, key: key::Model) -> Result<(), StoreError> {
     if key.accepted_at_ms.is_none() {
         return Ok(());
     }

@@ -71,8 +71,8 @@ statement!(
     "DELETE FROM idempotency_key WHERE digest = $1 AND answer_status = 422"
 );
 
-/// Notes a failure, unless the reservation is cancelled by now.
-pub async fn note(db: &Database, id: &str, failure: Failure) -> Result<(), StoreError> {
+/// Stores a failure, unless the reservation is cancelled by now.
+pub async fn store(db: &Database, id: &str, failure: Failure) -> Result<(), StoreError> {
     db.execute(&NOTE, vec![id.into(), failure.cause.into(), failure.detail.into()]).await.map(drop)
 }
 

@@ -5,7 +5,7 @@
 //! compares the expected state and the lease token. `ActiveModel::update` and `save` would compare
 //! the primary key only, so `clippy.toml` bans them.
 
-pub use crate::released::first_key::*;
+pub use crate::compat::first_key::*;
 
 /// The entity with all columns. It is hidden, so that it can grow.
 #[doc(hidden)]

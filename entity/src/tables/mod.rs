@@ -8,6 +8,8 @@ pub mod booking_system;
 #[doc(hidden)]
 pub mod broken_promise;
 #[doc(hidden)]
+pub mod change_history;
+#[doc(hidden)]
 pub mod closed_order;
 pub mod daily_count;
 #[doc(hidden)]
@@ -17,8 +19,6 @@ pub mod job_run;
 pub mod operator_action;
 pub mod reservation;
 pub(crate) mod reservation_list;
-#[doc(hidden)]
-pub mod reservation_past;
 #[doc(hidden)]
 pub mod reservation_versions;
 #[doc(hidden)]

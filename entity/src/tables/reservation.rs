@@ -9,12 +9,12 @@ use strum::{EnumString, IntoStaticStr};
 
 #[doc(hidden)]
 pub use super::reservation_list::{Cursor, Selection, select, select_in};
+pub use crate::compat::first_reservation::*;
 use crate::database::batch::Kind;
 use crate::database::scan::Scan;
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::extras::Extras;
-pub use crate::released::first_reservation::*;
 use crate::timestamp::Timestamp;
 
 /// The entity with all columns. It is hidden, so that it can grow.
@@ -50,7 +50,7 @@ pub mod row {
         pub updated_at_ms: i64,
         /// The number of changes that `changed_members` covers.
         pub noted_changes: Option<i64>,
-        /// One bit per member that a `PATCH` has changed (`reservation_past.rs`).
+        /// One bit per member that a `PATCH` has changed (`change_history.rs`).
         pub changed_members: Option<i64>,
         /// When the last `PATCH` was stored.
         pub changed_at_ms: Option<i64>,

@@ -159,9 +159,9 @@ fn at_most(limit: u64) -> sea_orm::Value {
     i64::try_from(limit).unwrap_or(i64::MAX).into()
 }
 
-/// Notes that a check has left this reservation of its order, or a withdrawal without a `check`.
+/// Stores that a check has left this reservation of its order, or a withdrawal without a `check`.
 /// It is listed in `list_in_ms`.
-pub async fn note(
+pub async fn store(
     db: &Database,
     check: Option<&OrderCheck>,
     reservation_id: &str,

@@ -28,7 +28,7 @@ pub struct Model {
     pub absent_since_ms: Option<i64>,
     /// When a worker may have cancelled the booking. It is committed before that call.
     pub withdrawn_at_ms: Option<i64>,
-    /// The time of the latest wish to withdraw it that the booking system has refused.
+    /// The time of the latest request to withdraw it that the booking system has refused.
     pub refused_wish_ms: Option<i64>,
     /// The quantity, the start and the end that the response showed, as a JSON array, unless they are
     /// the requested ones.

@@ -1,8 +1,8 @@
-//! The table `withdrawal`: the wishes to cancel a reservation whose booking or change waits for a
+//! The table `withdrawal`: the requests to cancel a reservation whose booking or change waits for a
 //! decision.
 //!
-//! The worker of the waiting key carries a wish out. The row outlives the key, because the booking
-//! may be confirmed first, also by a release that knows no wishes. Then the release job cancels it.
+//! The worker of the waiting key carries a withdrawal out. The row outlives the key, because the booking
+//! may be confirmed first, also by a release that has no withdrawals. Then the release job cancels it.
 
 use sea_orm::entity::prelude::*;
 use sea_orm::{FromQueryResult as _, QueryTrait as _};
@@ -18,7 +18,7 @@ pub struct Model {
     #[sea_orm(primary_key, auto_increment = false)]
     pub reservation_id: String,
     pub account: String,
-    /// Of the latest wish.
+    /// When the withdrawal was last requested.
     pub wished_at_ms: i64,
     pub next_check_at_ms: i64,
 }
@@ -29,7 +29,7 @@ pub enum Relation {}
 impl ActiveModelBehavior for ActiveModel {}
 
 statement!(
-    WISH = "wish withdrawal",
+    REQUEST = "wish withdrawal",
     "INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) \
      VALUES ($1, $2, {{now}}, {{now}} + $3) ON CONFLICT (reservation_id) \
      DO UPDATE SET wished_at_ms = excluded.wished_at_ms RETURNING *"
@@ -50,12 +50,12 @@ statement!(
     "DELETE FROM withdrawal WHERE reservation_id = $1 AND wished_at_ms = $2"
 );
 
-/// Stores the wish to cancel the reservation of this key. The release job checks it in
+/// Stores the request to cancel the reservation of this key. The release job checks it in
 /// `check_in_ms`, and again until [`end`].
-pub async fn wish(db: &Database, key: &Record, check_in_ms: i64) -> Result<Model, StoreError> {
+pub async fn request(db: &Database, key: &Record, check_in_ms: i64) -> Result<Model, StoreError> {
     let values =
         vec![key.reservation_id.clone().into(), key.account.clone().into(), check_in_ms.into()];
-    let row = db.write(&WISH, values).await?.pop().ok_or(DbErr::RecordNotInserted)?;
+    let row = db.write(&REQUEST, values).await?.pop().ok_or(DbErr::RecordNotInserted)?;
     Ok(Model::from_query_result(&row, "")?)
 }
 
@@ -63,7 +63,7 @@ pub async fn find(db: &Database, reservation_id: &str) -> Result<Option<Model>, 
     Ok(db.all("find withdrawal", &Entity::find_by_id(reservation_id).into_query()).await?.pop())
 }
 
-/// Returns at most `limit` wishes whose check is due. Each is postponed by `hold_ms`, so that no
+/// Returns at most `limit` withdrawals whose check is due. Each is postponed by `hold_ms`, so that no
 /// other process checks it meanwhile, and by a tenth of its age, up to a minute.
 pub async fn take(db: &Database, hold_ms: i64, limit: u64) -> Result<Vec<Model>, StoreError> {
     let limit = i64::try_from(limit).unwrap_or(i64::MAX);
@@ -71,9 +71,9 @@ pub async fn take(db: &Database, hold_ms: i64, limit: u64) -> Result<Vec<Model>,
     rows.iter().map(|row| Ok(Model::from_query_result(row, "")?)).collect()
 }
 
-/// Deletes the wish, unless somebody has renewed it since it was read.
-pub async fn end(db: &Database, wish: &Model) -> Result<(), StoreError> {
-    db.execute(&END, vec![wish.reservation_id.clone().into(), wish.wished_at_ms.into()])
+/// Deletes the withdrawal, unless somebody has renewed it since it was read.
+pub async fn end(db: &Database, request: &Model) -> Result<(), StoreError> {
+    db.execute(&END, vec![request.reservation_id.clone().into(), request.wished_at_ms.into()])
         .await
         .map(drop)
 }

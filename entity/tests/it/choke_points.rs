@@ -86,7 +86,7 @@ fn the_layers_of_jobs_point_one_way() {
     for path in sources(&root) {
         let top = path.strip_prefix(&root).unwrap().iter().next().unwrap().to_string_lossy();
         let top = top.trim_end_matches(".rs");
-        if ["bin", "lib", "main", "released"].contains(&top) {
+        if ["bin", "lib", "main", "compat"].contains(&top) {
             continue;
         }
         let own = layer(top).unwrap_or_else(|| panic!("give {top} a place in LAYERS"));
@@ -95,7 +95,7 @@ fn the_layers_of_jobs_point_one_way() {
         let code = text.lines().filter(|line| !line.trim_start().starts_with("//"));
         for rest in code.flat_map(|line| line.split("crate::").skip(1)) {
             let used = rest.split(|c: char| !c.is_alphanumeric() && c != '_').next().unwrap();
-            if used != "released" && layer(used).is_none_or(|used| used > own) {
+            if used != "compat" && layer(used).is_none_or(|used| used > own) {
                 upwards.push(format!("{} uses crate::{rest}", path.display()));
             }
         }

@@ -91,7 +91,7 @@ async fn a_202_outlives_its_worker_but_not_a_release(fresh: Fresh) {
     assert!(!marks(&fresh, &first).await.is_accepted);
     assert_eq!(keys.accept(&first).await.unwrap(), Applied);
     assert_eq!(keys.oldest_promise_at_risk_ms().await.unwrap(), None);
-    keys.note_failure(&first).await.unwrap();
+    keys.store_failure(&first).await.unwrap();
     assert!(keys.oldest_promise_at_risk_ms().await.unwrap().is_some());
 
     let next = keys.take_over_stale("t", LONG_MS, 9).await.unwrap().remove(0).lease;
@@ -112,7 +112,7 @@ async fn the_keys_of_a_paused_item_are_passed_over(fresh: Fresh) {
         let own = lease(keys, &lapsed(key)).await.lease;
         keys.mark(&own, 1, NOT_SENT).await.unwrap();
         if let Some(item) = item {
-            keys.note_item(&own, item).await.unwrap();
+            keys.store_item(&own, item).await.unwrap();
         }
     }
     assert_eq!(keys.take_over_unsent("t", LONG_MS, 9, &paused).await.unwrap().len(), 2);

@@ -936,6 +936,27 @@ INSERT INTO broken_promise (digest, account, operation, reference, attempt, rese
   ON CONFLICT (digest) DO UPDATE
   SET reference = $4, attempt = $5, reservation_id = $6, item_code = $7, client_reference = $8, order_digest = $9, claimed_at_ms = $10, broken_at_ms = excluded.broken_at_ms;
 
+-- entity::tables::change_history::FORGET_CHANGE
+UPDATE reservation
+  SET changed_at_ms = $3, changed_members = $4
+  WHERE id COLLATE "C" = $1
+  AND version = $2;
+
+-- entity::tables::change_history::READ
+SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
+  WHERE reference COLLATE "C" = $1), 0) FROM reservation
+  WHERE id COLLATE "C" = $1;
+
+-- entity::tables::change_history::STORE_EDIT
+UPDATE reservation
+  SET changed_members = coalesce(changed_members, 0) | 32
+  WHERE id COLLATE "C" = $1;
+
+-- entity::tables::change_history::STORE_UNDONE
+UPDATE reservation
+  SET changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, changed_members = coalesce(changed_members, 0) | 16
+  WHERE id COLLATE "C" = $1;
+
 -- entity::tables::failed_cancellation::ERASE
 UPDATE failed_cancellation
   SET detail = NULL
@@ -975,27 +996,6 @@ SELECT id FROM reservation
   WHERE id COLLATE "C" >= $1
   AND id COLLATE "C" < $2
   AND booking_id = $3;
-
--- entity::tables::reservation_past::FORGET_CHANGE
-UPDATE reservation
-  SET changed_at_ms = $3, changed_members = $4
-  WHERE id COLLATE "C" = $1
-  AND version = $2;
-
--- entity::tables::reservation_past::READ
-SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
-  WHERE reference COLLATE "C" = $1), 0) FROM reservation
-  WHERE id COLLATE "C" = $1;
-
--- entity::tables::reservation_past::STORE_EDIT
-UPDATE reservation
-  SET changed_members = coalesce(changed_members, 0) | 32
-  WHERE id COLLATE "C" = $1;
-
--- entity::tables::reservation_past::STORE_UNDONE
-UPDATE reservation
-  SET changed_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint, changed_members = coalesce(changed_members, 0) | 16
-  WHERE id COLLATE "C" = $1;
 
 -- entity::tables::reservation_versions::READ
 SELECT coalesce(earlier_versions, '') FROM reservation
@@ -1148,15 +1148,15 @@ DELETE FROM withdrawal
   WHERE reservation_id = $1
   AND wished_at_ms = $2;
 
+-- entity::tables::withdrawal::REQUEST
+INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) VALUES ($1, $2, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3)
+  ON CONFLICT (reservation_id) DO UPDATE
+  SET wished_at_ms = excluded.wished_at_ms
+  RETURNING *;
+
 -- entity::tables::withdrawal::TAKE
 WITH due AS MATERIALIZED (SELECT reservation_id FROM withdrawal
   WHERE next_check_at_ms <= (extract(epoch FROM statement_timestamp()) * 1000)::bigint ORDER BY next_check_at_ms LIMIT $2 FOR UPDATE SKIP LOCKED) UPDATE withdrawal
   SET next_check_at_ms = (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $1 + CASE WHEN wished_at_ms < (extract(epoch FROM statement_timestamp()) * 1000)::bigint - 600000 THEN 60000 ELSE ((extract(epoch FROM statement_timestamp()) * 1000)::bigint - wished_at_ms) / 10 END
   WHERE reservation_id IN (SELECT reservation_id FROM due)
-  RETURNING *;
-
--- entity::tables::withdrawal::WISH
-INSERT INTO withdrawal (reservation_id, account, wished_at_ms, next_check_at_ms) VALUES ($1, $2, (extract(epoch FROM statement_timestamp()) * 1000)::bigint, (extract(epoch FROM statement_timestamp()) * 1000)::bigint + $3)
-  ON CONFLICT (reservation_id) DO UPDATE
-  SET wished_at_ms = excluded.wished_at_ms
   RETURNING *;

@@ -168,7 +168,7 @@ impl Client {
         request: RequestBuilder,
         limit_bytes: usize,
     ) -> Result<Reply, Failed> {
-        traffic::note_request();
+        traffic::count_request();
         let began = BootInstant::now();
         let response =
             request.send().await.map_err(|e| match certificate_refusal::in_alert(&e) {
@@ -182,7 +182,7 @@ impl Client {
         let (status, retry_after_s, json) =
             (response.status(), retry_after_s(response.headers()), is_json(response.headers()));
         if status == 429 {
-            traffic::note_busy(retry_after_s);
+            traffic::count_busy(retry_after_s);
         }
         let headers = response.headers().clone();
         let body = read_limited(response, limit_bytes).await.map_err(Failed::Unknown)?;

@@ -3,8 +3,8 @@
 use entity::extras::Extras;
 use entity::key::BeforeChange;
 use entity::lifecycle::ERASED_NAME;
+use entity::tables::change_history::{CHANGEABLE, ChangeHistory};
 use entity::tables::reservation::{Details, Reservation};
-use entity::tables::reservation_past::{CHANGEABLE, Past};
 
 use super::freshness::{Stamp, Writes};
 use super::shown::{Change, Shown};
@@ -39,10 +39,10 @@ pub struct Context<'a> {
     pub(crate) has_reservation: bool,
     /// The account of the reservation. Empty until the booking is confirmed.
     pub(crate) account: &'a str,
-    /// A search may not show the last `PATCH` yet. Without the `past`, every alteration counts.
+    /// A search may not show the last `PATCH` yet. Without the `history`, every alteration counts.
     pub(crate) was_changed: bool,
     /// It names the members that were changed. Without it, every member counts as changed.
-    pub(crate) past: Option<&'a Past>,
+    pub(crate) history: Option<&'a ChangeHistory>,
     /// The members that the `PATCH` under way names. All of them if that is not known.
     pub(crate) named: &'a [&'static str],
     pub(crate) writes: Writes,
@@ -82,7 +82,7 @@ impl<'a> Context<'a> {
             has_reservation: false,
             account: "",
             was_changed: false,
-            past: None,
+            history: None,
             named: &CHANGEABLE,
             writes: Writes::default(),
             now_ms: 0,
@@ -113,13 +113,14 @@ impl<'a> Context<'a> {
         }
     }
 
-    /// Adds the `past` of the reservation, and the in-flight window.
+    /// Adds the `history` of the reservation, and the in-flight window.
     #[doc(hidden)]
     #[must_use]
-    pub fn with_past(self, past: &'a Past, window_ms: i64) -> Self {
-        let (stored_at_ms, changed_at_ms) = (Some(past.stored_at_ms), Some(past.changed_at_ms));
+    pub fn with_history(self, history: &'a ChangeHistory, window_ms: i64) -> Self {
+        let (stored_at_ms, changed_at_ms) =
+            (Some(history.stored_at_ms), Some(history.changed_at_ms));
         let writes = Writes { window_ms, stored_at_ms, changed_at_ms, ..Writes::default() };
-        Self { past: Some(past), ..self }.with_writes(writes, past.now_ms)
+        Self { history: Some(history), ..self }.with_writes(writes, history.now_ms)
     }
 
     pub(crate) fn with_writes(self, writes: Writes, now_ms: i64) -> Self {
@@ -211,7 +212,7 @@ impl<'a> Context<'a> {
     pub(crate) fn may_lag_in(&self, member: &str) -> bool {
         self.is_recent
             && self.was_changed
-            && self.past.is_none_or(|past| past.may_have_changed_there(member))
+            && self.history.is_none_or(|history| history.may_have_changed_there(member))
     }
 
     /// Adds the extras of a request, unless the context has those of a reservation.

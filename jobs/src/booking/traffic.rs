@@ -22,12 +22,12 @@ pub(crate) async fn of<R>(call: impl Future<Output = R>) -> (R, Traffic) {
     TRAFFIC.scope(Cell::default(), async { (call.await, TRAFFIC.with(Cell::get)) }).await
 }
 
-pub(crate) fn note_request() {
+pub(crate) fn count_request() {
     let _ = TRAFFIC
         .try_with(|traffic| traffic.update(|seen| Traffic { requests: seen.requests + 1, ..seen }));
 }
 
-pub(crate) fn note_busy(retry_after_s: u64) {
+pub(crate) fn count_busy(retry_after_s: u64) {
     let retry_after = Some(Duration::from_secs(retry_after_s));
     let _ = TRAFFIC.try_with(|traffic| traffic.update(|seen| Traffic { retry_after, ..seen }));
 }

@@ -136,7 +136,9 @@ impl Settler {
         let mut place = self.gate().line_up(lane, Priority::Settling);
         if timeout(self.settings().answer_within, place.wait()).await != Ok(true) {
             let retry_after_s = self.gate().retry_after_s();
-            return Ok(self.noted(id, Cancelled::NotSent(Fault::NoTurn { retry_after_s })).await);
+            return Ok(self
+                .store_if_failed(id, Cancelled::NotSent(Fault::NoTurn { retry_after_s }))
+                .await);
         }
         let CancelKey { digest, body, fingerprints } = CancelKey::of(account, id);
         let key = Arc::new(NewKey {
@@ -158,10 +160,12 @@ impl Settler {
             ClaimResult::Completed { response, .. } => {
                 let refusal = refusal_in(response.status, &response.body);
                 return Ok(self
-                    .noted(id, refusal.map_or(Cancelled::Done, Cancelled::Refused))
+                    .store_if_failed(id, refusal.map_or(Cancelled::Done, Cancelled::Refused))
                     .await);
             }
-            ClaimResult::PreconditionFailed => return Ok(self.noted(id, Cancelled::Busy).await),
+            ClaimResult::PreconditionFailed => {
+                return Ok(self.store_if_failed(id, Cancelled::Busy).await);
+            }
             _ => return Ok(Cancelled::Pending),
         };
         let ended = self

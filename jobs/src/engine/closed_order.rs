@@ -107,7 +107,7 @@ impl Settler {
             match progress {
                 Progress::Cancelled => {}
                 Progress::GoesOn => {
-                    standing_booking::note(db, Some(check), id, false, PATIENCE_MS).await?
+                    standing_booking::store(db, Some(check), id, false, PATIENCE_MS).await?
                 }
                 Progress::Refused if standing_booking::was_refused(db, check, id).await? => {}
                 Progress::Refused => {
@@ -116,12 +116,12 @@ impl Settler {
                         "the booking system refused to cancel a closed order, so its booking \
                          stands; see `reservation-ctl attention list`"
                     );
-                    standing_booking::note(db, Some(check), id, true, 0).await?;
+                    standing_booking::store(db, Some(check), id, true, 0).await?;
                 }
             }
         }
         match Progress::of_order(bookings, left.may_book) {
-            Progress::Cancelled => self.keys().note_order_cancelled(check).await,
+            Progress::Cancelled => self.keys().store_order_cancelled(check).await,
             Progress::Refused => self.keys().end_order_checks(check).await,
             Progress::GoesOn => Ok(()),
         }
@@ -150,7 +150,8 @@ impl Settler {
         let lane = Lane::new(&booked.account, &booked.details.item_code, Kind::Send);
         if self.gate().item_held_for(lane) > SHORT_PAUSE {
             let retry_after_s = self.gate().retry_after_s();
-            self.noted(&booked.id, Cancelled::NotSent(Fault::NoTurn { retry_after_s })).await;
+            self.store_if_failed(&booked.id, Cancelled::NotSent(Fault::NoTurn { retry_after_s }))
+                .await;
             return Ok(Progress::GoesOn);
         }
         Ok(match self.cancel(booked).await? {

@@ -86,7 +86,7 @@ impl Settler {
         });
         if let Some(obstacle) = looked.fault().and_then(Fault::obstacle) {
             // If this fails, the next final check notes it.
-            let _ = keys.note_obstacle(record, Some(obstacle)).await;
+            let _ = keys.store_obstacle(record, Some(obstacle)).await;
         }
         let stored = match &looked {
             Lookup::Found(booking) => match representation::stored_creation(record) {

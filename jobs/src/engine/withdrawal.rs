@@ -1,7 +1,7 @@
 //! Cancels a reservation whose booking or change waits for approval.
 //!
-//! Only the holder of the waiting key's lease may cancel its booking. So the wish is committed
-//! first, and whoever holds the lease carries it out. If the booking is confirmed before, the wish
+//! Only the holder of the waiting key's lease may cancel its booking. So the withdrawal is committed
+//! first, and whoever holds the lease carries it out. If the booking is confirmed before, the withdrawal
 //! becomes an ordinary cancellation.
 
 use std::time::Duration;
@@ -30,12 +30,12 @@ impl Settler {
     }
 
     /// Cancels the reservation of this waiting key, and tries for `ANSWER_WITHIN`. `Busy`: the booking
-    /// system refuses that while it decides, and the wish is gone. But only the caller takes an
-    /// earlier wish back, because it hears that nothing was done. Run it in a task of its own, as
+    /// system refuses that while it decides, and the withdrawal is gone. But only the caller takes an
+    /// earlier withdrawal back, because it hears that nothing was done. Run it in a task of its own, as
     /// [`Settler::run`].
     ///
     /// # Errors
-    /// [`StoreError`]: the wish may be stored. Then the release job carries it out.
+    /// [`StoreError`]: the withdrawal may be stored. Then the release job carries it out.
     pub async fn cancel_waiting(
         &self,
         key: &Record,
@@ -43,16 +43,16 @@ impl Settler {
     ) -> Result<Cancelled, StoreError> {
         let (keys, settings) = (self.keys(), self.settings());
         let (within_ms, lease_ms) = (millis(settings.answer_within), millis(settings.lease));
-        let ends_wish =
+        let ends_request =
             is_caller || withdrawal::find(keys.db(), &key.reservation_id).await?.is_none();
-        let (wish, began) =
-            (withdrawal::wish(keys.db(), key, within_ms).await?, BootInstant::now());
+        let (request, began) =
+            (withdrawal::request(keys.db(), key, within_ms).await?, BootInstant::now());
         let mut pauses = 0;
-        while let Some(key) = keys.find_waiting(&wish.reservation_id).await? {
+        while let Some(key) = keys.find_waiting(&request.reservation_id).await? {
             let refused_ms = keys.waiting(&key).await?.and_then(|row| row.refused_wish_ms);
-            if refused_ms >= Some(wish.wished_at_ms) {
-                if ends_wish {
-                    withdrawal::end(keys.db(), &wish).await?;
+            if refused_ms >= Some(request.wished_at_ms) {
+                if ends_request {
+                    withdrawal::end(keys.db(), &request).await?;
                 }
                 return Ok(Cancelled::Busy);
             }
@@ -69,7 +69,7 @@ impl Settler {
                 Box::pin(self.run(leased, sent_at, Trigger::Recovery { rebook: false })).await;
             }
         }
-        Ok(match self.carry_out(&wish).await? {
+        Ok(match self.carry_out(&request).await? {
             Cancelled::Busy | Cancelled::NotSent(_) => Cancelled::Pending,
             end => end,
         })
@@ -101,24 +101,27 @@ impl Settler {
         Ok(closed.is_some_and(|it| refused_ms >= it.last_closed_at_ms.or(Some(it.closed_at_ms))))
     }
 
-    /// The release job's check of a wish. While the key waits, its worker carries the wish out.
-    pub(crate) async fn check_wish(&self, wish: &withdrawal::Model) -> Result<(), StoreError> {
-        if self.keys().find_waiting(&wish.reservation_id).await?.is_none() {
-            self.carry_out(wish).await?;
+    /// The release job's check of a withdrawal. While the key waits, its worker carries the withdrawal out.
+    pub(crate) async fn check_withdrawal(
+        &self,
+        request: &withdrawal::Model,
+    ) -> Result<(), StoreError> {
+        if self.keys().find_waiting(&request.reservation_id).await?.is_none() {
+            self.carry_out(request).await?;
         }
         Ok(())
     }
 
-    /// Cancels what the key has left. The wish ends when nothing stands, or the booking system
-    /// refuses. A booking that stands goes on the list first, so no wish ends without a trace.
-    async fn carry_out(&self, wish: &withdrawal::Model) -> Result<Cancelled, StoreError> {
-        let (db, id) = (self.keys().db(), &wish.reservation_id);
+    /// Cancels what the key has left. The withdrawal ends when nothing stands, or the booking system
+    /// refuses. A booking that stands goes on the list first, so no withdrawal ends without a trace.
+    async fn carry_out(&self, request: &withdrawal::Model) -> Result<Cancelled, StoreError> {
+        let (db, id) = (self.keys().db(), &request.reservation_id);
         // The key is read first. One that books before the next read still counts as open.
-        let may_book = match self.keys().find_creation(&wish.account, id).await? {
+        let may_book = match self.keys().find_creation(&request.account, id).await? {
             Some(creation) => !self.withdraw(&creation).await?,
             None => false,
         };
-        let end = match reservation::find(db, &wish.account, id).await? {
+        let end = match reservation::find(db, &request.account, id).await? {
             Some(booked) if booked.status == Status::Confirmed => {
                 self.cancel_confirmed(&booked).await?
             }
@@ -126,13 +129,13 @@ impl Settler {
             Some(_) | None => Cancelled::Done,
         };
         match end {
-            Cancelled::Done => withdrawal::end(db, wish).await?,
+            Cancelled::Done => withdrawal::end(db, request).await?,
             Cancelled::Refused(_) => {
-                standing_booking::note(db, None, id, true, 0).await?;
-                withdrawal::end(db, wish).await?;
+                standing_booking::store(db, None, id, true, 0).await?;
+                withdrawal::end(db, request).await?;
             }
             Cancelled::NotSent(_) | Cancelled::Busy | Cancelled::Pending => {
-                standing_booking::note(db, None, id, false, PATIENCE_MS).await?;
+                standing_booking::store(db, None, id, false, PATIENCE_MS).await?;
             }
         }
         Ok(end)

@@ -3,10 +3,10 @@
 
 use entity::database::StoreError;
 use entity::key::Record;
+use entity::tables::change_history;
 use entity::tables::failed_cancellation::{Failure, REFUSED};
 use entity::tables::operator_action::{self, OperatorAction};
 use entity::tables::reservation::{self, Reservation, Status};
-use entity::tables::reservation_past;
 
 use super::story::id_of;
 use super::{Cause, Operator, OperatorError};
@@ -116,15 +116,15 @@ impl Operator {
         }
         let booking = self.booking.clone().ok_or(Cause::from(&OperatorError::NoBookingSystem))?;
         if here_only && self.settings.capabilities.lookup {
-            let (booking, past) =
-                (adapter::of(booking), reservation_past::of(self.keys.db(), &seen.id).await?);
-            let (is_active, stamp) = stamped(past.now_ms, stands(&*booking, &seen)).await;
+            let (booking, history) =
+                (adapter::of(booking), change_history::of(self.keys.db(), &seen.id).await?);
+            let (is_active, stamp) = stamped(history.now_ms, stands(&*booking, &seen)).await;
             if is_active {
                 let text = "the booking system still has this booking, so cancel it there too";
                 return Err(Cause::new("booking_stands", text).into());
             }
-            if !stamp.shows_write(past.changed_at_ms, millis(booking.habits().lags_for))
-                || !stamp.follows(past.stored_at_ms)
+            if !stamp.shows_write(history.changed_at_ms, millis(booking.habits().lags_for))
+                || !stamp.follows(history.stored_at_ms)
             {
                 return Err(NotDone::busy());
             }

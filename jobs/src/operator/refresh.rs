@@ -5,9 +5,9 @@ use std::sync::Arc;
 
 use entity::database::StoreError;
 use entity::lifecycle::{ERASED_NAME, Keys};
+use entity::tables::change_history;
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Reservation};
-use entity::tables::reservation_past;
 use serde_json::{Map, Value, json};
 
 use crate::booking::adapter::{self, Adapter, Fault};
@@ -89,18 +89,18 @@ impl Refresher {
         {
             return Ok((Refreshed::Busy, None));
         }
-        let past = reservation_past::of(self.keys.db(), &seen.id).await?;
-        let ((mut found, there), stamp) = stamped(past.now_ms, self.ask(seen)).await;
+        let history = change_history::of(self.keys.db(), &seen.id).await?;
+        let ((mut found, there), stamp) = stamped(history.now_ms, self.ask(seen)).await;
         if !stamp.is_current(self.window_ms) {
             tracing::warn!(reservation = seen.id, why = %Fault::Cached, "cannot refresh");
             return Ok((Refreshed::Unanswered(Fault::Cached.into()), None));
         }
         // The search may show the values before our last change, or the booking that it has replaced.
         let may_lag =
-            !stamp.shows_write(past.changed_at_ms, millis(self.booking.habits().lags_for));
+            !stamp.shows_write(history.changed_at_ms, millis(self.booking.habits().lags_for));
         // A change or a cancellation of ours may have caused the difference.
         if matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
-            && (!stamp.follows(past.stored_at_ms) || self.was_touched(seen).await?)
+            && (!stamp.follows(history.stored_at_ms) || self.was_touched(seen).await?)
         {
             return Ok((Refreshed::Busy, None));
         }

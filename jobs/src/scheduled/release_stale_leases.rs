@@ -210,9 +210,13 @@ impl ReleaseStaleLeases {
             }
         }
         if let Some(left) = room_to_cancel(running) {
-            for wish in withdrawal::take(keys.db(), hold_ms, left).await? {
+            for request in withdrawal::take(keys.db(), hold_ms, left).await? {
                 let settler = self.settler.clone();
-                self.cancel(async move { settler.check_wish(&wish).await }, shares, running);
+                self.cancel(
+                    async move { settler.check_withdrawal(&request).await },
+                    shares,
+                    running,
+                );
             }
         }
         if let Some(left) = room(running) {

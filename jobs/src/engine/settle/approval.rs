@@ -6,8 +6,8 @@
 use std::ops::ControlFlow::{self, Break, Continue};
 
 use entity::key::Obstacle;
+use entity::tables::change_history::store_undone_change;
 use entity::tables::reservation::Details;
-use entity::tables::reservation_past::store_undone_change;
 use entity::tables::waiting_key::Model;
 use serde_json::json;
 
@@ -111,18 +111,18 @@ impl<'a, 'b> Approval<'a, 'b> {
         let Some(mut row) = row.or_else(|| self.attempt.waiting.as_deref().cloned()) else {
             return Break(ApprovalOutcome::Waits);
         };
-        // A wish that is committed after this read finds the key waiting, or its booking confirmed.
+        // A withdrawal that is requested after this read finds the key waiting or completed.
         self.store(row.clone(), false).await?;
-        let Some(wish) = self.withdrawal_request().await else {
+        let Some(requested_at_ms) = self.withdrawal_request().await else {
             return Break(ApprovalOutcome::Waits);
         };
-        let facts = self.facts(stamp, wish.is_some());
+        let facts = self.facts(stamp, requested_at_ms.is_some());
         let (next, last_write_ms) = (facts.after(seen), facts.writes.last_ms());
         if facts.disproves_withdrawal(seen) {
             row.withdrawn_at_ms = None;
         }
         if is_held
-            && wish.is_none()
+            && requested_at_ms.is_none()
             && row.withdrawn_at_ms.is_none()
             && stamp.follows(last_write_ms)
         {
@@ -145,11 +145,11 @@ impl<'a, 'b> Approval<'a, 'b> {
         let is_missing = seen == Seen::Absent && row.withdrawn_at_ms.is_none();
         let since_ms = row.absent_since_ms.unwrap_or(stamp.as_of_ms().max(row.since_ms));
         row.absent_since_ms = is_missing.then_some(since_ms);
-        row.slow_from_ms = row.slow_from_ms.max(wish.map_or(0, |at| at + QUICK_FOR_MS));
+        row.slow_from_ms = row.slow_from_ms.max(requested_at_ms.map_or(0, |at| at + QUICK_FOR_MS));
         let is_long = stamp.as_of_ms() - since_ms >= self.attempt.timing().absent_after_ms;
         let obstacle = match next {
             Next::AskPerson => Some(Obstacle::OtherValues),
-            Next::Withdraw => self.is_overdue(wish).then_some(Obstacle::NotWithdrawn),
+            Next::Withdraw => self.is_overdue(requested_at_ms).then_some(Obstacle::NotWithdrawn),
             // The key stays listed between two withdrawals with an unknown outcome.
             _ if row.withdrawn_at_ms.is_some() => self.attempt.marks.obstacle,
             _ => (is_missing && is_long).then_some(Obstacle::Vanished),
@@ -157,7 +157,7 @@ impl<'a, 'b> Approval<'a, 'b> {
         self.store(row.clone(), false).await?;
         self.attempt.set_obstacle(obstacle).await;
         match next {
-            Next::Withdraw => self.withdraw(row, wish).await,
+            Next::Withdraw => self.withdraw(row, requested_at_ms).await,
             _ => Continue(false),
         }
     }
@@ -298,7 +298,7 @@ impl<'a, 'b> Approval<'a, 'b> {
     async fn withdraw(
         &mut self,
         mut row: Model,
-        wish: Option<i64>,
+        requested_at_ms: Option<i64>,
     ) -> ControlFlow<ApprovalOutcome, Again> {
         let Some(turn) = self.attempt.turn(Kind::Send).await else {
             return Break(ApprovalOutcome::Waits);
@@ -320,12 +320,12 @@ impl<'a, 'b> Approval<'a, 'b> {
                 self.attempt.set_obstacle(None).await;
             }
             Sent::Unknown(_) => row.withdrawn_at_ms = Some(now_ms),
-            Sent::Refused(_) if facts.is_final() => row.refused_wish_ms = wish,
+            Sent::Refused(_) if facts.is_final() => row.refused_wish_ms = requested_at_ms,
             Sent::NoEffect(why) => self.attempt.log_unknown("cancel", &why),
             _ => {}
         }
         // After a refusal, the booking may have been decided a moment ago.
-        let is_refused = row.refused_wish_ms == wish;
+        let is_refused = row.refused_wish_ms == requested_at_ms;
         self.store(row, false).await?;
         Continue(is_refused)
     }
@@ -345,7 +345,7 @@ impl<'a, 'b> Approval<'a, 'b> {
         let ago = || self.attempt.last_sent_ms_ago();
         match self
             .attempt
-            .repeat(|| keys.note_waiting(&self.attempt.lease, row.clone(), ago(), is_answer))
+            .repeat(|| keys.store_waiting(&self.attempt.lease, row.clone(), ago(), is_answer))
             .await
         {
             Some(Some((row, maybe_sent_until_ms))) => {

@@ -3,8 +3,8 @@
 
 use entity::extras::Extras;
 use entity::key::{BeforeChange, Obstacle, Operation};
+use entity::tables::change_history::ChangeHistory;
 use entity::tables::reservation::Details;
-use entity::tables::reservation_past::Past;
 
 use super::attempt::Attempt;
 use super::journal::{lookup_entry, send_entry};
@@ -17,7 +17,7 @@ use crate::booking::{Context, Refusal};
 use crate::gate::{CallResult as _, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
-/// What a key asks for. A creation has no `named` and no `past`, and a change has no `extras`.
+/// What a key asks for. A creation has no `named` and no `history`, and a change has no `extras`.
 #[derive(Clone, Copy)]
 pub(super) struct Request<'a> {
     /// `None` for a cancellation.
@@ -25,7 +25,7 @@ pub(super) struct Request<'a> {
     pub(super) extras: &'a Extras,
     /// The fields that the `PATCH` names.
     pub(super) named: &'a [&'static str],
-    pub(super) past: Option<&'a Past>,
+    pub(super) history: Option<&'a ChangeHistory>,
     /// See [`Writes::goes_back`].
     pub(super) goes_back: bool,
 }
@@ -50,17 +50,17 @@ impl Attempt<'_> {
 
     pub(super) fn writes(&self, request: Request<'_>) -> Writes {
         let (before, row) = (self.before.as_deref(), self.waiting.as_deref());
-        // Without the past, the claim of this key is the latest time of an earlier change.
+        // Without the history, the claim of this key is the latest time of an earlier change.
         let claimed_at_ms = before.filter(|it| it.version > 1).map(|_| self.record.created_at_ms);
         let restores = before.is_some_and(|before| request.details == Some(&before.details));
         Writes {
             window_ms: self.timing().settles_after_ms(),
             lag_ms: millis(self.settler.booking().habits().lags_for),
             stored_at_ms: request
-                .past
+                .history
                 .map(|it| it.stored_at_ms)
                 .or(before.map(|it| it.updated_at_ms)),
-            changed_at_ms: request.past.map(|past| past.changed_at_ms).or(claimed_at_ms),
+            changed_at_ms: request.history.map(|history| history.changed_at_ms).or(claimed_at_ms),
             called_at_ms: self.situation().unknown_send_age_ms.map(|age| self.now_ms() - age),
             answered_at_ms: row.filter(|_| self.is_answered()).map(|row| row.since_ms),
             withdrawn_at_ms: row.and_then(|row| row.withdrawn_at_ms),
@@ -77,7 +77,7 @@ impl Attempt<'_> {
                 .with_writes(self.writes(request), self.now_ms());
         Context {
             is_recent: context.is_recent || self.before.is_none(),
-            past: request.past,
+            history: request.history,
             was_sent: !self.situation().may_unclaim(),
             awaits_decision: self.awaits_decisions(),
             is_waiting: self.waiting.is_some(),
@@ -147,7 +147,7 @@ impl Attempt<'_> {
 
     pub(super) async fn set_obstacle(&mut self, obstacle: Option<Obstacle>) {
         if std::mem::replace(&mut self.marks.obstacle, obstacle) != obstacle {
-            self.repeat(|| self.settler.keys().note_obstacle(&self.record, obstacle)).await;
+            self.repeat(|| self.settler.keys().store_obstacle(&self.record, obstacle)).await;
         }
     }
 

@@ -10,9 +10,9 @@ use entity::database::Database;
 use entity::extras::Extras;
 use entity::key::{BeforeChange, Operation};
 use entity::lifecycle::{Effect, Transition};
+use entity::tables::change_history::{self, CHANGEABLE};
 use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation};
-use entity::tables::reservation_past::{self, CHANGEABLE};
 use entity::tables::reservation_versions::{self, Version};
 use serde_json::Value;
 
@@ -99,15 +99,15 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
         (None, Ok(_)) => return attempt.stop().await,
     };
     let habits = attempt.settler.booking().habits();
-    let mut past = None;
+    let mut history = None;
     if habits.asks_first {
-        past = attempt.repeat(|| reservation_past::of(db, &record.reservation_id)).await;
-        if past.is_none() {
+        history = attempt.repeat(|| change_history::of(db, &record.reservation_id)).await;
+        if history.is_none() {
             return attempt.stop().await;
         }
     }
     let goes_back = match update.filter(|update| update.before.version > 1) {
-        Some(_) if past.is_some_and(|past| past.overwrote_edit()) => true,
+        Some(_) if history.is_some_and(|history| history.overwrote_edit()) => true,
         // Without a lag, knowing the answer would save a second at most.
         Some(update) => habits.lags_for.is_zero() || update.may_go_back(db).await,
         None => false,
@@ -116,7 +116,7 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
     let named = Vec::from_iter(CHANGEABLE.into_iter().filter(|name| patch.get(name).is_some()));
     let (details, extras) = (update.map(|update| update.details), Extras::NONE);
     let request =
-        Request { details, extras: &extras, named: &named, past: past.as_ref(), goes_back };
+        Request { details, extras: &extras, named: &named, history: history.as_ref(), goes_back };
     Change { attempt, request, update }.run().await
 }
 
@@ -247,7 +247,7 @@ impl Change<'_, '_> {
                 let (keys, id) = (attempt.settler.keys(), &attempt.record.reservation_id);
                 let store = || async {
                     if before == BeforeChange::Edited {
-                        reservation_past::store_overwritten_edit(keys.db(), id).await?;
+                        change_history::store_overwritten_edit(keys.db(), id).await?;
                     }
                     keys.store_before_change(&attempt.lease, before).await
                 };
@@ -364,9 +364,11 @@ impl Change<'_, '_> {
         };
         let (response, version) = (representation::changed(&after), after.version);
         let outcome = attempt.finalize(response, Effect::Change { after, busy_for_ms }).await;
-        let (db, past) = (attempt.settler.keys().db(), self.request.past);
-        if let (true, Outcome::Completed(_), Some(past)) = (applied.was_unsent, &outcome, past)
-            && let Err(error) = reservation_past::forget_change(db, &before.id, version, past).await
+        let (db, history) = (attempt.settler.keys().db(), self.request.history);
+        if let (true, Outcome::Completed(_), Some(history)) =
+            (applied.was_unsent, &outcome, history)
+            && let Err(error) =
+                change_history::forget_change(db, &before.id, version, history).await
         {
             tracing::warn!(%error, "cannot note that a change sent nothing; lookups may wait");
         }

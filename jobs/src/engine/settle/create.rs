@@ -54,7 +54,7 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
             details: Some(&details),
             extras: &extras,
             named: &[],
-            past: None,
+            history: None,
             goes_back: false,
         },
         timing: attempt.timing(),

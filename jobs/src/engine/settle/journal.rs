@@ -62,19 +62,16 @@ impl Journal {
 
     /// Notes the end of a creation without an effect under its order number, if it has one. It
     /// leaves no key, and somebody who asks about it may know only that number.
-    pub(super) fn note_order(&self, account: &str, request: &[u8], end: Entry) {
+    pub(super) fn log_order(&self, account: &str, request: &[u8], end: Entry) {
         if let Ok(Details { client_reference: Some(order), .. }) = serde_json::from_slice(request) {
-            self.note(Entry {
-                unclaimed: Some(KeyDigest::of_unsent_order(account, &order)),
-                ..end
-            });
+            self.log(Entry { unclaimed: Some(KeyDigest::of_unsent_order(account, &order)), ..end });
         }
     }
 
     /// A creation has waited for its turn in vain. It had no attempt, but during an outage most
     /// orders end this way.
     #[doc(hidden)]
-    pub fn note_no_turn(&self, account: &str, request: &[u8]) {
+    pub fn log_no_turn(&self, account: &str, request: &[u8]) {
         let end = Entry {
             reference: Uuid::now_v7().to_string(),
             attempt: 0,
@@ -86,10 +83,10 @@ impl Journal {
             request_id: REQUEST_ID.try_with(Clone::clone).ok(),
             unclaimed: None,
         };
-        self.note_order(account, request, end);
+        self.log_order(account, request, end);
     }
 
-    pub(crate) fn note(&self, entry: Entry) {
+    pub(crate) fn log(&self, entry: Entry) {
         if self.entries.try_send((BootInstant::now(), entry)).is_err() {
             tracing::debug!("the journal is full or closed; an entry is lost");
         }

@@ -18,7 +18,7 @@ const TARGET: &str = "jobs::engine::settle::attempt";
 pub(super) fn call(attempt: &Attempt<'_>, name: &'static str, call: CallEntry, began: BootInstant) {
     attempt.settler.metrics().call_ended(name, call.class, began.elapsed_ms());
     let entry = entry(&attempt.record, name, call.result, began);
-    attempt.settler.journal().note(Entry { status: call.status, ..entry });
+    attempt.settler.journal().log(Entry { status: call.status, ..entry });
 }
 
 pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
@@ -32,7 +32,7 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
         return;
     }
     let end = || entry(record, "attempt", outcome.name().into(), attempt.started);
-    settler.journal().note(Entry {
+    settler.journal().log(Entry {
         request_id: REQUEST_ID.try_with(Clone::clone).ok(),
         unclaimed: matches!(outcome, Outcome::Unclaimed(_)).then_some(attempt.lease.digest),
         ..end()
@@ -47,7 +47,7 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
     if let (Outcome::Unclaimed(_), Some(why)) = (outcome, &attempt.unclaimed_for) {
         log_unclaimed(attempt, why);
         if record.operation == Operation::Create {
-            settler.journal().note_order(&record.account, &record.request, end());
+            settler.journal().log_order(&record.account, &record.request, end());
         }
     }
 }

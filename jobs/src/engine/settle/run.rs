@@ -75,16 +75,17 @@ impl Settler {
         let ended = Ended { outcome, unclaimed_for: attempt.unclaimed_for.take(), is_waiting };
         if attempt.record.operation == Operation::Cancel {
             // On the heap, so that the future of a booking does not grow by it.
-            Box::pin(self.noted(&attempt.record.reservation_id, Cancelled::of(&ended))).await;
+            Box::pin(self.store_if_failed(&attempt.record.reservation_id, Cancelled::of(&ended)))
+                .await;
         }
         ended
     }
 
     /// Returns the `end` of a cancellation, once a failure is in the history of its reservation. A
     /// crash just before loses the note, and nothing else.
-    pub(in crate::engine) async fn noted(&self, id: &str, end: Cancelled) -> Cancelled {
+    pub(in crate::engine) async fn store_if_failed(&self, id: &str, end: Cancelled) -> Cancelled {
         if let Some(failure) = end.failure()
-            && let Err(error) = failed_cancellation::note(self.keys().db(), id, failure).await
+            && let Err(error) = failed_cancellation::store(self.keys().db(), id, failure).await
         {
             tracing::warn!(%error, reservation = id, "cannot note why a cancellation failed");
         }

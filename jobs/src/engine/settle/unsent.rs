@@ -197,7 +197,7 @@ impl Attempt<'_> {
         match self.retry_context().stop() {
             Stop::AsUsual => {
                 if self.accepted.is_failing() && self.record.operation == Operation::Create {
-                    self.repeat(|| self.settler.keys().note_failure(&self.lease)).await;
+                    self.repeat(|| self.settler.keys().store_failure(&self.lease)).await;
                 }
                 None
             }
@@ -226,7 +226,7 @@ impl Attempt<'_> {
         let item = self.item();
         let is_paused = self.accepted.slots.as_ref().is_some_and(|slots| slots.leaves(&item));
         if is_paused {
-            self.repeat(|| self.settler.keys().note_item(&self.lease, &item.1)).await;
+            self.repeat(|| self.settler.keys().store_item(&self.lease, &item.1)).await;
         }
         if self.accepted.is_looked_up {
             self.settler.promises().looked_up.remember(&self.record.reference);

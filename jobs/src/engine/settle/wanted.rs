@@ -61,7 +61,7 @@ pub(super) async fn withdrawal_requested_at_ms(
     details: &Details,
 ) -> Option<Option<i64>> {
     let find = || withdrawal::find(attempt.settler.keys().db(), &attempt.record.reservation_id);
-    let wished_at_ms = attempt.repeat(find).await?.map(|wish| wish.wished_at_ms);
+    let wished_at_ms = attempt.repeat(find).await?.map(|request| request.wished_at_ms);
     let Some(number) = details.client_reference.clone().filter(|_| attempt.before.is_none()) else {
         return Some(wished_at_ms);
     };

@@ -24,8 +24,8 @@ use encoding_rs::{Encoding, UTF_8};
 use entity::timestamp::Timestamp;
 
 use super::bookings::{Listed, Standing, created_at_ms};
+pub use crate::compat::examine;
 use crate::process::text_file;
-pub use crate::released::examine;
 use columns::{Columns, Row};
 pub use error::{ExportError, Flaw, ListError, Place};
 pub use forms::Forms;

@@ -24,7 +24,7 @@ pub(crate) const NOTE_CHANGE: &str = "changed_at_ms = {now}, \
      | CASE WHEN note IS DISTINCT FROM $5 THEN 8 ELSE 0 END, 0), 16)";
 
 #[derive(Debug, Clone, Copy, Default)]
-pub struct Past {
+pub struct ChangeHistory {
     /// The number of changes whose members are known. A refresh and an earlier version note none.
     pub noted_changes: i64,
     changed_members: i64,
@@ -39,7 +39,7 @@ pub struct Past {
     pub is_adopted: bool,
 }
 
-impl Past {
+impl ChangeHistory {
     /// Whether a noted change has given the member another value.
     #[must_use]
     pub fn has_changed(&self, member: &str) -> bool {
@@ -68,13 +68,13 @@ statement!(
      FROM reservation WHERE id{{by_bytes}} = $1"
 );
 
-pub async fn of(db: &Database, reservation_id: &str) -> Result<Past, StoreError> {
+pub async fn of(db: &Database, reservation_id: &str) -> Result<ChangeHistory, StoreError> {
     let Some(row) = db.read(&READ, vec![reservation_id.into()]).await?.pop() else {
-        return Ok(Past::default());
+        return Ok(ChangeHistory::default());
     };
     let actions = operator_action::of_reference(db, reservation_id).await?;
     let number = |index| row.try_get_by_index::<i64>(index);
-    Ok(Past {
+    Ok(ChangeHistory {
         noted_changes: number(0)?,
         changed_members: number(1)?,
         now_ms: number(2)?,
@@ -97,7 +97,7 @@ pub async fn forget_change(
     db: &Database,
     reservation_id: &str,
     version: i64,
-    before: &Past,
+    before: &ChangeHistory,
 ) -> Result<(), StoreError> {
     let values = vec![
         reservation_id.into(),
