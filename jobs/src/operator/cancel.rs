@@ -124,7 +124,7 @@ impl Operator {
                 return Err(Cause::new("booking_stands", text).into());
             }
             if !stamp.shows_write(history.changed_at_ms, millis(booking.habits().lags_for))
-                || !stamp.follows(history.stored_at_ms)
+                || !stamp.shows_write(history.stored_at_ms, 0)
             {
                 return Err(NotDone::busy());
             }

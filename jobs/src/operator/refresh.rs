@@ -100,7 +100,7 @@ impl Refresher {
             !stamp.shows_write(history.changed_at_ms, millis(self.booking.habits().lags_for));
         // A change or a cancellation of ours may have caused the difference.
         if matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
-            && (!stamp.follows(history.stored_at_ms) || self.was_touched(seen).await?)
+            && (!stamp.shows_write(history.stored_at_ms, 0) || self.was_touched(seen).await?)
         {
             return Ok((Refreshed::Busy, None));
         }

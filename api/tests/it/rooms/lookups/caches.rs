@@ -15,6 +15,7 @@ tests!("slow": sqlite [
     a_copy_with_the_old_quantity_refuses_no_pending_change,
     a_refresh_undoes_no_change_with_octo,
     a_refresh_undoes_no_change_with_our_protocol,
+    an_absence_from_this_second_overrules_no_refused_cancellation,
     a_copy_from_before_a_change_is_no_ticket,
     a_copy_from_before_the_booking_does_not_report_it_missing,
     a_copy_from_before_a_lost_cancellation_does_not_repeat_it,
@@ -76,6 +77,17 @@ async fn a_refresh_undoes_no_change_with_octo(case: &Case) {
 
 async fn a_refresh_undoes_no_change_with_our_protocol(case: &Case) {
     refresh_after_a_change(case, Own).await;
+}
+
+/// The lookup after the lost call leaves a copy without the booking.
+async fn an_absence_from_this_second_overrules_no_refused_cancellation(case: &Case) {
+    let profile = Profile { search: Search::Cache(Duration::from_secs(3)), ..Profile::of(Own) };
+    let simulation = Simulation::start(case, profile).await;
+    simulation.system().on_next(Kind::Create, |_, _| Some(Fault::LostBefore));
+    simulation.system().on_each(Kind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    let caller = simulation.booked().await;
+    assert_ne!(caller.refresh().await.as_deref(), Some("not_found"));
+    caller.expect_delete(422).await;
 }
 
 /// Asks for the booking until the response is no 503.
