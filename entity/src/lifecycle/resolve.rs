@@ -14,7 +14,7 @@ use crate::tables::operator_action::OperatorAction;
 statement!(
     RELEASE = Event::Release.as_str(),
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, looks = 0, \
-     parked_at_ms = NULL, \
+     parked_at_ms = NULL, unchecked_refusal = NULL, \
      maybe_sent_until_ms = NULL, next_look_at_ms = {{now}} + $3, expires_at_ms = {{now}} + $4 \
      WHERE {UNKNOWN_AND_IDLE} AND {} RETURNING {}",
     Event::Release.state_filter(),

@@ -18,9 +18,9 @@ use crate::booking::age::stamped;
 use crate::booking::shown::{Change, Shown};
 use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown};
 use crate::engine::representation;
-use crate::engine::settle::booked;
 use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
 use crate::engine::settle::policy::Situation;
+use crate::engine::settle::{booked, cancels_hold};
 use crate::process::boot_clock::millis;
 
 impl Operator {
@@ -41,17 +41,30 @@ impl Operator {
             (self.booked_as(reservation_id).await?, extras.unwrap_or_default());
         let context =
             Context::of(&reference, request.as_ref(), reservation.as_ref()).or_extras(&extras);
+        let may_be_cancelled = match &key {
+            Some(key) => self.may_be_cancelled(key).await?,
+            None => false,
+        };
         let (now_ms, called_at_ms) =
             key.map_or((0, None), |key| (key.now_ms, key.last_possible_send_ms()));
         let (found, stamp) = stamped(now_ms, booking.look_up(&context)).await;
+        let is_late = stamp.follows_window(called_at_ms, self.settings.timing.settles_after_ms());
         let is_believed = match found {
             Lookup::Unknown(_) => true,
+            _ if may_be_cancelled => is_late,
             // Only our request can have made it.
             Lookup::Found(_) | Lookup::Held if reservation.is_none() => true,
             Lookup::Found(_) if stamp.is_uncached() => true,
-            _ => stamp.follows_window(called_at_ms, self.settings.timing.settles_after_ms()),
+            _ => is_late,
         };
         Ok(if is_believed { found } else { Lookup::Unknown(Fault::Outdated) }.into())
+    }
+
+    /// Whether a worker of this key may have cancelled its hold or its pending booking.
+    async fn may_be_cancelled(&self, key: &Record) -> Result<bool, StoreError> {
+        let row = self.keys.waiting(key).await?;
+        Ok(row.is_some_and(|row| row.withdrawn_at_ms.is_some())
+            || cancels_hold(&self.keys.marks(key).await?))
     }
 
     /// The reference under which the booking system knows this reservation.
@@ -64,13 +77,16 @@ impl Operator {
     ///
     /// # Errors
     /// - [`OperatorError::MayStillArrive`]: it is too early to say "not booked". A late request
-    ///   would book besides the caller's retry.
+    ///   would book besides the caller's retry. Or it is too early to say "booked", because a late
+    ///   cancellation would remove the booking.
     /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
     async fn check(&self, key: &Record, finding: &Finding) -> Result<(), Declined> {
         let arrives_for_ms = key
             .last_possible_send_ms()
             .map_or(0, |at| at + self.settings.timing.settles_after_ms() - key.now_ms);
-        if *finding == Finding::NotBooked && arrives_for_ms > 0 {
+        if arrives_for_ms > 0
+            && (*finding == Finding::NotBooked || self.may_be_cancelled(key).await?)
+        {
             return Err(
                 OperatorError::MayStillArrive { seconds: (arrives_for_ms + 999) / 1000 }.into()
             );

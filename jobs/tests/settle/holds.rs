@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use entity::key::State;
 use entity::lifecycle::LeasedKey;
 use entity::tables::booking_reference;
+use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::Details;
 use jobs::booking::shown::Shown;
 use jobs::booking::{
@@ -17,6 +18,7 @@ use jobs::booking::{
 };
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
+use jobs::operator::{Finding, Operator, OperatorError};
 use jobs::process::boot_clock::skip_for_test;
 use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
 use sea_orm::ConnectionTrait as _;
@@ -367,6 +369,22 @@ async fn a_lookup_tells_what_the_lost_cancellation_of_a_hold_has_done() {
         assert!(is_completed(&outcome, status), "{outcome:?}");
         assert_eq!(outcome.reason(), (status == 422).then_some(Reason::SoldOut));
     }
+}
+
+#[tokio::test]
+async fn an_operator_waits_for_the_cancellation_of_a_hold_and_a_released_key_books_again() {
+    let world = World::new().await;
+    let leased = world.take_over(&lose_the_cancellation(&world).await, None).await;
+    run(&world, leased.clone(), JOB, []).await;
+    let seen = world.record(&leased).await.unwrap();
+    let operator = Operator::of(&settler(&world, &Supplier::new([])));
+    let action = OperatorAction { said: "s".into(), reason: "r".into(), operator: "o".into() };
+    let early = operator.resolve(&seen, &Finding::Booked("BK-1".into()), &action, false).await;
+    assert!(matches!(early, Err(OperatorError::MayStillArrive { .. })), "{early:?}");
+
+    operator.resolve(&seen, &Finding::NotBooked, &action, true).await.unwrap();
+    let turns = [Turn::LookUp(LookupResult::NotFound), Turn::CreateAgain(HELD), confirmed()];
+    assert!(is_completed(&run(&world, world.claim().await, Trigger::Request, turns).await.0, 201));
 }
 
 #[tokio::test]

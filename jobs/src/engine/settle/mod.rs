@@ -41,5 +41,6 @@ pub(crate) use create::booked;
 pub use outcome::Outcome;
 #[doc(hidden)]
 pub use outcome::{Cancelled, Ended};
+pub(crate) use refusal::cancels_hold;
 pub use settler::{SettleSettings, Settler};
 pub(crate) use slots::{SHORT_PAUSE, Slots};

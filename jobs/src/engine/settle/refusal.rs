@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use entity::key::Operation;
+use entity::key::{Marks, Operation};
 use entity::lifecycle::{Origin, Transition};
 use serde::{Deserialize, Serialize};
 
@@ -124,9 +124,17 @@ async fn store(
     attempt.repeat(|| attempt.settler.keys().store_unchecked_refusal(&attempt.lease, &json)).await
 }
 
+fn read(marks: &Marks) -> Option<Unchecked> {
+    serde_json::from_str(marks.unchecked_refusal.as_deref()?).ok()
+}
+
+/// Whether [`store_hold_cancellation`] has marked the key.
+pub(crate) fn cancels_hold(marks: &Marks) -> bool {
+    read(marks).is_some_and(|unchecked| unchecked.call.is_none())
+}
+
 pub(super) fn take_over(attempt: &Attempt<'_>) -> Option<Inherited> {
-    let Unchecked { call, status, detail, reason } =
-        serde_json::from_str(attempt.marks.unchecked_refusal.as_deref()?).ok()?;
+    let Unchecked { call, status, detail, reason } = read(&attempt.marks)?;
     let refusal = Refusal { status, detail, reason, reason_text: None };
     let Some(RefusedCall { attempt: number, ended_ms, unknown_send_age_ms }) = call else {
         return Some(Inherited::HoldCancellation(refusal));

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use super::MOVE;
-use crate::rooms::simulation::Protocol::Mapping;
+use crate::rooms::simulation::Protocol::{Mapping, Octo};
 use crate::rooms::simulation::{
     Caller, Cancel, Fault, Keyed, Kind, Profile, Search, Simulation, Staff, System,
 };
@@ -13,6 +13,7 @@ tests!("slow": sqlite [
     a_withdrawal_that_deletes_the_booking_needs_no_response,
     a_withdrawal_that_deletes_a_pending_move_needs_no_response,
     an_approval_from_before_our_withdrawal_confirms_nothing,
+    an_operator_is_shown_no_approval_from_before_our_withdrawal,
     a_waiting_key_is_withdrawn_although_its_mapping_never_names_pending,
     a_closed_order_whose_move_cannot_be_withdrawn_waits_for_the_decision,
 ]);
@@ -52,6 +53,22 @@ async fn an_approval_from_before_our_withdrawal_confirms_nothing(case: &Case) {
         Some(Fault::LostAfter)
     });
     tokio::join!(caller.expect_delete(204), caller.expect(&creation, 422));
+}
+
+async fn an_operator_is_shown_no_approval_from_before_our_withdrawal(case: &Case) {
+    let simulation = Simulation::start(case, Profile::with_approval(Octo)).await;
+    let caller = simulation.caller("order");
+    caller.leave_waiting(&Keyed::creation()).await;
+    simulation.system().on_each(Kind::Cancel, |system, order| {
+        system.staff(order, Staff::Approve);
+        system.profile.search = Search::ConstantAge(600);
+        Some(Fault::LostBefore)
+    });
+    caller.try_cancel(Cancel::ById).await;
+    caller.until("it is sent", async || (caller.calls(Kind::Cancel) > 0).then_some(())).await;
+    let ask = simulation.program("reservation-ctl").arguments(["keys", "lookup", &caller.id()]);
+    let exit = ask.run().await;
+    assert!(exit.stdout.contains("no clear answer"), "{exit:?}");
 }
 
 async fn a_waiting_key_is_withdrawn_although_its_mapping_never_names_pending(case: &Case) {
