@@ -10,6 +10,7 @@ use entity::timestamp::Timestamp;
 use jobs::booking::Context;
 use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
 use jobs::booking::age::stamped;
+use jobs::booking::shown::Shown;
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
 use poem::{IntoResponse, Request, Response};
@@ -157,12 +158,15 @@ async fn ask(
     };
     let inspect = tokio::time::timeout(service.answer_within, system.inspect(&context));
     let (found, stamp) = stamped(history.now_ms, inspect).await;
+    let shows_last_change = |shown: &Shown| match shown.differences(&reservation.details)[..] {
+        [] => stamp.nearly_follows(history.changed_at_ms),
+        _ => stamp.shows_write(history.changed_at_ms, 0),
+    };
     match found.unwrap_or(Err(Fault::TimedOut))? {
         _ if !system.habits().lags_for.is_zero() && !stamp.is_current(window_ms) => {
             Err(Fault::Cached)
         }
-        _ if !stamp.nearly_follows(history.changed_at_ms) => Err(Fault::Outdated),
-        None if !stamp.nearly_follows(history.stored_at_ms) => Err(Fault::Outdated),
+        Some(found) if !shows_last_change(&found.shown) => Err(Fault::Outdated),
         Some(found) => Ok(found.into()),
         // Many systems delete what is cancelled.
         None if reservation.status == Status::Cancelled => Ok(BookingBody {
@@ -173,6 +177,7 @@ async fn ask(
             ends_at: None,
             details: None,
         }),
+        None if !stamp.shows_write(history.stored_at_ms, 0) => Err(Fault::Outdated),
         // A search that lags looks the same as a booking that staff have deleted.
         None => Err(Fault::Missing),
     }

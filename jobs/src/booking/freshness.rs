@@ -36,7 +36,7 @@ impl Stamp {
         self.began_ms - if self.age_ms() > 0 { self.age_ms() + 1000 } else { 0 }
     }
 
-    /// Whether the response is no copy from before this time. That checks a refusal.
+    /// Whether the response is no copy from before this time.
     #[must_use]
     pub fn follows(self, at_ms: i64) -> bool {
         self.age_ms() == 0 || self.as_of_ms() >= at_ms
@@ -50,6 +50,12 @@ impl Stamp {
             None => lag_ms == 0 || self.began_ms >= at_ms + lag_ms,
             Some(_) => self.began_ms - self.age_ms() - 1000 >= at_ms + lag_ms,
         }
+    }
+
+    /// Whether the result can check a refusal. A copy with `Age: 0` may be from just before a change
+    /// or a cancellation. A new reference rarely has one, and "sold out" must stay quick.
+    pub(crate) fn follows_refusal(self, at_ms: i64, creates: bool) -> bool {
+        if creates { self.follows(at_ms) } else { self.shows_write(at_ms, 0) }
     }
 
     /// Whether a proxy without a cache can have sent this `Age`. Only then may a write name the id
@@ -164,8 +170,9 @@ mod tests {
         type Use<'a> = (&'a str, &'a dyn Fn(Stamp) -> bool, [i64; 6]);
         // The first second that counts: without `Age`, and with an `Age` of 0, 1, 3, 8 and 90.
         #[rustfmt::skip]
-        let uses: [Use<'_>; 14] = [
-            ("check a refusal", &|it| it.follows(0), [0, 0, 2, 4, 9, 91]),
+        let uses: [Use<'_>; 15] = [
+            ("a refused booking", &|it| it.follows_refusal(0, true), [0, 0, 2, 4, 9, 91]),
+            ("a refused change", &|it| it.follows_refusal(0, false), [0, 1, 2, 4, 9, 91]),
             ("write by a mapping", &|it| it.nearly_follows(0), [0, 0, 0, 4, 9, 91]),
             ("skip a write", &|it| it.shows_write(0, 0), [0, 1, 2, 4, 9, 91]),
             ("write to an id", &|it| it.is_uncached(), [0, 0, 0, 0, NEVER, NEVER]),

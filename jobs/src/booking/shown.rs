@@ -186,7 +186,9 @@ impl Shown {
     }
 
     /// The members that it shows with other values than these.
-    pub(crate) fn differences(&self, details: &Details) -> Vec<&'static str> {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn differences(&self, details: &Details) -> Vec<&'static str> {
         let members = [
             ("quantity", self.quantity.map(|shown| shown == i64::from(details.quantity))),
             // A system may choose the time if the request has none.

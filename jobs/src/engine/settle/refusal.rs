@@ -72,11 +72,7 @@ pub(super) async fn check(
             }
             // Only our request can have made it.
             Lookup::Found(_) | Lookup::Pending(_) | Lookup::Held if creates => return Some(found),
-            _ if !stamp.follows(write.ended_ms) => Fault::Outdated,
-            // A copy with `Age: 0` may be from before the booking was made.
-            Lookup::NotFound if !creates && !stamp.shows_write(write.ended_ms, 0) => {
-                Fault::Outdated
-            }
+            _ if !stamp.follows_refusal(write.ended_ms, creates) => Fault::Outdated,
             Lookup::Found(booking) | Lookup::Pending(booking)
                 if context.compare(&booking.shown) == Shows::Requested
                     && !context.writes.rule_out_earlier_version(stamp) =>

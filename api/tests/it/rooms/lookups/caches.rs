@@ -102,7 +102,7 @@ async fn ticket(caller: &Caller<'_>) -> Value {
 
 async fn a_copy_from_before_a_change_is_no_ticket(case: &Case) {
     let simulation = Simulation::start(case, Profile::of(Own)).await;
-    assert_eq!(ticket(&resized(&simulation, 2).await).await["quantity"], 3);
+    assert_eq!(ticket(&resized(&simulation, 0).await).await["quantity"], 3);
 }
 
 async fn a_copy_from_before_the_booking_does_not_report_it_missing(case: &Case) {
