@@ -250,6 +250,13 @@ impl Operator {
         else {
             return Ok(None);
         };
+        self.check_in_flight(&key, true).await.map_err(|error| match error {
+            // That error advises `--force`, which an adoption does not have.
+            OperatorError::MayStillArrive { seconds } => OperatorError::NoSuchBooking(format!(
+                "our cancellation may still arrive in the next {seconds} s"
+            )),
+            error => error,
+        })?;
         let request = representation::stored_creation(&key)?;
         let theirs = request.0.client_reference.as_deref();
         let other = if key.account != account {

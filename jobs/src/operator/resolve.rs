@@ -73,24 +73,29 @@ impl Operator {
         Ok(latest.unwrap_or_else(|| reservation_id.to_owned()))
     }
 
-    /// Compares what the operator found out with the booking system.
-    ///
-    /// # Errors
-    /// - [`OperatorError::MayStillArrive`]: it is too early to say "not booked". A late request
-    ///   would book besides the caller's retry. Or it is too early to say "booked", because a late
-    ///   cancellation would remove the booking.
-    /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
-    async fn check(&self, key: &Record, finding: &Finding) -> Result<(), Declined> {
+    /// Refuses while a call may arrive that would make the operator's finding untrue. A late request
+    /// would book besides the caller's retry, and a late cancellation would remove the booking.
+    pub(super) async fn check_in_flight(
+        &self,
+        key: &Record,
+        is_booked: bool,
+    ) -> Result<(), OperatorError> {
         let arrives_for_ms = key
             .last_possible_send_ms()
             .map_or(0, |at| at + self.settings.timing.settles_after_ms() - key.now_ms);
-        if arrives_for_ms > 0
-            && (*finding == Finding::NotBooked || self.may_be_cancelled(key).await?)
-        {
-            return Err(
-                OperatorError::MayStillArrive { seconds: (arrives_for_ms + 999) / 1000 }.into()
-            );
+        if arrives_for_ms > 0 && (!is_booked || self.may_be_cancelled(key).await?) {
+            return Err(OperatorError::MayStillArrive { seconds: (arrives_for_ms + 999) / 1000 });
         }
+        Ok(())
+    }
+
+    /// Compares what the operator found out with the booking system.
+    ///
+    /// # Errors
+    /// - [`OperatorError::MayStillArrive`]: it is too early to tell.
+    /// - [`OperatorError::Contradicted`]: the booking system says otherwise, or says nothing.
+    async fn check(&self, key: &Record, finding: &Finding) -> Result<(), Declined> {
+        self.check_in_flight(key, *finding != Finding::NotBooked).await?;
         let answers_lookups = self.settings.capabilities.lookup;
         if self.booking.is_none() && !answers_lookups {
             return Ok(());

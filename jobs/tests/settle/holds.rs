@@ -18,6 +18,7 @@ use jobs::booking::{
 };
 use jobs::engine::settle::policy::Trigger;
 use jobs::engine::settle::{Outcome, Settler};
+use jobs::operator::bookings::Listed;
 use jobs::operator::{Finding, Operator, OperatorError};
 use jobs::process::boot_clock::skip_for_test;
 use jobs::scheduled::release_stale_leases::ReleaseStaleLeases;
@@ -381,6 +382,10 @@ async fn an_operator_waits_for_the_cancellation_of_a_hold_and_a_released_key_boo
     let action = OperatorAction { said: "s".into(), reason: "r".into(), operator: "o".into() };
     let early = operator.resolve(&seen, &Finding::Booked("BK-1".into()), &action, false).await;
     assert!(matches!(early, Err(OperatorError::MayStillArrive { .. })), "{early:?}");
+    world.execute("UPDATE idempotency_key SET parked_at_ms = 1").await;
+    let listed = Listed { reference: seen.reference.clone(), booking_id: "BK-1".into() };
+    let early = operator.adopt(listed, None, "local".into(), None, None, Some(&action)).await;
+    assert!(early.unwrap_err().to_string().contains("our cancellation may still arrive"));
 
     operator.resolve(&seen, &Finding::NotBooked, &action, true).await.unwrap();
     let turns = [Turn::LookUp(LookupResult::NotFound), Turn::CreateAgain(HELD), confirmed()];
