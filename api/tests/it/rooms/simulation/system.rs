@@ -95,6 +95,16 @@ impl Order {
         self.calls.iter().filter(|call| call.0 == kind).count()
     }
 
+    /// Whether a booking has expired that only one response had shown, which may have been lost. In
+    /// OCTO, it then looks like an expired hold.
+    fn has_expired_unseen(&self) -> bool {
+        let expiry = self.versions.iter().find(|it| it.staff == Some(Staff::End(Status::Expired)));
+        expiry.is_some_and(|expiry| {
+            let moments = self.responses.iter().map(|it| it.1).filter(|at| *at < expiry.since);
+            moments.filter(|at| self.at(*at).iter().any(Booking::is_active)).count() <= 1
+        })
+    }
+
     fn store(&mut self, bookings: Vec<Booking>, staff: Option<Staff>) {
         if bookings != self.at(Duration::MAX) {
             self.versions.push(Version { since: System::now(), staff, bookings });
@@ -282,6 +292,7 @@ impl System {
         self.last_id += 1;
         let (profile, new_id) = (self.profile, self.last_id);
         self.assign(&new_id.to_string(), name);
+        let had_fault = self.log.iter().any(|it| it.1 == name && it.2.starts_with("fault"));
         let order = self.order(name);
         let is_target =
             |one: &Booking| one.reference == call.target || one.id.to_string() == call.target;
@@ -318,7 +329,8 @@ impl System {
         order.bookings_made += usize::from(was_held && booking.is_active());
         // No search can show a booking that staff have deleted before anybody saw it.
         let deleted = order.acts().filter(|act| *act == Staff::Cancel && profile.deletes_cancelled);
-        if order.bookings_made > 1 + deleted.count() {
+        let expired = usize::from(is_octo && had_fault && order.has_expired_unseen());
+        if order.bookings_made > 1 + deleted.count() + expired {
             order.violation = Some("the order was booked twice");
         }
         let outcome = Outcome::Done(booking.clone());
