@@ -10,7 +10,6 @@ use entity::timestamp::Timestamp;
 use jobs::booking::Context;
 use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
 use jobs::booking::age::stamped;
-use jobs::booking::shown::Shown;
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
 use poem::{IntoResponse, Request, Response};
@@ -158,15 +157,20 @@ async fn ask(
     };
     let inspect = tokio::time::timeout(service.answer_within, system.inspect(&context));
     let (found, stamp) = stamped(history.now_ms, inspect).await;
-    let shows_last_change = |shown: &Shown| match shown.differences(&reservation.details)[..] {
-        [] => stamp.nearly_follows(history.changed_at_ms),
-        _ => stamp.shows_write(history.changed_at_ms, 0),
+    let shows_last_change = |found: &Inspected| {
+        if reservation.status == Status::Cancelled && found.state == BookingState::Booked {
+            stamp.shows_write(history.stored_at_ms, 0)
+        } else if found.shown.differences(&reservation.details).is_empty() {
+            stamp.nearly_follows(history.changed_at_ms)
+        } else {
+            stamp.shows_write(history.changed_at_ms, 0)
+        }
     };
     match found.unwrap_or(Err(Fault::TimedOut))? {
         _ if !system.habits().lags_for.is_zero() && !stamp.is_current(window_ms) => {
             Err(Fault::Cached)
         }
-        Some(found) if !shows_last_change(&found.shown) => Err(Fault::Outdated),
+        Some(found) if !shows_last_change(&found) => Err(Fault::Outdated),
         Some(found) => Ok(found.into()),
         // Many systems delete what is cancelled.
         None if reservation.status == Status::Cancelled => Ok(BookingBody {

@@ -102,7 +102,10 @@ async fn ticket(caller: &Caller<'_>) -> Value {
 
 async fn a_copy_from_before_a_change_is_no_ticket(case: &Case) {
     let simulation = Simulation::start(case, Profile::of(Own)).await;
-    assert_eq!(ticket(&resized(&simulation, 0).await).await["quantity"], 3);
+    let caller = resized(&simulation, 0).await;
+    assert_eq!(ticket(&caller).await["quantity"], 3);
+    caller.expect_delete(204).await;
+    assert_eq!(ticket(&caller).await["status"], "cancelled");
 }
 
 async fn a_copy_from_before_the_booking_does_not_report_it_missing(case: &Case) {
