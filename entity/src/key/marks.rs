@@ -22,7 +22,7 @@ pub enum Obstacle {
     NotWithdrawn,
 }
 
-/// How the booking was before the first send of a change. 0.7.0 reads every number but 1 as booked.
+/// How the booking was before a change was sent. 0.7.0 reads every number but 1 as booked.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum BeforeChange {
     #[default]

@@ -11,6 +11,7 @@ use crate::support::prelude::*;
 
 tests!("slow": sqlite [
     times_that_staff_had_set_before_a_move_do_not_confirm_it,
+    times_that_staff_had_set_before_a_repeated_move_do_not_confirm_it,
     times_from_before_the_last_move_do_not_confirm_a_move_back,
     a_search_that_still_shows_a_declined_move_confirms_no_other,
     a_withdrawal_does_not_go_to_the_pending_booking_of_an_earlier_move,
@@ -48,6 +49,29 @@ async fn times_that_staff_had_set_before_a_move_do_not_confirm_it(case: &Case) {
     let caller = simulation.booked().await;
     caller.staff(Staff::Move(10));
     decline_behind_an_old_search(&caller, MOVE, System::now()).await;
+}
+
+async fn times_that_staff_had_set_before_a_repeated_move_do_not_confirm_it(case: &Case) {
+    let simulation = Simulation::start(case, lagging()).await;
+    let caller = simulation.booked().await;
+    simulation.system().on_each(Kind::Change, |system, order| {
+        if system.order(order).count(Kind::Change) == 0 {
+            return Some(Fault::LostBefore);
+        }
+        system.profile.search = Search::StuckAt(System::now());
+        None
+    });
+    // Only the last lookup before the repetition shows the edit.
+    simulation.system().on_each(Kind::Lookup, |system, order| {
+        if let [.., (Kind::Change, Some(_)), (Kind::Lookup, _)] = system.order(order).calls[..] {
+            system.staff(order, Staff::Move(10));
+        }
+        None
+    });
+    let change = caller.waiting_change(MOVE).await;
+    caller.expect_to_wait(&change, 2).await;
+    caller.staff(Staff::End(Status::Refused));
+    caller.expect(&change, 422).await;
 }
 
 async fn times_from_before_the_last_move_do_not_confirm_a_move_back(case: &Case) {
