@@ -33,6 +33,9 @@ pub enum BeforeChange {
     Edited = 2,
     /// Staff had set the requested values, so a lookup that shows them proves no approval.
     AsRequested = 3,
+    /// It had those values before a repetition. Our first call may have set them, so they prove no
+    /// approval only once the request waits for one.
+    AsRepeated = 4,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
@@ -72,6 +75,7 @@ impl Marks {
                 Some(1) => BeforeChange::Pending,
                 Some(2) => BeforeChange::Edited,
                 Some(3) => BeforeChange::AsRequested,
+                Some(4) => BeforeChange::AsRepeated,
                 _ => BeforeChange::Booked,
             },
             is_waiting: row.try_get::<Option<i64>>("", "waiting_since_ms")?.is_some(),

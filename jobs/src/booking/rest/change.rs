@@ -81,11 +81,14 @@ impl RestBookingSystem {
             _ if is_edited && self.mapping.booking.may_be_pending => BeforeChange::Edited,
             _ => BeforeChange::Booked,
         };
-        // After a call of ours, a pending booking tells nothing about the time before it.
-        let was_pending = context.before_change == BeforeChange::Pending;
-        let may_ask_anew = self.mapping.booking.may_be_pending && !is_pending && !was_pending;
+        let may_ask_anew = self.mapping.booking.may_be_pending
+            && !is_pending
+            && shown == BeforeChange::AsRequested;
         let state = match context.before_change {
-            stored if !may_ask_anew && context.was_sent => stored,
+            BeforeChange::Booked | BeforeChange::Edited if may_ask_anew && context.was_sent => {
+                BeforeChange::AsRepeated
+            }
+            stored if context.was_sent => stored,
             _ if is_pending => BeforeChange::Pending,
             BeforeChange::Pending => shown,
             // Another replica may not show the edit yet.
@@ -137,7 +140,7 @@ impl RestBookingSystem {
         // A response may show the cancelled predecessor, and a search may lag.
         let is_accepted =
             is_believed && changed.as_ref().is_some_and(|row| row.stands() && !lacks_change(row));
-        let waits = may_wait && !was_pending;
+        let waits = may_wait && context.before_change != BeforeChange::Pending;
         if !is_accepted && waits && self.mapping.booking.may_be_pending {
             let booking = Booking { shown: row.booking.shown.without(&set), ..row.booking };
             return Ok(Sent::Pending { status, booking, is_shown: false });

@@ -67,7 +67,9 @@ impl Attempt<'_> {
             // The system may have rounded the new values to earlier ones.
             goes_back: request.goes_back
                 || (claimed_at_ms.is_some() && row.is_some_and(|row| row.adjusted.is_some())),
-            had_values: restores || self.marks.before_change == BeforeChange::AsRequested,
+            had_values: restores
+                || self.marks.before_change == BeforeChange::AsRequested
+                || (self.marks.before_change == BeforeChange::AsRepeated && row.is_some()),
         }
     }
 

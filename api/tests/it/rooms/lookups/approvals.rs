@@ -12,6 +12,7 @@ use crate::support::prelude::*;
 tests!("slow": sqlite [
     times_that_staff_had_set_before_a_move_do_not_confirm_it,
     times_that_staff_had_set_before_a_repeated_move_do_not_confirm_it,
+    an_approved_move_whose_response_was_lost_is_not_repeated,
     times_from_before_the_last_move_do_not_confirm_a_move_back,
     a_search_that_still_shows_a_declined_move_confirms_no_other,
     a_withdrawal_does_not_go_to_the_pending_booking_of_an_earlier_move,
@@ -61,10 +62,15 @@ async fn times_that_staff_had_set_before_a_repeated_move_do_not_confirm_it(case:
         system.profile.search = Search::StuckAt(System::now());
         None
     });
-    // Only the last lookup before the repetition shows the edit.
-    simulation.system().on_each(Kind::Lookup, |system, order| {
-        if let [.., (Kind::Change, Some(_)), (Kind::Lookup, _)] = system.order(order).calls[..] {
+    // Until the repetition, every second lookup shows the edit: the one that prepares the write.
+    let at_eight = System::now();
+    simulation.system().on_each(Kind::Lookup, move |system, order| {
+        if system.order(order).count(Kind::Change) == 1 {
             system.staff(order, Staff::Move(10));
+            system.profile.search = match system.profile.search {
+                Search::Current => Search::StuckAt(at_eight),
+                _ => Search::Current,
+            };
         }
         None
     });
@@ -72,6 +78,24 @@ async fn times_that_staff_had_set_before_a_repeated_move_do_not_confirm_it(case:
     caller.expect_to_wait(&change, 2).await;
     caller.staff(Staff::End(Status::Refused));
     caller.expect(&change, 422).await;
+}
+
+async fn an_approved_move_whose_response_was_lost_is_not_repeated(case: &Case) {
+    let simulation = Simulation::start(case, lagging()).await;
+    let caller = simulation.booked().await;
+    let at_eight = System::now();
+    simulation.system().on_each(Kind::Change, |_, _| Some(Fault::LostAfter));
+    // Only the first lookup after the call lags.
+    simulation.system().on_each(Kind::Lookup, move |system, order| {
+        system.staff(order, Staff::Approve);
+        system.profile.search = match system.order(order).calls.last() {
+            Some((Kind::Change, _)) => Search::StuckAt(at_eight),
+            _ => Search::Current,
+        };
+        None
+    });
+    caller.expect(&Keyed::change(MOVE), 200).await;
+    caller.require(caller.calls(Kind::Change) == 1, "the move was sent again");
 }
 
 async fn times_from_before_the_last_move_do_not_confirm_a_move_back(case: &Case) {
