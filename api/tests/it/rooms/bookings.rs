@@ -217,6 +217,11 @@ async fn an_octo_booking_waits_and_can_be_withdrawn(case: &Case) {
 async fn a_cached_search_counts_only_if_it_is_young_enough(case: &Case) {
     let office = Office::open(case).await;
     let id = office.confirmed().await;
+    // The copy is from after the booking, so only its `Age` speaks against it.
+    case.database.execute("UPDATE reservation SET updated_at_ms = updated_at_ms - 60000").await;
+    case.database
+        .execute("UPDATE idempotency_key SET completed_at_ms = completed_at_ms - 60000")
+        .await;
     office.rooms.state().age = 7;
     assert_eq!(office.service.delete(&id).await.status, 503);
     assert_eq!(office.rooms.calls("DELETE"), 0);
