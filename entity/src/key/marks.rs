@@ -33,8 +33,8 @@ pub enum BeforeChange {
     Edited = 2,
     /// Staff had set the requested values, so a lookup that shows them proves no approval.
     AsRequested = 3,
-    /// It had those values before a repetition. Our first call may have set them, so they prove no
-    /// approval only once the request waits for one.
+    /// The booking had those values before a repetition. Our first call may have set them, so the
+    /// worker doubts them only while the request waits for approval.
     AsRepeated = 4,
 }
 

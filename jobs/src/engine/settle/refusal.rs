@@ -37,10 +37,10 @@ struct RefusedCall {
     unknown_send_age_ms: Option<i64>,
 }
 
-/// What an earlier attempt has left to check.
+/// A check that an earlier attempt has left unfinished.
 pub(super) enum Inherited {
     Refusal(Refusal, Write),
-    /// It may have cancelled the hold because of this refusal.
+    /// That attempt may have cancelled the hold because of this refusal.
     HoldCancellation(Refusal),
 }
 
