@@ -154,8 +154,8 @@ sbom: ## write target/sbom.json: all dependencies in the CycloneDX format
 	mv api/sbom.json target/sbom.json
 	rm -f entity/sbom.json jobs/sbom.json jobs/model/sbom.json migration/sbom.json migration/program/sbom.json
 
-planted: tools ## remove single guards in a copy, and see that a test notices each: docs/develop/testing.md (SINCE=COMMIT)
-	.ci/with-postgres .ci/plant $(if $(SINCE),--since $(SINCE))
+planted: tools ## remove single guards in a copy, and see that a test notices each: docs/develop/testing.md (SINCE=COMMIT or FILES="PATH...")
+	.ci/with-postgres .ci/plant $(if $(SINCE),--since $(SINCE)) $(if $(FILES),--file $(FILES))
 
 # The parts run one after the other, also under -j. Make goes on after a part has failed, and names it.
 release-checks: ## run the slow checks that need no container, before a release: CONTRIBUTING.md
