@@ -64,6 +64,21 @@ fn statements_are_sent_by_one_folder_and_calls_by_one_file() {
     }
 }
 
+/// `deny.toml` ignores two advisories of quick-xml for this reason. The words cover each way in which
+/// poem and poem-openapi call that parser.
+#[test]
+fn no_request_reaches_the_xml_parser() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+    for path in ["api/src", "jobs/src"].iter().flat_map(|folder| sources(&root.join(folder))) {
+        if path.extension().is_some_and(|extension| extension == "rs") {
+            let code = without_tests(&path);
+            for word in ["Xml", "into_xml", "parse_from_xml", "quick_xml"] {
+                assert!(!code.contains(word), "{} uses {word}: see deny.toml", path.display());
+            }
+        }
+    }
+}
+
 /// A module of `jobs` may use only those before it.
 const LAYERS: [&str; 10] = [
     "process",
