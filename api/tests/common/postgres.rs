@@ -14,8 +14,8 @@ pub struct Programs {
 }
 
 impl Programs {
-    /// Finds the newest version on this machine in the same way as `.ci/with-postgres`. Debian
-    /// keeps them out of PATH.
+    /// Finds those in `POSTGRES_BIN`, or else the newest version on this machine, in the same way as
+    /// `.ci/with-postgres`. Debian keeps them out of PATH.
     pub fn find() -> Option<Self> {
         let run = |command: &str| {
             let output = Command::new("sh").args(["-c", command]).output().expect("a shell");
@@ -23,7 +23,10 @@ impl Programs {
         };
         let newest =
             run("find /usr/lib/postgresql/*/bin -name initdb 2>/dev/null | sort -V | tail -n 1");
-        let initdb = if newest.is_empty() {
+        let chosen = std::env::var("POSTGRES_BIN").unwrap_or_default();
+        let initdb = if !chosen.is_empty() {
+            format!("{chosen}/initdb")
+        } else if newest.is_empty() {
             run("readlink -f \"$(command -v initdb)\" 2>/dev/null")
         } else {
             newest
