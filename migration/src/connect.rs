@@ -114,6 +114,14 @@ pub fn postgres_options(url: &str) -> Result<PgConnectOptions, ConnectError> {
     options(url)?.get_url().parse().map(plain).map_err(|error| unreadable(url, &error))
 }
 
+/// Returns a copy of the options whose first connection reads the certificate files again. sqlx
+/// caches them in the options and all their clones, until a TLS setting is set.
+#[doc(hidden)]
+#[must_use]
+pub fn without_cached_certificates(options: &PgConnectOptions) -> PgConnectOptions {
+    options.clone().ssl_mode(options.get_ssl_mode())
+}
+
 /// Keeps a command from creating a SQLite file, in which it would find nothing.
 ///
 /// # Errors
@@ -445,7 +453,13 @@ mod tests {
                 "postgres://user:s3cret@localhost/x?sslmode=require&sslrootcert=system",
                 "needs sslmode=verify-full",
             ),
-            ("postgres://user@one:5432,two:5432/x", "cannot be read"),
+            ("postgres://user@one:5432,two:5432/x", "takes one host"),
+            ("postgres://user:s3cret@one,two/x", "takes one host"),
+            ("postgres://user@[::1]:5432,[::1]:5433/x", "takes one host"),
+            ("postgres:///x?host=one%2Ctwo", "takes one host"),
+            ("postgres:///x?host=/run/one,/run/two", "takes one host"),
+            ("postgres:///x?hostaddr=127.0.0.1,::1", "takes one host"),
+            ("postgres://localhost/x?port=5432,5433", "takes one host"),
             (
                 "postgres://user@localhost/x?target_session_attrs=read-write",
                 "target_session_attrs is unknown",
@@ -461,6 +475,7 @@ mod tests {
             assert!(error.contains(reason), "{url}: {error}");
             assert!(!error.contains("s3cret"), "{url}: {error}");
         }
+        assert!(Place::of("postgres://user:a,b@/x,y?host=/run/a,b").is_ok());
         assert!(Place::of("sqlite://data/reservations.db?mode=rwc").is_ok());
         assert!(
             Place::of(

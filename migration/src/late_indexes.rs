@@ -15,12 +15,15 @@ use sea_orm_migration::sea_orm::sqlx::{
 };
 use sea_orm_migration::sea_orm::{DatabaseBackend, DatabaseConnection, DbErr};
 
-use crate::connect::message;
+use crate::connect::{message, without_cached_certificates};
 use crate::migrations::LATE_INDEXES;
 use crate::session::Sessions;
 use crate::{ADVISORY_LOCK, DEADLOCK, LOCK_TIMED_OUT};
 
 const LOOK_AGAIN_AFTER: Duration = Duration::from_secs(1);
+/// Clears only the timeouts that the server has: `transaction_timeout` is new in PostgreSQL 17.
+const CLEAR_TIMEOUTS: &str = "SELECT set_config(name, '0', false) FROM pg_settings \
+     WHERE name IN ('lock_timeout', 'statement_timeout', 'transaction_timeout')";
 
 pub(crate) struct LateIndex {
     pub(crate) name: &'static str,
@@ -94,10 +97,9 @@ impl LateIndex {
             return Ok(());
         }
         // Sessions of the pool wait only briefly for a lock, and requests need them.
-        let mut own = pool.connect_options().connect().await?;
+        let mut own = without_cached_certificates(&pool.connect_options()).connect().await?;
         if sessions == Sessions::Own {
-            let patient = "SET lock_timeout = 0; SET statement_timeout = 0";
-            sqlx::raw_sql(patient).execute(&mut own).await?;
+            sqlx::raw_sql(CLEAR_TIMEOUTS).execute(&mut own).await?;
         }
         loop {
             match self.take_step(&mut own).await {

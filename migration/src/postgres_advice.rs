@@ -4,7 +4,7 @@
 use sea_orm_migration::sea_orm::sqlx::postgres::PgSslMode;
 
 use crate::connect::{ConnectError, postgres_options};
-use crate::postgres_url::{ROOT_CERTIFICATE, environment, parameter};
+use crate::postgres_url::{ROOT_CERTIFICATE, decode, environment, for_sqlx, parameter};
 use crate::tls_advice;
 
 /// Returns a warning if the URL or the environment names a CA that nothing uses.
@@ -23,20 +23,30 @@ pub fn unchecked_certificate(url: &str) -> Option<&'static str> {
 /// Adds the likely cause to a failed connection.
 pub(crate) fn explain(url: &str, mut error: ConnectError) -> ConnectError {
     if let ConnectError::Unreachable { reason, .. } = &mut error
-        && let Some(advice) = advice(url, reason)
+        && let Some(advice) =
+            ca_file_advice(url, reason).or_else(|| advice(url, reason).map(Into::into))
     {
         *reason = format!("{reason}; {advice}");
     }
     error
 }
 
+fn ca_file_advice(url: &str, reason: &str) -> Option<String> {
+    if !tls_advice::is_missing_ca(reason) {
+        return None;
+    }
+    let url = for_sqlx(url).ok()?;
+    let in_url = parameter(&url, &ROOT_CERTIFICATE).map(decode);
+    let file = in_url.or_else(|| environment("PGSSLROOTCERT"))?;
+    let advice = tls_advice::for_ca_file(&std::fs::read(&file).ok()?)?;
+    Some(format!("{file} {advice}"))
+}
+
 /// The server words its errors in its own language, so only those of rustls are read.
 fn advice(url: &str, reason: &str) -> Option<&'static str> {
     let mode = ssl_mode(url)?;
     let has_plus = |name: &&str| parameter(url, &[name]).is_some_and(|value| value.contains('+'));
-    if reason.contains("not valid for name") && parameter(url, &["hostaddr"]).is_some() {
-        Some("hostaddr replaces the host name that the certificate must have, so remove hostaddr")
-    } else if let Some(advice) = tls_advice::for_error(reason) {
+    if let Some(advice) = tls_advice::for_error(reason) {
         Some(advice)
     } else if ["user", "password", "dbname"].iter().any(has_plus) {
         Some("a + in a parameter of DATABASE_URL means a space, so write a plus sign as %2B")

@@ -66,8 +66,14 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
             .into());
     }
     parameters.retain(|(name, _)| !ONLY_OF_LIBPQ.contains(name));
+    let addresses = ["host", "hostaddr", "port"].map(|name| value(&parameters, &[name]));
+    if is_list(server) || addresses.into_iter().flatten().any(is_list) {
+        return Err("it takes one host, not a list; use a DNS name or a proxy that always leads \
+             to the primary"
+            .into());
+    }
 
-    // sqlx would look up an IPv6 address with its brackets, as a name.
+    // sqlx would search the password file for an IPv6 address with its brackets.
     if let Some((address, _port)) = server.strip_prefix('[').and_then(|host| host.split_once(']')) {
         parameters.insert(0, ("host", address));
     }
@@ -81,6 +87,12 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
 
     let setting = |names: &[&str], variable| {
         value(&parameters, names).map(str::to_owned).or_else(|| environment(variable))
+    };
+    let hostaddr = setting(&["hostaddr"], "PGHOSTADDR");
+    let host = match value(&parameters, &["host"]) {
+        Some(host) => decode(host),
+        None if has_host => decode(server),
+        None => environment("PGHOST").unwrap_or_default(),
     };
     let roots = match setting(&ROOT_CERTIFICATE, "PGSSLROOTCERT").as_deref() {
         Some("system") if setting(&SSL_MODE, "PGSSLMODE").as_deref() != Some("disable") => {
@@ -107,6 +119,13 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         parameters.retain(|(name, _)| !ROOT_CERTIFICATE.contains(name));
         parameters.push(("sslrootcert", file));
     }
+    // Without a host name, sqlx would ignore `hostaddr` and use a local socket, which may lead to
+    // another database.
+    if let Some(address) = &hostaddr
+        && (host.is_empty() || is_socket(&host))
+    {
+        parameters.push(("host", address));
+    }
     // The parser of sqlx takes no user and no port without a host, so they become parameters.
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
     let moved = [("user", user), ("password", password), ("port", server.trim_start_matches(':'))]
@@ -120,6 +139,21 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     });
     let query = Vec::from_iter(moved.chain(kept)).join("&");
     Ok(if has_host { format!("{base}?{query}") } else { format!("{scheme}:///{path}?{query}") })
+}
+
+/// Whether this encoded host or port lists several servers. A socket's folder may contain a comma.
+fn is_list(encoded: &str) -> bool {
+    let text = decode(encoded);
+    if is_socket(&text) { text.contains(",/") } else { text.contains(',') }
+}
+
+fn is_socket(host: &str) -> bool {
+    host.starts_with(['/', '@'])
+}
+
+/// Decodes the value of a parameter as sqlx does.
+pub(crate) fn decode(value: &str) -> String {
+    form_urlencoded::parse(format!("={value}").as_bytes()).map(|(_, value)| value).collect()
 }
 
 /// sqlx reads a `+` in a parameter as a space.

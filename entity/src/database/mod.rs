@@ -194,17 +194,15 @@ impl Database {
     /// Open connections, and how many of them are idle.
     #[must_use]
     pub fn connections(&self) -> (u32, usize) {
-        // sqlx counts a connection as idle only after another task can take it, so the count may wrap.
-        let unwrapped = |idle: usize| idle.cast_signed().max(0).cast_unsigned();
         match &self.0.backend {
             Backend::Postgres(server) => {
                 let pool = self.0.pool.get_postgres_connection_pool();
-                (pool.size(), unwrapped(pool.num_idle()) + server.idle_connections())
+                (pool.size(), pool.num_idle() + server.idle_connections())
             }
             Backend::Sqlite(writer) => {
                 let (pool, (open, idle)) =
                     (self.0.pool.get_sqlite_connection_pool(), writer.connections());
-                (pool.size() + open, unwrapped(pool.num_idle()) + idle)
+                (pool.size() + open, pool.num_idle() + idle)
             }
         }
     }

@@ -5,10 +5,11 @@
 //! nothing waits for its end. So unlike those of sqlx, these futures may be dropped at any time.
 
 use std::io;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use futures_util::TryStreamExt as _;
+use migration::connect::without_cached_certificates;
 use sea_orm::sea_query::Values;
 use sea_orm::sqlx::pool::PoolConnection;
 use sea_orm::sqlx::postgres::PgConnectOptions;
@@ -35,6 +36,8 @@ const WRONG_PASSWORD: &str = "28P01";
 pub(super) struct Server {
     url: String,
     pool: PgPool,
+    /// Locked while the options of the pool are replaced, so that no task restores an old password.
+    options_lock: Mutex<()>,
     idle: IdleConnections,
     outdated: Outdated,
     probe: Probe,
@@ -72,6 +75,7 @@ impl Server {
         Arc::new(Self {
             url: url.into(),
             pool,
+            options_lock: Mutex::default(),
             idle: IdleConnections::default(),
             outdated,
             probe: Probe::new(url),
@@ -140,15 +144,29 @@ impl Server {
     /// Takes a connection from the pool. If the server refuses the password, it may have been
     /// rotated in the password file.
     async fn acquire(&self) -> Result<PoolConnection<Postgres>, sqlx::Error> {
+        self.forget_certificates();
         match self.pool.acquire().await {
             Err(sqlx::Error::Database(error))
                 if error.code().as_deref() == Some(WRONG_PASSWORD) =>
             {
-                self.pool.set_connect_options(connect_options(&self.url)?);
+                self.reread_password()?;
                 self.pool.acquire().await
             }
             acquired => acquired,
         }
+    }
+
+    /// Makes the next new connection read the certificate files, so a renewal needs no restart.
+    fn forget_certificates(&self) {
+        let _lock = self.options_lock.lock().unwrap_or_else(PoisonError::into_inner);
+        self.pool.set_connect_options(without_cached_certificates(&self.pool.connect_options()));
+    }
+
+    fn reread_password(&self) -> Result<(), sqlx::Error> {
+        let options = connect_options(&self.url)?;
+        let _lock = self.options_lock.lock().unwrap_or_else(PoisonError::into_inner);
+        self.pool.set_connect_options(options);
+        Ok(())
     }
 }
 

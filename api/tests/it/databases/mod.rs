@@ -6,6 +6,7 @@ mod forgotten_connections;
 mod move_account;
 mod pooler;
 mod postgres_addresses;
+mod postgres_tls;
 mod practice_restore;
 mod read_only_root;
 mod released_databases;

@@ -20,10 +20,14 @@ tests!(both [the_database_of_another_application_is_explained] postgres [
     the_migrations_of_another_application_are_not_ours,
     our_tables_in_a_later_schema_are_neither_used_nor_replaced,
     a_server_that_is_too_old_is_named,
+    hostaddr_is_the_address_and_the_host_is_the_name_in_the_certificate,
+    the_password_file_has_an_ipv6_address_without_brackets,
+    the_default_user_is_that_of_the_process,
+    no_timeout_of_the_database_ends_the_build_of_an_index,
 ]);
 
 /// A server that has not started yet.
-async fn private_server() -> (Server, Programs, TempDir) {
+pub(super) async fn private_server() -> (Server, Programs, TempDir) {
     let programs = Programs::find().expect("PostgreSQL's server programs");
     let folder = programs.owned_folder("reservation-addresses-");
     let server = Server::new(&programs, folder.path(), "data", free_port(), 40);
@@ -246,7 +250,6 @@ async fn what_only_psql_accepts_is_explained(case: &Case) {
     for (server, parameters, says) in [
         (&server, "password=pl+um", "%2B"),
         (&server, "sslmode=allow", "sslmode=allow never uses TLS"),
-        (&server, "sslmode=verify-full&sslrootcert=root.crt&hostaddr=127.0.0.1", "remove hostaddr"),
         (&old, "sslmode=require", "version 3"),
     ] {
         let ended = status(url_of(server, parameters)).run().await;
@@ -269,4 +272,67 @@ async fn a_ca_that_nothing_uses_is_warned_about(case: &Case) {
         service.wait_for_exit().await;
         assert_eq!(service.log().contains("set sslmode=verify-full"), warns, "{parameters}");
     }
+}
+
+async fn hostaddr_is_the_address_and_the_host_is_the_name_in_the_certificate(case: &Case) {
+    let (server, _folder) = server_with_tls(case, false).await;
+    let status = |url| case.program("migration").set("DATABASE_URL", url).arguments(["status"]);
+    let named = url_of(&server, "sslmode=verify-full&sslrootcert=root.crt&hostaddr=127.0.0.1");
+    status(named).run().await.expect_success();
+    // Without a host name, the address also wins over the default socket.
+    let nameless = |parameters| {
+        let url = url_of(&server, parameters).replace("localhost", "");
+        status(url).set("PGHOST", case.folder().display())
+    };
+    nameless("hostaddr=127.0.0.1").run().await.expect_success();
+    nameless("").set("PGHOSTADDR", "127.0.0.1").run().await.expect_success();
+}
+
+/// `hostaddr` lets this test run on a machine without IPv6.
+async fn the_password_file_has_an_ipv6_address_without_brackets(case: &Case) {
+    let (server, _folder) = server_with_tls(case, false).await;
+    let file = case.folder().join("pgpass");
+    std::fs::write(&file, "\\:\\:1:*:*:app:pl+um\n").unwrap();
+    std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).unwrap();
+    let url = url_of(&server, "hostaddr=127.0.0.1").replace(":pl+um@localhost", "@[::1]");
+    let setup = case.program("migration").set("DATABASE_URL", url).set("PGPASSFILE", "pgpass");
+    setup.arguments(["status"]).run().await.expect_success();
+}
+
+async fn the_default_user_is_that_of_the_process(case: &Case) {
+    let (mut server, _, folder) = private_server().await;
+    server.sockets = folder.path().display().to_string();
+    server.start().await;
+    let user = std::process::Command::new("id").arg("-un").output().unwrap().stdout;
+    let user = String::from_utf8(user).unwrap();
+    let database = Database::create_on(format!("postgres://postgres@{}", server.address())).await;
+    if user.trim() != "postgres" {
+        database.execute(&format!("CREATE ROLE \"{}\" LOGIN", user.trim())).await;
+    }
+    let port = server.address().replace("127.0.0.1:", "");
+    let url = format!("postgresql:///postgres?host={}&port={port}", server.sockets);
+    let setup = case.program("migration").set("DATABASE_URL", url);
+    setup.arguments(["status"]).run().await.expect_success();
+}
+
+/// The build waits for the transaction of a dump. `transaction_timeout` needs PostgreSQL 17.
+async fn no_timeout_of_the_database_ends_the_build_of_an_index(case: &Case) {
+    migration(case, "up", "").await.expect_success();
+    case.database.execute("DROP INDEX reservation_start_idx").await;
+    let snapshot = "SET TRANSACTION ISOLATION LEVEL REPEATABLE READ; TABLE reservation";
+    let dump = case.database.hold_lock(snapshot).await;
+    let timeouts = "SELECT '-c ' || name || '=5s' AS name FROM pg_settings \
+         WHERE name IN ('lock_timeout', 'statement_timeout', 'transaction_timeout')";
+    let options = case.database.texts(timeouts).await.join(" ");
+    let build = case.program("migration").set("PGOPTIONS", options).arguments(["up"]).spawn();
+    let has_outlasted = "SELECT count(*) AS n FROM pg_stat_activity \
+         WHERE datname = current_database() AND query LIKE 'CREATE INDEX%' AND state = 'active' \
+         AND now() - query_start > '6 s'";
+    eventually("the build outlasts the timeouts", async || {
+        assert!(!build.has_exited(), "{}", build.log());
+        (case.database.number(has_outlasted).await > 0).then_some(())
+    })
+    .await;
+    dump.release().await;
+    assert_eq!(build.wait_for_exit().await, Some(0));
 }
