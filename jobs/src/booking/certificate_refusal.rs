@@ -8,12 +8,15 @@ use super::adapter::Fault;
 use crate::process::boot_clock::BootInstant;
 
 /// The alerts about a certificate (RFC 8446, section 6.2), as rustls names them.
-const ALERTS: [&str; 7] = [
+const ALERTS: [&str; 8] = [
     "BadCertificate",
     "CertificateExpired",
     "CertificateRequired",
     "CertificateRevoked",
     "CertificateUnknown",
+    // The server cannot verify a signature, as when our certificate is from an older CA of the same
+    // name. A record that cannot be decrypted gives `BadRecordMac`, or no received alert at all.
+    "DecryptError",
     "UnknownCA",
     "UnsupportedCertificate",
 ];

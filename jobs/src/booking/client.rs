@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use entity::crash_point::{self, Moment};
+use migration::tls_advice;
 use reqwest::header::{self, HeaderMap};
 use reqwest::{Identity, Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
@@ -94,7 +95,7 @@ impl Client {
         }
         let client = builder.build().map_err(|error| {
             let cause = || error.source().unwrap_or(&error).to_string();
-            SetUpError::Tls(unreadable_ca_file().unwrap_or_else(cause))
+            SetUpError::Tls(tls_advice::for_ssl_cert_file().unwrap_or_else(cause))
         })?;
         let reuse = settings.keep_connections.then(|| settings.timeout.saturating_add(POOL_IDLE));
         Ok(Self { client, base, token: settings.token.clone(), reuse: Reuse::new(reuse).into() })
@@ -290,28 +291,24 @@ impl Reply {
     }
 }
 
-/// The library skips such a file without an error.
-fn unreadable_ca_file() -> Option<String> {
-    match std::fs::read(std::env::var_os("SSL_CERT_FILE")?) {
-        Ok(file) if String::from_utf8_lossy(&file).contains("BEGIN CERTIFICATE") => None,
-        Ok(_) => Some("SSL_CERT_FILE has no block `BEGIN CERTIFICATE`".into()),
-        Err(error) => Some(format!("SSL_CERT_FILE cannot be read: {error}")),
-    }
-}
-
 /// What to do about a failed connection. The libraries keep the types of these errors private, or
 /// wrap them, so only the text tells them apart.
 fn advice(cause: &str) -> String {
     if cause.contains("UnknownIssuer") {
-        unreadable_ca_file().unwrap_or_else(|| {
+        tls_advice::for_ssl_cert_file().unwrap_or_else(|| {
             "no trusted CA has signed the certificate; name your CA's file in SSL_CERT_FILE".into()
         })
-    } else if let Some(advice) = migration::tls_advice::for_error(cause) {
+    } else if let Some(advice) = tls_advice::for_error(cause) {
         advice.into()
     } else if cause.contains("invalid peer certificate") {
         "check the server's certificate, the host name and this machine's clock".into()
     } else if cause.contains("proxy authorization required") {
         "the proxy answers 407; check the user and the password in BOOKING_PROXY".into()
+    } else if cause.contains("alert: HandshakeFailure") || cause.contains("tls handshake eof") {
+        // TLS 1.2 has no alert for a missing client certificate, and some servers just hang up.
+        "check the scheme, the host and the port, and whether the server needs a \
+         BOOKING_CLIENT_CERTIFICATE"
+            .into()
     } else if proxy::BOOKING.get().is_some() {
         "check BOOKING_PROXY, and that it allows this address".into()
     } else {

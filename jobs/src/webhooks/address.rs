@@ -4,6 +4,7 @@
 use std::error::Error;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 
+use migration::tls_advice;
 use reqwest::dns::{Addrs, Name, Resolve, Resolving};
 use reqwest::{Client, Url};
 
@@ -41,7 +42,16 @@ pub(super) fn client_for(url: &str, allows_private: bool) -> Result<Client, Stri
 
 /// The innermost cause: the outer ones repeat the address.
 pub(super) fn cause(error: &(dyn Error + 'static)) -> String {
-    error.source().map_or_else(|| error.to_string(), cause)
+    if let Some(source) = error.source() {
+        return cause(source);
+    }
+    let text = error.to_string();
+    if tls_advice::is_missing_ca(&text)
+        && let Some(advice) = tls_advice::for_ssl_cert_file()
+    {
+        return format!("{text}; {advice}");
+    }
+    text
 }
 
 /// Resolves names to public addresses only. It is asked for each new connection, so a name that

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
 
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::rustls::pki_types::pem::PemObject as _;
 use tokio_rustls::rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -10,6 +11,7 @@ use tokio_rustls::rustls::server::WebPkiClientVerifier;
 use tokio_rustls::rustls::{RootCertStore, ServerConfig, crypto};
 
 use crate::common::mock;
+use crate::common::process::{Process, Program};
 use crate::common::wire::{Unframed, Wire, response};
 use crate::support::openssl::{openssl, version_1};
 use crate::support::prelude::*;
@@ -21,6 +23,10 @@ tests!(sqlite [
     an_alert_on_a_connection_that_may_be_old_proves_nothing: "needs openssl",
     converted_and_joined_files_are_read: "needs openssl",
     a_certificate_that_only_openssl_accepts_is_explained: "needs openssl",
+    a_byte_order_mark_in_the_ca_file_is_named: "needs openssl",
+    a_failed_handshake_of_tls_1_2_suggests_a_client_certificate: "needs openssl",
+    a_certificate_of_an_older_ca_with_the_same_name_is_named: "needs openssl",
+    a_response_that_we_cannot_decrypt_leaves_the_outcome_unknown: "needs openssl",
 ]);
 
 const SETTING: &str = "BOOKING_CLIENT_CERTIFICATE";
@@ -80,9 +86,7 @@ impl Front {
     }
 
     fn before(&self, setup: Setup) -> Setup {
-        let setup = setup.set("BOOKING_URL", format!("https://127.0.0.1:{}", self.port));
-        let setup = setup.set("BOOKING_TIMEOUT", "20s").set("BOOKING_CONNECT_TIMEOUT", "10s");
-        setup.set("SSL_CERT_FILE", "ca.crt").set(SETTING, "ours.pem")
+        with_tls_at(&format!("https://127.0.0.1:{}", self.port), setup).set(SETTING, "ours.pem")
     }
 }
 
@@ -189,4 +193,89 @@ async fn a_certificate_that_only_openssl_accepts_is_explained(case: &Case) {
         let ended = front.before(case.jobs(&upstream)).arguments(["booking", "check"]).run().await;
         assert!(ended.expect_refusal().stderr.contains(says), "{ended:?}");
     }
+}
+
+async fn a_byte_order_mark_in_the_ca_file_is_named(case: &Case) {
+    const SAYS: &str = "SSL_CERT_FILE has a byte order mark";
+    make_certificates(case);
+    set_ours(case, &read(case, "good.crt"));
+    let upstream = case.upstream().await;
+    let front = Front::start(case, &upstream, "good.crt").await;
+    let run = |words: &str| front.before(case.jobs(&upstream)).arguments(words.split(' ')).run();
+    let url = format!("https://127.0.0.1:{}", front.port);
+    run(&format!("webhook create --account shop {url}")).await.expect_success();
+    let marked = format!("\u{feff}{}", read(case, "ca.crt"));
+    let joined = read(case, "expired.crt") + &marked;
+    let utf_16 = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
+    for content in [marked.into_bytes(), joined.into_bytes(), utf_16] {
+        std::fs::write(case.folder().join("ca.crt"), content).unwrap();
+        for words in ["booking check", "webhook test 1"] {
+            let ended = run(words).await;
+            assert!(ended.expect_refusal().stderr.contains(SAYS), "{words}: {ended:?}");
+        }
+    }
+    let traced = front.before(case.jobs(&upstream)).set("OTEL_EXPORTER_OTLP_ENDPOINT", url);
+    let ended = traced.arguments(["token", "list"]).run().await;
+    assert!(ended.expect_refusal().stderr.contains(SAYS), "{ended:?}");
+}
+
+/// Starts OpenSSL's server with TLS 1.2. It demands a client certificate. Returns its URL.
+async fn openssl_server(case: &Case) -> (String, Process) {
+    let address = format!("127.0.0.1:{}", free_port());
+    let words = format!(
+        "s_server -accept {address} -tls1_2 -www -cert good.crt -key all.key -CAfile ca.crt \
+         -Verify 1 -verify_return_error"
+    );
+    let mut program = Program::new("openssl".into(), [].into(), case.folder(), "openssl");
+    program.arguments = words.split(' ').map(str::to_owned).collect();
+    let process = Process::start(program);
+    eventually("it listens", async || tokio::net::TcpStream::connect(&address).await.ok()).await;
+    (format!("https://{address}"), process)
+}
+
+fn with_tls_at(url: &str, setup: Setup) -> Setup {
+    let setup = setup.set("BOOKING_TIMEOUT", "20s").set("BOOKING_CONNECT_TIMEOUT", "10s");
+    setup.set("BOOKING_URL", url).set("SSL_CERT_FILE", "ca.crt")
+}
+
+async fn a_failed_handshake_of_tls_1_2_suggests_a_client_certificate(case: &Case) {
+    make_certificates(case);
+    let (url, _server) = openssl_server(case).await;
+    let ended = with_tls_at(&url, case.program("jobs")).arguments(["booking", "check"]).run().await;
+    assert!(ended.expect_refusal().stderr.contains(SETTING), "{ended:?}");
+}
+
+async fn a_certificate_of_an_older_ca_with_the_same_name_is_named(case: &Case) {
+    make_certificates(case);
+    set_ours(case, &read(case, "good.crt"));
+    make_certificates(case);
+    let upstream = case.upstream_with(false, false).await;
+    let front = Front::start(case, &upstream, "good.crt").await;
+    let service = front.before(case.api(&upstream)).start().await;
+    let reply = service.post(&case.key(), &case.body()).await;
+    reply.expect_problem(502, "booking-system-misconfigured");
+    let says = format!("(DecryptError); check {SETTING}");
+    eventually("the log says why", async || service.log().contains(&says).then_some(())).await;
+}
+
+/// rustls calls this `DecryptError` too, but the server has read the request.
+async fn a_response_that_we_cannot_decrypt_leaves_the_outcome_unknown(case: &Case) {
+    make_certificates(case);
+    let certificate = CertificateDer::from_pem_file(case.folder().join("good.crt")).unwrap();
+    let key = PrivateKeyDer::from_pem_file(case.folder().join("all.key")).unwrap();
+    let config = ServerConfig::builder_with_provider(crypto::ring::default_provider().into());
+    let config = config.with_safe_default_protocol_versions().unwrap().with_no_client_auth();
+    let tls = TlsAcceptor::from(Arc::new(config.with_single_cert(vec![certificate], key).unwrap()));
+    let port = mock::serve(&tls, |tls, mut wire| async move {
+        tls.accept(&mut wire.stream).await.unwrap().read_u8().await.unwrap();
+        let damaged_record = [&[23, 3, 3, 0, 32][..], &[0; 32]].concat();
+        wire.stream.write_all(&damaged_record).await.unwrap();
+        let _ = tokio::io::copy(&mut wire.stream, &mut tokio::io::sink()).await;
+    });
+    let url = format!("https://127.0.0.1:{}", port.await);
+    let upstream = case.upstream_with(false, false).await;
+    let service = with_tls_at(&url, case.api(&upstream)).start().await;
+    let key = case.key();
+    service.post(&key, &case.body()).await;
+    assert_eq!(service.key_state(&key).await.as_deref(), Some("outcome_unknown"));
 }
