@@ -9,6 +9,7 @@ use entity::lifecycle::Keys;
 use entity::tables::api_token::{self, Role};
 use entity::tables::booking_system;
 use futures_util::FutureExt as _;
+use jobs::booking::origin::warn_of_other_origin;
 use jobs::booking::rest::{Mapping, refuse_bookings_of_sandbox};
 use jobs::config::{self as shared, AcceptedArgs, Protocol};
 use jobs::process::drain;
@@ -83,6 +84,7 @@ pub async fn serve_api(settings: Settings, accepted: AcceptedArgs) -> Result<(),
         let system = work.settler.gated_booking(jobs::gate::Priority::Settling);
         let refusal = refuse_bookings_of_sandbox(work.settler.keys(), &*system, lookup);
         stop_signal.unless("the booking system", refusal).await?;
+        stop_signal.unless("the database", warn_of_other_origin(&db, &booking_url)).await?;
         let mapping = booking.rest.mapping().map(AsRef::as_ref);
         stop_signal.unless("the database", note_booking_system(&db, &booking_url, mapping)).await?;
     }

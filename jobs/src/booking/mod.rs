@@ -14,7 +14,10 @@ mod context;
 #[doc(hidden)]
 pub mod freshness;
 pub mod http;
+mod latest_bookings;
 pub mod octo;
+#[doc(hidden)]
+pub mod origin;
 pub(crate) mod proxy;
 mod refusal;
 pub mod rest;

@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use entity::lifecycle::Keys;
 use entity::tables::booking_system;
-use program::StopSignal;
 use program::terminal::{print_error, say};
+use program::{StopSignal, Stopped};
 use tokio_util::sync::CancellationToken;
 
 use super::{Arguments, JobName, once};
@@ -87,20 +87,33 @@ async fn run_once(
     let jobs = match (arguments.job, followed.check_protocol()) {
         (Some(JobName::Cleanup), _) => vec![cleanup(worker_id(), stop.clone())],
         (Some(JobName::Webhooks), _) => vec![webhooks],
-        (None, Err(why)) => {
-            print_error(why);
-            is_refused = true;
-            vec![webhooks, cleanup(worker_id(), stop.clone())]
-        }
-        (Some(JobName::Release) | None, _) => {
+        (Some(JobName::Release), _) => {
             let work = start_work(arguments, (follower, followed), keys, stop_signal).await?;
-            let mut jobs = vec![work.release_job()];
-            if arguments.job.is_none() {
-                // The cleanup comes last, because it may take long and no caller waits for it.
-                jobs.extend([work.webhook_job(), cleanup(work.worker.clone(), work.stop.clone())]);
-            }
+            let jobs = vec![work.release_job()];
             (stop, journal) = (work.stop, Some(work.journal));
             jobs
+        }
+        (None, protocol) => {
+            let started = match protocol {
+                Ok(()) => start_work(arguments, (follower, followed), keys, stop_signal).await,
+                Err(why) => Err(why.into()),
+            };
+            match started {
+                Ok(work) => {
+                    // The cleanup comes last, because it may take long and no caller waits for it.
+                    let cleanup = cleanup(work.worker.clone(), work.stop.clone());
+                    let jobs = vec![work.release_job(), work.webhook_job(), cleanup];
+                    (stop, journal) = (work.stop, Some(work.journal));
+                    jobs
+                }
+                Err(why) if why.is::<Stopped>() => return Err(why),
+                // Wrong settings of the booking system stop only the release job.
+                Err(why) => {
+                    print_error(why);
+                    is_refused = true;
+                    vec![webhooks, cleanup(worker_id(), stop.clone())]
+                }
+            }
         }
     };
     let runs = async {

@@ -9,7 +9,9 @@ use entity::database::{Database, StoreError};
 use entity::tables::server_settings::{self, Model};
 
 use super::booking::AdapterKind;
-use super::{AcceptedArgs, BookingArgs, KeyArgs};
+use super::{AcceptedArgs, BookingArgs, KeyArgs, settle_settings};
+use crate::booking::BookingSystem;
+use crate::booking::origin::{OriginCheck, OriginError};
 use crate::process::boot_clock::millis;
 
 fn note_of(booking: &BookingArgs, keys: &KeyArgs) -> Model {
@@ -94,6 +96,7 @@ pub(crate) struct Follower {
     keys: KeyArgs,
     /// The note of which it has warned.
     warned_of: Mutex<Option<Model>>,
+    origin_check: OriginCheck,
 }
 
 /// The settings that such a program uses.
@@ -110,7 +113,25 @@ pub(crate) struct Followed {
 
 impl Follower {
     pub(crate) fn new(booking: &BookingArgs, keys: &KeyArgs) -> Self {
-        Self { booking: booking.clone(), keys: keys.clone(), warned_of: Mutex::default() }
+        Self {
+            booking: booking.clone(),
+            keys: keys.clone(),
+            warned_of: Mutex::default(),
+            origin_check: OriginCheck::default(),
+        }
+    }
+
+    /// Checks that `system` is the server's booking system. Call it before anything acts on that
+    /// system, or settles a key by its lookups.
+    pub(crate) async fn check_origin(
+        &self,
+        db: &Database,
+        followed: &Followed,
+        system: &dyn BookingSystem,
+    ) -> Result<(), OriginError> {
+        let Some(url) = &self.booking.booking_url else { return Ok(()) };
+        let capabilities = settle_settings(&followed.booking, &followed.keys).capabilities;
+        self.origin_check.run(db, url, system, capabilities.lookup).await
     }
 
     /// Takes the safer of each of its own values and the noted one. A mapping has values of its

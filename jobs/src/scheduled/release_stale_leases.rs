@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use crate::config::{self, Follower};
 use crate::engine::settle::policy::Trigger;
 use crate::engine::settle::{Ended, Outcome, Promise, Settler, Slots};
+use crate::gate::Priority;
 use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
@@ -136,13 +137,16 @@ impl ReleaseStaleLeases {
         failed.map_or(Ok(report), Err)
     }
 
-    /// Takes over the settings that the server has noted by now.
+    /// Takes over the settings that the server has noted by now. Fails if this process has another
+    /// protocol or another booking system.
     pub(super) async fn follow(
         &mut self,
         follower: &Follower,
     ) -> Result<(), Box<dyn Error + Send + Sync>> {
         let followed = follower.read(self.settler.keys().db()).await?;
         followed.check_protocol()?;
+        let system = self.settler.gated_booking(Priority::Settling);
+        follower.check_origin(self.settler.keys().db(), &followed, &*system).await?;
         let mut settings = config::settle_settings(&followed.booking, &followed.keys);
         // The adapter keeps the timeout that it got at the start.
         let timeout_ms = &mut settings.timing.booking_timeout_ms;

@@ -4,6 +4,7 @@ mod crash;
 mod crash_points;
 pub(crate) mod jobs;
 mod leases;
+mod other_origin;
 mod restore_storm;
 mod server_settings;
 mod sweeps;

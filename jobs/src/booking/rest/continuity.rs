@@ -10,10 +10,9 @@ use entity::lifecycle::Keys;
 use entity::tables::{booking_system, reservation};
 
 use super::Mapping;
-use crate::booking::{BookingSystem, Context, Standing, Unknown};
+use crate::booking::latest_bookings::{BookingsLookup, LatestBookings};
+use crate::booking::{BookingSystem, Unknown};
 
-/// Staff may have deleted some of them.
-const BOOKINGS_TO_FIND: u64 = 5;
 const SAMPLE: &str = "00000000-0000-7000-8000-000000000000";
 
 impl Mapping {
@@ -129,14 +128,10 @@ async fn finds_bookings(
     keys: &Keys,
     booking: &dyn BookingSystem,
 ) -> Result<Result<bool, Unknown>, Box<dyn Error>> {
-    let latest = reservation::latest_confirmed(keys.db(), BOOKINGS_TO_FIND).await?;
-    let mut found = Ok(latest.is_empty());
-    for one in &latest {
-        match booking.standing(&Context::of(one.reference(), None, Some(one))).await {
-            Standing::Booked(_) | Standing::Ended { .. } => return Ok(Ok(true)),
-            Standing::Unknown(why) => found = Err(why),
-            Standing::Other | Standing::NotFound => {}
-        }
-    }
-    Ok(found)
+    let latest = LatestBookings::read(keys.db()).await?;
+    Ok(match latest.look_up(booking).await {
+        BookingsLookup::Found => Ok(true),
+        BookingsLookup::FoundInOtherState | BookingsLookup::Denied => Ok(latest.is_empty()),
+        BookingsLookup::Failed(why) => Err(why),
+    })
 }

@@ -21,6 +21,7 @@ use super::report::{self, Report};
 use super::reservations::{self, ReservationsCommand};
 use super::tokens::{self, TokenCommand};
 use super::webhooks::{self, WebhookCommand};
+use crate::booking::origin::warn_of_other_origin;
 use crate::config::{self, BookingArgs, DatabaseArgs, Follower, KeyArgs};
 use crate::gate::Priority;
 use crate::operator::Operator;
@@ -236,6 +237,19 @@ impl Command {
         }
     }
 
+    /// Whether the command writes to the booking system, or stores what a lookup shows. `--force`
+    /// makes no call.
+    const fn acts_on_booking_system(&self) -> bool {
+        match self {
+            Self::Keys(KeysCommand::Lookup(_) | KeysCommand::LookAgain { .. })
+            | Self::Bookings(Bookings::Compare(_)) => false,
+            Self::Keys(KeysCommand::Release { force, .. } | KeysCommand::Resolve { force, .. }) => {
+                !*force
+            }
+            _ => self.may_ask_booking_system(),
+        }
+    }
+
     /// Runs a command that works on keys or reservations, with the settings that follow the
     /// server's. It has no note for standard error.
     async fn as_operator(
@@ -258,6 +272,14 @@ impl Command {
         let booking = booking.map(|booking| {
             config::gate(used.booking).before(booking, Priority::Settling, settings.answer_within)
         });
+        if let (Some(system), Some(url)) = (&booking, &used.booking.booking_url) {
+            if self.acts_on_booking_system() {
+                let check = follower.check_origin(keys.db(), &followed, &**system);
+                stop.unless("the booking system", check).await?;
+            } else if self.may_ask_booking_system() {
+                stop.unless("the database", warn_of_other_origin(keys.db(), url)).await?;
+            }
+        }
         let operator = Operator { keys, booking, settings };
         Ok((stop.unless("the database", command(&operator, used)).await?, None))
     }

@@ -1,0 +1,56 @@
+//! Looks up the latest bookings of the database, to tell whether a booking system is the one that
+//! made them.
+
+use entity::database::{Database, StoreError};
+use entity::tables::reservation::{self, Reservation};
+
+use super::{BookingSystem, Context, Standing, Unknown};
+
+/// One booking is not enough, because staff may have deleted it.
+const BOOKINGS_TO_FIND: u64 = 5;
+
+/// The latest confirmed reservations, newest first.
+pub(super) struct LatestBookings(Vec<Reservation>);
+
+/// What a booking system says about the [`LatestBookings`].
+#[derive(PartialEq, Eq)]
+pub(super) enum BookingsLookup {
+    /// It shows one of them as active or ended.
+    Found,
+    /// It shows one of them only in another state, as when a change waits for approval.
+    FoundInOtherState,
+    /// It denies each of them.
+    Denied,
+    /// It shows none of them, and a lookup failed.
+    Failed(Unknown),
+}
+
+impl LatestBookings {
+    pub(super) async fn read(db: &Database) -> Result<Self, StoreError> {
+        Ok(Self(reservation::latest_confirmed(db, BOOKINGS_TO_FIND).await?))
+    }
+
+    pub(super) const fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(super) fn reservation_ids(&self) -> Vec<String> {
+        self.0.iter().map(|reservation| reservation.id.clone()).collect()
+    }
+
+    pub(super) async fn look_up(&self, system: &dyn BookingSystem) -> BookingsLookup {
+        let mut result = BookingsLookup::Denied;
+        for reservation in &self.0 {
+            let context = Context::of(reservation.reference(), None, Some(reservation));
+            match system.standing(&context).await {
+                Standing::Booked(_) | Standing::Ended { .. } => return BookingsLookup::Found,
+                Standing::Other => result = BookingsLookup::FoundInOtherState,
+                Standing::Unknown(why) if result != BookingsLookup::FoundInOtherState => {
+                    result = BookingsLookup::Failed(why);
+                }
+                Standing::Unknown(_) | Standing::NotFound => {}
+            }
+        }
+        result
+    }
+}
