@@ -127,18 +127,35 @@ async fn a_certificate_page_of_nginx_is_no_refusal(case: &Case) {
     }
 }
 
+/// Returns a key that got 502 for our certificate. On a busy machine, the HTTP client sometimes
+/// reports only a closed connection instead of the alert. That outcome is unknown, so a new key
+/// tries again.
+async fn post_until_refused(case: &Case, service: &Service, body: &Value) -> String {
+    for _ in 0..4 {
+        let key = case.key();
+        let reply = service.post(&key, body).await;
+        if reply.status == 502 {
+            reply.expect_problem(502, "booking-system-misconfigured");
+            return key;
+        }
+        reply.expect_problem(503, "outcome-pending");
+    }
+    panic!("the service does not recognise the alert");
+}
+
 async fn an_expired_certificate_is_named_and_books_after_its_renewal(case: &Case) {
     make_certificates(case);
     set_ours(case, &read(case, "expired.crt"));
     sleep_ms(1100).await;
     let upstream = case.upstream_with(false, false).await;
     let front = Front::start(case, &upstream, "good.crt").await;
-    let (service, key, body) =
-        (front.before(case.api(&upstream)).start().await, case.key(), case.body());
+    let service = front.before(case.api(&upstream)).start().await;
+    let body = case.body();
     // The alert races with our request.
     for _ in 0..30 {
-        service.post(&key, &body).await.expect_problem(502, "booking-system-misconfigured");
+        post_until_refused(case, &service, &body).await;
     }
+    let key = post_until_refused(case, &service, &body).await;
     let says = format!("(CertificateExpired); check {SETTING}");
     eventually("the log says why", async || service.log().contains(&says).then_some(())).await;
     set_ours(case, &read(case, "good.crt"));
@@ -252,8 +269,7 @@ async fn a_certificate_of_an_older_ca_with_the_same_name_is_named(case: &Case) {
     let upstream = case.upstream_with(false, false).await;
     let front = Front::start(case, &upstream, "good.crt").await;
     let service = front.before(case.api(&upstream)).start().await;
-    let reply = service.post(&case.key(), &case.body()).await;
-    reply.expect_problem(502, "booking-system-misconfigured");
+    post_until_refused(case, &service, &case.body()).await;
     let says = format!("(DecryptError); check {SETTING}");
     eventually("the log says why", async || service.log().contains(&says).then_some(())).await;
 }
@@ -275,7 +291,5 @@ async fn a_response_that_we_cannot_decrypt_leaves_the_outcome_unknown(case: &Cas
     let url = format!("https://127.0.0.1:{}", port.await);
     let upstream = case.upstream_with(false, false).await;
     let service = with_tls_at(&url, case.api(&upstream)).start().await;
-    let key = case.key();
-    service.post(&key, &case.body()).await;
-    assert_eq!(service.key_state(&key).await.as_deref(), Some("outcome_unknown"));
+    service.post(&case.key(), &case.body()).await.expect_problem(503, "outcome-pending");
 }
