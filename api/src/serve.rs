@@ -263,8 +263,8 @@ fn is_for_this_machine(settings: &Settings) -> Result<bool, Failure> {
     let listen = settings.http.listen;
     if !listen.ip().is_loopback() {
         return Err(format!(
-            "LISTEN ({listen}) must be a loopback address as long as there is no token; make \
-                 one with {CREATE_TOKEN}"
+            "LISTEN ({listen}) must be a loopback address as long as there is no token; set \
+             API_TOKENS=ACCOUNT:TOKEN, or make one with {CREATE_TOKEN}"
         )
         .into());
     }

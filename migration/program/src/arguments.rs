@@ -31,7 +31,14 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
     {
         return Err(write_manual(command, folder.as_ref()));
     }
-    if let Some(name) = quoted_setting(&command, std::env::vars_os()) {
+    // This is only a warning, because some settings ignore white space and work all the same.
+    if let Some(name) = find_setting(&command, std::env::vars_os(), |value| value.ends_with('\r')) {
+        print_error(format_args!(
+            "warning: the value of {name} ends with a carriage return: save the settings file \
+             with LF line endings instead of CRLF"
+        ));
+    }
+    if let Some(name) = find_setting(&command, std::env::vars_os(), is_quoted) {
         print_error(format_args!(
             "the value of {name} is in quotes, which `docker --env-file` keeps as a part of it: \
              remove them"
@@ -126,11 +133,11 @@ fn one_line(error: &clap::Error, command: &Command) -> String {
     }
 }
 
-/// Finds a setting whose value begins and ends with a quote. No setting needs that, but
-/// `docker --env-file` keeps the quotes of a shell.
-fn quoted_setting(
+/// Names the first setting whose value has a fault. Variables of other programs are left alone.
+fn find_setting(
     command: &Command,
     environment: impl Iterator<Item = (OsString, OsString)>,
+    has_fault: fn(&str) -> bool,
 ) -> Option<String> {
     let settings: BTreeSet<&OsStr> = command.get_arguments().filter_map(Arg::get_env).collect();
     let is_setting = |name: &str| {
@@ -140,9 +147,11 @@ fn quoted_setting(
     };
     let texts = environment
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)));
-    texts.filter(|(name, value)| is_setting(name) && is_quoted(value)).map(|(name, _)| name).min()
+    texts.filter(|(name, value)| is_setting(name) && has_fault(value)).map(|(name, _)| name).min()
 }
 
+/// Whether a value begins and ends with a quote. No setting needs that, but `docker --env-file`
+/// keeps the quotes of a shell.
 #[doc(hidden)]
 #[must_use]
 pub fn is_quoted(value: &str) -> bool {
@@ -212,7 +221,7 @@ mod tests {
     fn a_value_in_quotes_is_found() {
         let command = Command::new("api").arg(Arg::new("token").long("token").env("BOOKING_TOKEN"));
         let found = |name: &str, value: &str| {
-            quoted_setting(&command, [(name.into(), value.into())].into_iter())
+            find_setting(&command, [(name.into(), value.into())].into_iter(), is_quoted)
         };
         for (name, value) in [
             ("BOOKING_TOKEN", "\"abc123\""),

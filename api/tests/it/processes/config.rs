@@ -9,6 +9,8 @@ tests!(sqlite [
     an_empty_setting_is_named_or_harmless: "slow",
     a_misspelt_setting_stops_the_start,
     a_failed_start_prints_no_secret: "slow",
+    a_settings_file_with_crlf_is_named,
+    a_public_address_without_a_token_names_api_tokens,
     a_port_in_use_stops_the_start,
     a_start_that_cannot_look_up_its_bookings_advises_no_deletion,
     help_lists_every_setting,
@@ -72,13 +74,33 @@ async fn a_bad_setting_stops_the_start_and_is_named(case: &Case) {
             "{name}={value} is not named: {stderr}"
         );
     }
-    // A server without tokens may only listen on loopback.
-    let ended = case.api(&upstream).set("LISTEN", format!("0.0.0.0:{}", free_port())).run().await;
-    ended.expect_refusal();
     let ended = case.jobs(&upstream).set("RELEASE_SCHEDULE", "often").run().await;
     ended.expect_refusal();
     let ended = case.jobs(&upstream).arguments(["--once", "keys", "list"]).run().await;
     assert!(ended.expect_refusal().stderr.contains("--once"), "{ended:?}");
+}
+
+/// In a container, a setting is the only way to a token before the first start.
+async fn a_public_address_without_a_token_names_api_tokens(case: &Case) {
+    let ended = case.program("api").set("LISTEN", format!("0.0.0.0:{}", free_port())).run().await;
+    assert!(ended.expect_refusal().stderr.contains("API_TOKENS="), "{ended:?}");
+}
+
+async fn a_settings_file_with_crlf_is_named(case: &Case) {
+    let run = async |program, arguments: &str, settings: &str| {
+        std::fs::write(case.folder().join("settings"), settings).unwrap();
+        let setup = case.program(program).arguments(arguments.split_whitespace());
+        setup.wrapped_by(r#"set -a; . ./settings; exec "$@""#).run().await
+    };
+    for (program, arguments) in [("api", ""), ("reservation-ctl", "report"), ("migration", "up")] {
+        let ended = run(program, arguments, "DATABASE_URL='sqlite://x.db?mode=rwc'\r\n").await;
+        let stderr = &ended.expect_refusal().stderr;
+        assert!(stderr.contains("DATABASE_URL ends with") && stderr.contains("CRLF"), "{stderr}");
+    }
+    for (settings, warns) in [("LEASE=30s\r\n", true), ("LEASE=30s\nNOT_OURS=1\r\n", false)] {
+        let ended = run("api", "token create --account acme", settings).await;
+        assert_eq!(ended.expect_success().stderr.contains("CRLF"), warns, "{ended:?}");
+    }
 }
 
 async fn a_failed_start_prints_no_secret(case: &Case) {
