@@ -220,6 +220,9 @@ fn check_version(if_match: Option<&Condition>, reservation: &Reservation) -> Res
             // A proxy that compresses responses weakens their entity tags.
             "If-Match names the current version by a weak tag, which never matches. Send the tag \
              without `W/`."
+        } else if condition.names_with_suffix(&current) {
+            "If-Match names the current version, but a proxy has altered the tag by adding a \
+             suffix such as `-gzip`. Send the tag without it, or turn off compression in the proxy."
         } else {
             "The reservation has changed. Read it again, then decide whether you still want to \
              change it."

@@ -118,7 +118,7 @@ pub(super) fn text(code: Code) -> Text {
                  current `ETag`. Nothing was changed.",
             to_do: "Read the reservation again and decide whether you still want the change. Then \
                  send it with the new `ETag`. If your tag begins with `W/`, a proxy has weakened \
-                 it: send it without `W/`.",
+                 it: send it without `W/`. Likewise, remove a suffix such as `-gzip`.",
         },
         Code::IfMatchMissing => Text {
             happened: "The request has no `If-Match` header. A change must name the version that \

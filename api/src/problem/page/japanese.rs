@@ -103,7 +103,8 @@ pub(super) fn text(code: Code) -> Text {
         Code::VersionStale => Text {
             happened: "予約は、読み取った後に変更されています。`If-Match` が現在の `ETag` と一致しません。何も変更されていません。",
             to_do: "予約を読み直し、変更がまだ必要かどうかを判断してください。必要であれば、新しい `ETag` を付けて送ってください。`ETag` が `W/` \
-                 で始まる場合は、途中のプロキシが弱い `ETag` に変えています。`W/` を取り除いて送ってください。",
+                 で始まる場合は、途中のプロキシが弱い `ETag` に変えています。`W/` を取り除いて送ってください。\
+                 末尾に `-gzip` などが付いている場合も、同様に取り除いてください。",
         },
         Code::IfMatchMissing => Text {
             happened: "リクエストに `If-Match` \

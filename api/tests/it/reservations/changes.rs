@@ -6,6 +6,7 @@ use crate::support::prelude::*;
 tests!(both [
     a_change_is_made_once_and_only_for_its_version,
     if_match_is_compared_strongly_and_only_for_a_new_key,
+    a_tag_that_a_proxy_altered_is_explained,
     a_refusal_names_its_reservation_in_the_language_of_the_caller,
     a_message_about_no_effect_names_the_operation,
     null_clears_a_member_and_absence_keeps_it,
@@ -121,6 +122,24 @@ async fn if_match_is_compared_strongly_and_only_for_a_new_key(case: &Case) {
         .json(&body)
         .await
         .expect_replay_of(&done);
+}
+
+async fn a_tag_that_a_proxy_altered_is_explained(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    let first = reserve(case, &service).await;
+    let id = first.id();
+    let current = service.patch(&id, &case.key(), &first.etag(), &json!({"quantity": 2})).await;
+    for (etag, cause) in [(current.etag(), "a proxy has altered"), (first.etag(), "has changed")] {
+        for form in ["\"{}-gzip\"", "\"other\", \"{}-br\"", "W/\"{}-gzip\""] {
+            let tag = form.replace("{}", etag.trim_matches('"'));
+            let change = service.patch(&id, &case.key(), &tag, &json!({"quantity": 3})).await;
+            let cancellation = service.delete(&id).header("If-Match", &tag).await;
+            for reply in [change, cancellation] {
+                let problem = reply.expect_problem(412, "version-stale").json();
+                assert!(problem["detail"].as_str().unwrap().contains(cause), "{tag}: {problem}");
+            }
+        }
+    }
 }
 
 fn expect_weak_tag_refused(reply: &Reply) {
