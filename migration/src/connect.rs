@@ -364,6 +364,7 @@ mod tests {
 
     /// As when a service starts during a restore.
     #[tokio::test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
     async fn a_file_that_is_replaced_while_it_is_opened_is_opened_again() {
         let folder = tempfile::tempdir().unwrap();
         let [file, new] = ["x.db", "new.db"].map(|name| folder.path().join(name));

@@ -204,6 +204,7 @@ mod tests {
     }
 
     #[test]
+    #[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")]
     fn the_same_inode_on_another_device_is_another_file() {
         let ours = "1: POSIX  ADVISORY  WRITE 1234 fd:01:7 120 120";
         let other = "2: FLOCK  ADVISORY  WRITE 99 00:2a:7 0 EOF";

@@ -9,15 +9,26 @@ use tokio::signal::unix::{SignalKind, signal};
 /// # Errors
 /// Signals cannot be received.
 pub fn prepare() -> std::io::Result<()> {
-    // Each connection needs a file descriptor, and many systems allow 1024 unless a process asks
-    // for more.
-    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
-    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }) {
+    if let Err(error) = raise_open_file_limit() {
         tracing::debug!(%error, "cannot raise the limit of open files");
     }
     // Beyond `ulimit -f` a write then fails like one to a full disk. Otherwise the signal would end
     // the process.
     signal(SignalKind::from_raw(Signal::XFSZ.as_raw())).map(drop)
+}
+
+/// Asks for as many open files as the system allows. Each connection needs one, and a process
+/// usually starts with a limit of 1024, or 256 on macOS.
+fn raise_open_file_limit() -> rustix::io::Result<()> {
+    /// macOS reports no maximum, but may refuse more than this.
+    const OPEN_MAX: u64 = 10_240;
+    let Rlimit { current, maximum } = getrlimit(Resource::Nofile);
+    let set_limit = |current| setrlimit(Resource::Nofile, Rlimit { current, maximum });
+    let raised = set_limit(maximum);
+    if raised.is_err() && current.is_some_and(|limit| limit < OPEN_MAX) {
+        return set_limit(Some(OPEN_MAX));
+    }
+    raised
 }
 
 /// Processor time and memory.

@@ -6,7 +6,7 @@ use crate::support::service::Setup;
 use sea_orm::ConnectionTrait;
 
 tests!(both [
-    without_storage_nothing_is_booked,
+    without_storage_nothing_is_booked: "needs Linux",
     a_busy_database_delays_requests_but_fails_none,
     a_response_that_cannot_be_stored_yet_is_stored_later,
     a_caller_gets_503_at_the_end_of_the_lease_if_storage_is_down,

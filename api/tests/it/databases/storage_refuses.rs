@@ -5,7 +5,7 @@ use crate::support::Engine;
 use crate::support::prelude::*;
 
 tests!(both [a_disk_with_room_for_claims_only_stops_new_bookings] sqlite [
-    a_full_disk_causes_no_booking_and_no_loss,
+    a_full_disk_causes_no_booking_and_no_loss: "needs Linux",
     a_database_file_can_be_replaced_while_the_service_runs,
     a_read_only_file_is_refused_at_the_start,
 ] postgres [

@@ -5,6 +5,7 @@ mod draining;
 mod incidents;
 mod instruments;
 mod monitoring;
+mod open_files;
 mod shutdown;
 mod starts;
 mod systemd;

@@ -7,7 +7,7 @@ use std::path::Path;
 
 tests!(
     both [a_scrape_answers_while_the_database_is_away] sqlite [
-        every_metric_is_explained_and_every_name_exists,
+        every_metric_is_explained_and_every_name_exists: "needs Linux",
         prometheus_finds_what_the_rules_need: "needs Prometheus",
     ]
 );

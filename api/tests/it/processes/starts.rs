@@ -9,8 +9,8 @@ use crate::support::service::Setup;
 tests!(both [
     output_contains_no_terminal_control_characters,
     every_program_starts_on_the_schema_of_the_next_release,
-    a_command_gives_up_behind_a_lock_and_a_server_waits,
-    a_command_that_meets_a_lock_later_names_its_holder,
+    a_command_gives_up_behind_a_lock_and_a_server_waits: "needs Linux",
+    a_command_that_meets_a_lock_later_names_its_holder: "needs Linux",
 ] sqlite [
     a_sqlite_file_is_created_only_with_its_mode,
     an_unusable_sqlite_side_file_is_named,

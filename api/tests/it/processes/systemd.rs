@@ -7,7 +7,7 @@ use tokio::net::UnixDatagram;
 tests!(
     sqlite [
         systemd_learns_when_a_program_is_ready,
-        the_journal_learns_the_severity_of_each_line,
+        the_journal_learns_the_severity_of_each_line: "needs Linux",
         a_person_runs_commands_as_the_service
     ]
 );

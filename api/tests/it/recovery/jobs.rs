@@ -14,7 +14,7 @@ tests!(both [
     a_scheduler_takes_over_from_a_dead_one,
     a_scheduler_survives_a_database_outage,
     a_paused_scheduler_continues,
-    a_wall_clock_that_is_set_back_stops_no_job,
+    a_wall_clock_that_is_set_back_stops_no_job: "needs Linux",
 ] sqlite [
     a_separate_scheduler_serves_its_health_and_metrics,
     a_run_fails_if_the_booking_system_does_not_answer

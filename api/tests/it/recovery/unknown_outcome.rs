@@ -12,7 +12,7 @@ tests!(both [
     without_deduplication_a_404_is_trusted_only_after_absent_after,
     redirects_and_proxies_are_ignored,
     an_endless_response_costs_no_memory,
-    a_full_accept_queue_unclaims_the_key,
+    a_full_accept_queue_unclaims_the_key: "needs Linux",
 ]);
 
 /// Faults that leave the outcome unknown although the booking was made.

@@ -10,7 +10,7 @@ tests!(both [
     a_long_request_gets_a_short_problem,
     requests_that_fill_the_memory_lock_no_operator_out,
     slow_and_endless_senders_do_not_affect_other_callers: "slow",
-    a_rush_can_connect_while_the_process_gets_no_processor,
+    a_rush_can_connect_while_the_process_gets_no_processor: "needs Linux",
 ]);
 
 async fn a_rush_can_connect_while_the_process_gets_no_processor(case: &Case) {

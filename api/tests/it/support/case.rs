@@ -8,6 +8,7 @@ use super::upstream::Upstream;
 use super::wait::eventually;
 use futures_util::FutureExt;
 use futures_util::future::LocalBoxFuture;
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::{Value, json};
 use std::panic::AssertUnwindSafe;
 use std::path::Path;
@@ -35,6 +36,17 @@ pub struct Case {
     items: AtomicU32,
 }
 
+/// The tests share one process, and some open hundreds of connections. A shell of macOS allows 256.
+fn raise_open_file_limit() {
+    /// macOS reports no maximum, but may refuse more than this.
+    const OPEN_MAX: u64 = 10_240;
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    let current = maximum.or(Some(OPEN_MAX));
+    if let Err(error) = setrlimit(Resource::Nofile, Rlimit { current, maximum }) {
+        eprintln!("cannot raise the limit of open files: {error}");
+    }
+}
+
 /// Runs one test function on one engine.
 pub fn run(engine: Engine, name: &str, test: impl AsyncFnOnce(&Case) + 'static) {
     run_boxed(engine, name, Box::new(|case| Box::pin(async move { test(case).await })));
@@ -44,6 +56,7 @@ pub fn run(engine: Engine, name: &str, test: impl AsyncFnOnce(&Case) + 'static) 
 type Test = Box<dyn for<'a> FnOnce(&'a Case) -> LocalBoxFuture<'a, ()>>;
 
 fn run_boxed(engine: Engine, name: &str, test: Test) {
+    raise_open_file_limit();
     super::programs::build_once();
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .worker_threads(2)

@@ -45,12 +45,13 @@ pub use crate::common::database::Engine;
 /// Plain `cargo test` ignores what needs PostgreSQL or another program. Name that program for one
 /// test as `a: "needs promtool"`, or for all before the lists, as `"needs promtool":`.
 /// Mark a test that takes over five seconds alone in the same way, as `a: "slow"`.
+/// A test that is marked `a: "needs Linux"` is ignored only on other systems.
 macro_rules! tests {
     ($needs:literal: $($lists:tt)*) => { tests!(@lists [$needs] $($lists)*); };
     (
         @lists $all:tt
-        $(both [$($both:ident $(: $both_needs:literal)?),* $(,)?])?
-        $(sqlite [$($sqlite:ident $(: $sqlite_needs:literal)?),* $(,)?])?
+        $(both [$($both:ident $(: $both_needs:tt)?),* $(,)?])?
+        $(sqlite [$($sqlite:ident $(: $sqlite_needs:tt)?),* $(,)?])?
         $(postgres [$($postgres:ident),* $(,)?])?
     ) => {
         mod sqlite {
@@ -67,8 +68,12 @@ macro_rules! tests {
 
 /// One test: the function `name` of the file, on one engine.
 macro_rules! case_on {
-    ($engine:ident $name:ident [$($all_need:literal)?] $($needs:literal)?) => {
+    ($engine:ident $name:ident [] "needs Linux") => {
+        case_on!(#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux")] $engine $name []);
+    };
+    ($(#[$mark:meta])? $engine:ident $name:ident [$($all_need:literal)?] $($needs:literal)?) => {
         #[test]
+        $(#[$mark])?
         $(#[ignore = $all_need])?
         $(#[ignore = $needs])?
         fn $name() {
