@@ -8,7 +8,8 @@ use crate::support::service::Setup;
 use std::collections::BTreeSet;
 
 tests!(both [
-    a_command_creates_no_tables_in_an_empty_database, a_single_cleanup_deletes_all_and_says_so
+    a_command_creates_no_tables_in_an_empty_database,
+    a_single_cleanup_deletes_all_and_says_so: "needs Linux",
 ] sqlite [
     one_tool_has_every_command_and_the_earlier_spellings_work,
     a_group_without_a_command_lists_its_commands,
@@ -16,9 +17,10 @@ tests!(both [
     the_help_of_a_command_shows_only_its_settings,
     a_command_in_another_folder_creates_no_database,
     the_first_token_may_create_the_database,
-    a_single_run_that_runs_out_of_time_fails,
-    a_single_run_shows_its_progress_on_a_terminal,
-    an_empty_list_says_so_only_on_a_terminal,
+    wide_and_combining_characters_keep_a_table_aligned,
+    a_single_run_that_runs_out_of_time_fails: "needs Linux",
+    a_single_run_shows_its_progress_on_a_terminal: "needs Linux",
+    an_empty_list_says_so_only_on_a_terminal: "needs Linux",
 ]);
 
 /// These need what a server has stored.
@@ -227,6 +229,22 @@ async fn an_empty_list_says_so_only_on_a_terminal(case: &Case) {
         assert_eq!(ctl(case, command).run().await.expect_success().stderr, "", "{command}");
         let ended = ctl(case, command).wrapped_by(r#"exec script -qec "$*" /dev/null"#).run().await;
         assert!(ended.expect_success().stdout.contains("no reservation matches"), "{ended:?}");
+    }
+}
+
+async fn wide_and_combining_characters_keep_a_table_aligned(case: &Case) {
+    let (_upstream, service) = case.start_service().await;
+    // Each of these takes seven columns of a terminal.
+    let items = ["ROOM-10", "会議室A", "Cafe\u{301}-10"];
+    for item in items {
+        let body = changed(&case.body(), json!({"item_code": item}));
+        service.settle(&case.key(), &body).await.expect_created();
+    }
+    let ended = ctl(case, "reservations list").run().await;
+    let table = &ended.expect_success().stdout;
+    for item in items {
+        let (_, rest) = table.split_once(item).unwrap();
+        assert_eq!(rest.find(|character| character != ' '), Some(2), "{table}");
     }
 }
 

@@ -13,6 +13,7 @@ use poem_openapi::types::ToJSON;
 use program::terminal::{print_error, printable};
 use serde_json::{Value, json};
 use tokio_util::task::TaskTracker;
+use unicode_width::UnicodeWidthStr as _;
 
 use super::{Action, Settings, operator_name, time_or_date};
 use crate::config::{self, account};
@@ -296,14 +297,19 @@ pub(super) fn time(at: DateTime<Utc>) -> String {
     at.to_rfc3339_opts(SecondsFormat::Secs, true)
 }
 
+/// Fills a cell to `width` columns of a terminal. `format!` would count characters instead.
+fn pad(cell: &str, width: usize) -> String {
+    cell.to_owned() + &" ".repeat(width - cell.width())
+}
+
 /// Aligns the cells. What a guest wrote must not act on the terminal.
 pub(super) fn columns(mut rows: Vec<Vec<String>>) -> String {
     rows.iter_mut().flatten().for_each(|cell| *cell = printable(cell).into_owned());
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
+    let width = |column: usize| rows.iter().map(|row| row[column].width()).max();
     let widths: Vec<_> = (0..rows.first().map_or(0, Vec::len)).filter_map(width).collect();
     let mut text = String::new();
     for row in &rows {
-        let cells = row.iter().zip(&widths).map(|(cell, &width)| format!("{cell:width$}"));
+        let cells = row.iter().zip(&widths).map(|(cell, &width)| pad(cell, width));
         let _ = writeln!(text, "{}", cells.collect::<Vec<_>>().join("  ").trim_end());
     }
     text
