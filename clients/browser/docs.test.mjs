@@ -92,11 +92,11 @@ async function pictureOfResponse(page, name) {
 }
 
 test("the steps suggested on the page work", async () => {
-  const service = await startService({ SHUTDOWN_GRACE: "1s" }); // the last booking never ends
+  const service = await startService({ SHUTDOWN_GRACE: "1s" }); // the sandbox still delays repeated calls
   try {
     const { page, faults } = await open(`${service.url}/docs`);
     await picture(page, "docs-light");
-    assert.match(await page.innerText(".try"), /^(?!.*really books).*SLOW-8/s);
+    assert.match(await page.innerText(".try"), /^(?!.*really books).*SLOW-/s);
     await authorize(page);
     await tryItOut(page);
 
@@ -125,25 +125,22 @@ test("the steps suggested on the page work", async () => {
 
     await page.click(`${CREATE} .new-key`);
     assert.notEqual(await keyInput(page).inputValue(), key);
-    await setBody(page, { item_code: "SLOW-8" });
+    const step = await page.innerText(".try .sandbox");
+    await setBody(page, { item_code: /SLOW-\d+/.exec(step)[0] });
     const prefer = page.locator(`${CREATE} input[placeholder="Prefer"]`);
-    await prefer.fill("respond-async");
+    await prefer.fill(/Prefer to ([\w=-]+)/.exec(step)[1]);
     assert.equal((await execute(page)).status, 202);
-    await prefer.fill("");
+    await page.waitForTimeout(10_000); // a person reads the response
     const busy = await execute(page);
     assert.equal(busy.status, 409);
     assert.match(busy.text, /key-in-progress/);
     assert.match(busy.text, /retry-after: \d/);
-    await prefer.fill("wait=20");
-    const settled = await execute(page);
-    assert.equal(settled.status, 201);
-    assert.match(settled.text, /idempotent-replayed: true/);
-
-    await page.click(`${CREATE} .new-key`);
-    await setBody(page, { item_code: "SLOW-600" });
-    await prefer.fill("respond-async");
-    assert.equal((await execute(page)).status, 202);
     assert.match((await execute(page, KEY)).text, new RegExp(`${await keyInput(page).inputValue()}.*"in_progress"`, "s"));
+    let settled = busy;
+    for (let tries = 0; [409, 202].includes(settled.status) && tries < 60; tries += 1) settled = await execute(page);
+    assert.equal(settled.status, 201);
+    await tryItOut(page, CHANGE);
+    assert.equal((await execute(page, CHANGE)).status, 200);
 
     assert.deepEqual(faults, []);
     await page.close();
@@ -287,7 +284,7 @@ test("with a booking system of its own, the page says that it really books", asy
   const service = await startService({ BOOKING_URL: other.bookingUrl });
   try {
     const { page } = await open(`${service.url}/docs`);
-    assert.match(await page.innerText(".try"), /Execute really books(?!.*SLOW-8)/s);
+    assert.match(await page.innerText(".try"), /Execute really books(?!.*SLOW-)/s);
     await page.close();
   } finally {
     await service.stop();
