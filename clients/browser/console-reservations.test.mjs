@@ -319,7 +319,9 @@ test("an empty day shows the latest reservations, and an empty filter says so", 
     await book("Sailor", { item_code: "BOAT", starts_at: "2032-01-10T09:00:00Z" });
     const { page, problems } = await open(DESK);
     await page.getByRole("heading", { name: "Latest reservations" }).waitFor();
-    await page.locator("#found").getByText("Without a start").waitFor();
+    const cells = page.locator("#found tr", { hasText: "Without a start" }).locator("td");
+    assert.equal(await cells.nth(1).innerText(), "ROOM-101");
+    assert.equal(await page.locator("#found th").nth(1).innerText(), "Item and start");
     await page.getByLabel("Day", { exact: true }).fill("2032-01-10");
     await page.getByLabel("Item").fill("boat");
     await page.keyboard.press("Enter");

@@ -22,7 +22,7 @@ import { CLOCK, counted, DAY, keptFor, when, word } from "./reservation-texts.js
 /** A narrow list leaves out the columns that are marked `roomy`. */
 const MATCHES = [
     "reserved_by",
-    "starts_at",
+    "itemAndStart",
     "quantity roomy",
     "contact roomy",
     "account roomy",
@@ -30,8 +30,8 @@ const MATCHES = [
 ];
 const ARRIVALS = ["starts_at", "reserved_by", "quantity", "contact roomy", "note roomy"];
 
-/** @type {(listed: Listed, column: string, isOfDay: boolean) => (Node | string)[]} */
-function cell({ account, reservation: one }, column, isOfDay) {
+/** @type {(listed: Listed, column: string) => (Node | string)[]} */
+function cell({ account, reservation: one }, column) {
     /** @param {string | null | undefined} text */
     const small = (text) => (text ? [element("small", text)] : []);
     switch (column) {
@@ -41,8 +41,9 @@ function cell({ account, reservation: one }, column, isOfDay) {
                 ...small(one.client_reference),
             ];
         case "starts_at":
-            if (isOfDay) return [when(one.starts_at ?? "", CLOCK)];
-            return [one.starts_at ? when(one.starts_at) : "–", ...small(one.item_code)];
+            return [when(one.starts_at ?? "", CLOCK)];
+        case "itemAndStart":
+            return [one.item_code, ...small(one.starts_at && when(one.starts_at))];
         case "contact":
             return [one.contact?.email ?? "", ...small(one.contact?.phone)];
         case "status":
@@ -63,7 +64,7 @@ function rows(items, columns) {
         const row = body.appendChild(element("tr"));
         row.dataset.id = listed.reservation.id;
         for (const className of columns) {
-            const content = cell(listed, className.split(" ")[0], columns === ARRIVALS);
+            const content = cell(listed, className.split(" ")[0]);
             row.appendChild(element("td", undefined, { className })).append(...content);
         }
     }

@@ -38,6 +38,7 @@ export const WORDS = {
     ],
     arrivals: ["Arrivals on {day}", "{day} の予約"],
     toArrivals: ["Show arrivals", "日別の予約を表示"],
+    itemAndStart: ["Item and start", "商品・開始日時"],
     noArrivals: [
         "No confirmed reservation starts on this day.",
         "この日に始まる確定済みの予約はありません。",
