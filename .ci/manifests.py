@@ -35,7 +35,7 @@ def run(name, command, settings):
     """Starts a container. It sees nothing of this machine's environment."""
     program, *arguments = command
     environment = {"PATH": "/usr/bin:/bin", **IMAGE, **settings}
-    start(name, "env", "-i", *(f"{key}={value}" for key, value in environment.items()), TARGET / program, *arguments)
+    start(name, "env", "-i", f"--chdir={processes.folder}", *(f"{key}={value}" for key, value in environment.items()), TARGET / program, *arguments)
 
 
 def probe(name, port, path="/health/live"):
@@ -98,6 +98,29 @@ def image():
     assert "!rust-toolchain" not in (DEPLOYMENT / "Dockerfile.dockerignore").read_text(), "it would override FROM"
 
 
+def docker_run():
+    """Follows the section on Docker in install.md."""
+    section = (ROOT / "docs/operate/install.md").read_text().split("\n## Docker\n")[1].split("\n## ")[0]
+    commands, request = re.findall(r"```sh\n(.*?)```", section, re.S)
+    dockerfile, tag = re.search(r"docker build -f (\S+) -t (\S+) \.", commands).groups()
+    options = re.search(rf"docker run (.*) {tag}$", commands)[1]
+    port = IMAGE["LISTEN"].split(":")[1]
+    assert f"-p 127.0.0.1:{port}:{port} " in options, "the port is not published"
+    command = yaml.safe_load(re.search(r"^CMD (.+)", (ROOT / dockerfile).read_text(), re.M)[1])
+    run("docker", command, dict(re.findall(r"-e (\w+)=(\S+)", options)))
+    probe("docker", int(port), "/health/ready")
+    response = subprocess.run(["sh", "-ec", request], capture_output=True, text=True)
+    assert response.stdout.startswith("HTTP/1.1 201"), response
+    end("docker", 10)
+
+
+def compose_starts_in_order():
+    text = (DEPLOYMENT / "compose.yaml").read_text()
+    assert text.splitlines()[0].endswith(" up --build"), "Compose would try to pull our image"
+    check = yaml.safe_load(text)["services"]["database"]["healthcheck"]["test"]
+    assert "-h 127.0.0.1" in " ".join(check), "the temporary server of the first start would count as healthy"
+
+
 def psql(name, sql):
     return subprocess.check_output(["psql", "-qAt", f"{DATABASE}/{name}", "-c", sql], text=True).strip()
 
@@ -142,9 +165,11 @@ def compose_with_a_mapping():
 
 def main():
     image()
+    docker_run()
+    compose_starts_in_order()
     create_role_with_password()
     compose_with_a_mapping()
-    print(f"{kubernetes()} containers of Kubernetes and {compose({})} of Compose start, book and stop")
+    print(f"The container of install.md, {kubernetes()} containers of Kubernetes and {compose({})} of Compose start, book and stop")
     return 0
 
 

@@ -1,4 +1,4 @@
-# POSTGRES_PASSWORD=... TOKEN=... docker compose -f docs/deployment/compose.yaml up
+# POSTGRES_PASSWORD=... TOKEN=... docker compose -f docs/deployment/compose.yaml up --build
 # It books in the sandbox. For a real booking system, also set BOOKING_URL and the settings without a value below.
 # The containers see the folder MAPPINGS as /mappings:
 #   MAPPINGS=/srv/mappings BOOKING_PROTOCOL=rest BOOKING_MAPPING=/mappings/pretix.toml
@@ -56,6 +56,7 @@ services:
     image: postgres:17
     environment: { POSTGRES_USER: reservation, POSTGRES_PASSWORD: "${POSTGRES_PASSWORD:?}" }
     volumes: ["database:/var/lib/postgresql/data"]
-    healthcheck: { test: [CMD, pg_isready, -U, reservation], interval: 2s, retries: 30 }
+    # While the image creates the database, a temporary server already responds on the Unix socket.
+    healthcheck: { test: [CMD, pg_isready, -h, 127.0.0.1, -U, reservation], interval: 2s, retries: 30 }
 volumes:
   database:
