@@ -26,7 +26,7 @@ CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
-.PHONY: release-checks test-all test-slow
+.PHONY: check-macos release-checks test-all test-slow
 
 help: ## list the targets
 	@grep -E '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/^([a-z-]+):.*## (.*)/  make \1\t\2/' | expand -t 22
@@ -63,11 +63,14 @@ test-indico: build ## install Indico (needs Python 3.12), start it on loopback, 
 
 test-docs: build tools ## run the commands, cron lines and nginx.conf of the pages, and test the alert rules
 	.ci/links
+	.ci/shell-blocks
+	.ci/needs 'zsh --version' zsh -- 'openssl version' openssl
 	.ci/readme README.md
-	.ci/readme README.ja.md
+	.ci/readme --zsh README.md
+	.ci/readme --zsh README.ja.md
 	.ci/readme docs/operate/jobs.md
 	BOOKING_PROTOCOL=octo .ci/readme docs/connect/octo.md
-	.ci/needs 'command -v sqlite3' sqlite3 -- 'ls /usr/sbin/nginx || command -v nginx' nginx-light -- 'openssl version' openssl
+	.ci/needs 'command -v sqlite3' sqlite3 -- 'ls /usr/sbin/nginx || command -v nginx' nginx-light
 	.ci/nginx
 	bash -c 'source .ci/python && .ci/credentials'
 	.ci/with-postgres bash -c '.ci/readme docs/start/idempotency.md && .ci/readme docs/start/idempotency.ja.md'
@@ -160,6 +163,9 @@ planted: tools ## remove single guards in a copy, and see that a test notices ea
 # The parts run one after the other, also under -j. Make goes on after a part has failed, and names it.
 release-checks: ## run the slow checks that need no container, before a release: CONTRIBUTING.md
 	$(MAKE) -j1 --keep-going compat upgrade accepted test-pretix test-indico planted SINCE=$(RELEASED)
+
+check-macos: ## run `cargo check` for macOS, before a release (needs rustup or micromamba; installs Zig)
+	.ci/macos
 
 mutants: ## run cargo-mutants over what decides about keys, for an hour or two (MUTANTS="jobs --re src/engine/settle/policy.rs")
 	@cargo mutants --version 2>/dev/null | grep -qx 'cargo-mutants $(CARGO_MUTANTS_VERSION)' || \

@@ -1,10 +1,12 @@
 """Follows docs/api/sdks.md as printed, in an empty folder, and runs its programs through a faulty proxy.
+Also generates an SDK as the READMEs do.
 
 python sdk_page.py
 """
 
 import re
 import subprocess
+import sys
 import tempfile
 from pathlib import Path
 
@@ -43,7 +45,23 @@ def follow(language: str, service: Service, folder: Path) -> None:
     print(f"{language}: the page's program waits, books once, and stops at a refusal", flush=True)
 
 
+def generate_with_pipx(folder: Path) -> None:
+    """Runs the command of both READMEs with a PATH that has pipx, but none of our other Python tools."""
+    (command,) = {line for page in ROOT.glob("README*.md") for line in page.read_text().splitlines() if line.startswith("pipx run")}
+    for source in [ROOT / "openapi.yaml", ROOT / "clients", Path(sys.executable).with_name("pipx")]:
+        (folder / source.name).symlink_to(source)
+    pin_versions = "grep -E '^(openapi-python-client|ruff)==' clients/requirements.txt >versions"
+    settings = 'export PATH="$PWD:/usr/bin:/bin" PIPX_HOME="$PWD/home" PIP_CONSTRAINT="$PWD/versions"'
+    done = shell(f"{pin_versions}; {settings}; {command}", folder)
+    assert done.returncode == 0 and "Warning" not in done.stdout + done.stderr, done
+    (project,) = folder.glob("*/pyproject.toml")
+    assert shell(f"git check-ignore {project.parent.name}", ROOT).returncode == 0, "the SDK would be an untracked folder"
+    print("pipx: the README's command generates an SDK without a warning", flush=True)
+
+
 def main() -> None:
+    with tempfile.TemporaryDirectory() as folder:
+        generate_with_pipx(Path(folder))
     for language in ["Python", "TypeScript"]:
         with Service() as service, tempfile.TemporaryDirectory() as folder:
             follow(language, service, Path(folder))

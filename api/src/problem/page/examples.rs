@@ -29,8 +29,12 @@ fn command(code: Code) -> String {
             format!("for i in 1 2; do {} & done; wait", post("\"two-at-once\"", &data("SLOW-5")))
         }
         Code::ReservationBusy => format!(
-            "# while another request changes the reservation\n\
-             curl -i -X DELETE {SERVER}/reservations/$ID"
+            "ID=$({} | tr -d '\\r' | sed -n 's|^location: .*/||p')\n\
+             curl -i -X DELETE {SERVER}/reservations/$ID",
+            post(
+                "\"running-'$RANDOM'\"",
+                &format!("-s -H 'Prefer: respond-async' {}", data("SLOW-5"))
+            )
         ),
         Code::OutcomeUnknown => {
             format!(

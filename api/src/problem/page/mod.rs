@@ -137,6 +137,8 @@ mod tests {
                     html.contains("curl ") && !html.contains("<script") && !html.contains("src="),
                     "{code:?}"
                 );
+                // Interactive zsh would take a comment for a command.
+                assert!(!examples::curl(code, "").contains('#'), "{code:?}");
                 for words in [text.happened, text.to_do] {
                     assert!(words.matches('`').count() % 2 == 0, "{code:?}: {words}");
                     assert_eq!(
