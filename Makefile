@@ -24,6 +24,8 @@ CARGO_MUTANTS_VERSION := 27.1.0
 CARGO_DEB_VERSION := 3.8.0
 CARGO_SEMVER_CHECKS_VERSION := 0.51.0
 JSON_SERVER_VERSION := 0.17.4
+DJANGO := django==5.2.20 djangorestframework==3.18.3
+DJANGO_FILTER := django-filter==26.2
 
 .PHONY: accepted package test-package ha upgrade cells sbom help build test test-contract test-clients test-browser test-pretix test-indico lint lint-openapi openapi chaos bench backlog bench-short planted mutants cargo-deny deny advisories compat tools sql test-docs
 .PHONY: check-macos release-checks test-all test-slow
@@ -52,8 +54,12 @@ tools:
 		-- 'ls /usr/sbin/pgbouncer || command -v pgbouncer' pgbouncer \
 		-- 'promtool --version' prometheus \
 		-- 'npm --version' nodejs npm \
+		-- 'python3 -c "import ensurepip"' python3 python3-venv \
 		-- 'command -v "$${CHROMIUM:-chromium-headless-shell}" || command -v chromium' chromium-headless-shell
 	[ -e target/json-server/node_modules/.bin/json-server ] || npm install --silent --no-audit --no-fund --ignore-scripts --prefix target/json-server json-server@$(JSON_SERVER_VERSION)
+	[ -e target/django/filter/django_filters ] || { python3 -m venv --clear target/django && \
+		target/django/bin/pip install -q --disable-pip-version-check --no-compile $(DJANGO) && \
+		target/django/bin/pip install -q --disable-pip-version-check --no-deps --target target/django/filter $(DJANGO_FILTER); }
 
 test-pretix: build ## install pretix (600 MB), start it on loopback, and test mappings/pretix.toml against it
 	.ci/with-postgres .ci/with-pretix cargo test --workspace --test it pretix:: -- --ignored --nocapture --test-threads=1

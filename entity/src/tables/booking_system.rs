@@ -5,7 +5,9 @@ use sea_orm::entity::prelude::*;
 use sea_orm::sea_query::OnConflict;
 use sea_orm::{ActiveValue::Set, Condition, QuerySelect as _, QueryTrait as _};
 
+use super::operator_action::{OperatorAction, Subject};
 use super::reservation::row as reservation;
+use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 
 #[derive(Debug, Clone, PartialEq, Eq, DeriveEntityModel)]
@@ -16,7 +18,8 @@ pub struct Model {
     pub id: i32,
     /// Scheme, host and port of the latest `BOOKING_URL`. Its path may hold a secret.
     pub origin: String,
-    /// With a mapping: a sample of the form of its references.
+    /// With a mapping: a sample of the form of its references. Without `[find]`, a hash of
+    /// `BOOKING_URL` follows.
     pub mapping: Option<String>,
 }
 
@@ -46,6 +49,32 @@ pub async fn note(db: &Database, origin: &str, mapping: Option<String>) -> Resul
         OnConflict::column(Column::Id).update_columns([Column::Origin, Column::Mapping]).to_owned(),
     );
     db.execute_aside("note booking system", &upsert.into_query()).await.map(|_| ())
+}
+
+statement!(MOVE as Sql, {
+    Sql::new(
+        "move booking system",
+        "UPDATE booking_system SET origin = $1, mapping = $2 WHERE mapping = $3",
+    )
+});
+
+/// Replaces the noted mapping, and writes the audit log in the same commit. Returns false if the
+/// note is no longer the one from `before`.
+#[doc(hidden)]
+pub async fn note_move(
+    db: &Database,
+    origin: &str,
+    before: &str,
+    after: &str,
+    action: &OperatorAction,
+) -> Result<bool, StoreError> {
+    let tx = db.begin().await?;
+    let is_moved = tx.execute(&MOVE, vec![origin.into(), after.into(), before.into()]).await? == 1;
+    if is_moved {
+        action.write(&tx, Subject { reference: "BOOKING_URL", account: "", attempt: 0 }).await?;
+    }
+    tx.commit().await?;
+    Ok(is_moved)
 }
 
 /// Names the booking system that this database was used with. `None`: it has seen the built-in

@@ -819,6 +819,11 @@ INSERT INTO booking_reference (id, reference, reservation_id, created_at_ms)
   AND attempt = $3
   AND state = 'released';
 
+-- entity::tables::booking_system::MOVE
+UPDATE booking_system
+  SET origin = $1, mapping = $2
+  WHERE mapping = $3;
+
 -- entity::tables::broken_promise::DELETE_ENDED
 DELETE FROM broken_promise
   WHERE NOT ((SELECT 1 FROM idempotency_key

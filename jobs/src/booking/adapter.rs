@@ -296,6 +296,11 @@ pub enum Fault {
     /// The booking may be on another page of the list.
     #[error("the list has more pages, and the first does not show the booking")]
     ListIncomplete,
+    #[error("BOOKING_MAPPING has no [find], so nothing can be looked up")]
+    NoFind,
+    /// The refusal may mean "duplicate", and no lookup can tell.
+    #[error("a refusal after a call with an unknown outcome, which may have taken effect")]
+    RefusedRepetition,
     /// `OCTO_ITEMS` names the item, but the supplier does not. An operator can correct that.
     #[error("the supplier does not list the item")]
     NotInCatalogue,
@@ -360,6 +365,7 @@ impl Fault {
             | Self::LoginRefused { .. }
             | Self::CertificateRefused(_)
             | Self::NotInCatalogue
+            | Self::NoFind
             | Self::Missing
             | Self::Expression => FaultClass::Misconfigured,
             Self::NoConnection(_)
@@ -377,6 +383,7 @@ impl Fault {
             | Self::Cached
             | Self::Outdated
             | Self::ListIncomplete
+            | Self::RefusedRepetition
             | Self::NotBuilt
             | Self::LeaseTooShort => FaultClass::Unavailable,
         }

@@ -55,6 +55,12 @@ pub(crate) enum OriginError {
          changed. Set BOOKING_URL as for the server, or try again"
     )]
     LookupFailed(DifferentOrigins, Unknown),
+    #[error(
+        "the latest server has another BOOKING_URL or BOOKING_MAPPING, and without [find] no lookup \
+         can compare them, so nothing was changed. Use the settings of the server; to change them, \
+         start `api` first"
+    )]
+    OtherMappingSettings,
     #[error(transparent)]
     Store(#[from] StoreError),
 }

@@ -54,12 +54,13 @@ impl CertificateArgs {
 #[derive(Debug, Clone, Args)]
 #[command(next_help_heading = "Booking system")]
 pub struct BookingArgs {
+    // This comes first, because it reads the URL and other settings before clap removes them.
+    #[command(flatten)]
+    pub rest: RestArgs,
     /// Base URL of the booking system; without it `api` starts its sandbox
     #[arg(long, env, value_name = "URL", hide_env_values = true)]
     #[arg(value_parser = base_address, global = true)]
     pub booking_url: Option<Url>,
-    #[command(flatten)]
-    pub rest: RestArgs,
     /// Protocol of the booking system [default: http]
     #[arg(long, env, value_name = "PROTOCOL")]
     #[arg(value_parser = protocol(), global = true)]

@@ -130,6 +130,11 @@ impl Follower {
         system: &dyn BookingSystem,
     ) -> Result<(), OriginError> {
         let Some(url) = &self.booking.booking_url else { return Ok(()) };
+        if let Some(mapping) = self.booking.rest.mapping()
+            && mapping.conflicts_with_server(db).await?
+        {
+            return Err(OriginError::OtherMappingSettings);
+        }
         let capabilities = settle_settings(&followed.booking, &followed.keys).capabilities;
         self.origin_check.run(db, url, system, capabilities.lookup).await
     }

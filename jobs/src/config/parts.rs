@@ -108,7 +108,7 @@ fn capabilities(booking: &BookingArgs) -> Capabilities {
     let (idempotent, lookup) = match booking.adapter_kind() {
         AdapterKind::Http => (booking.booking_idempotent, booking.booking_lookup),
         AdapterKind::Octo => (true, true),
-        AdapterKind::Rest(mapping) => (mapping.deduplicates.is_some(), true),
+        AdapterKind::Rest(mapping) => (mapping.deduplicates.is_some(), mapping.has_find()),
     };
     Capabilities { idempotent, lookup }
 }

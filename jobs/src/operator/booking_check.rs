@@ -12,7 +12,7 @@ use program::StopSignal;
 use program::terminal::show;
 
 use crate::booking::adapter::{Adapter, Fault, Lookup, Sent};
-use crate::booking::rest::Mapping;
+use crate::booking::rest::{CHECK_CREDENTIALS, Mapping};
 use crate::booking::{Booking, Context, Created, NewBooking, Refusal, transcript};
 use crate::engine::settle::SettleSettings;
 use crate::process::boot_clock::BootInstant;
@@ -30,14 +30,16 @@ const ASCII_GUEST: &str = "Connection Check";
 pub(crate) struct Findings {
     /// The system refused [`GUEST`], and booked a name in ASCII.
     pub(crate) needs_ascii: bool,
-    /// Nobody decided about the booking or its change, so the check withdrew it.
-    pub(crate) was_withdrawn: bool,
+    /// Nobody decided about the booking or its change.
+    pub(crate) was_undecided: bool,
+    /// The id of the booking that stays, because the mapping has no `[cancel]`.
+    pub(crate) kept_id: Option<String>,
     /// How long the system took to refuse a second booking of the slot.
     pub(crate) clash_refused_in_ms: Option<i64>,
 }
 
 /// Reads only, unless there is a request to `book`. `items` are requests to look up; without any,
-/// it looks up a bare reference. Prints its steps.
+/// it looks up a bare reference, unless there is a `mapping`. Prints its steps.
 /// After a signal it still cancels its bookings; a second one ends that, too.
 /// With `clash`, it asks for the booked slot under a second reference.
 ///
@@ -53,16 +55,18 @@ pub(crate) async fn run(
     stop: &mut StopSignal,
 ) -> Result<Findings, Vec<String>> {
     let check = Check { system, settings, mapping };
-    let mut trials = book.map(|(details, extras)| [(); 4].map(|()| Trial::new(details, extras)));
+    let mut trials = book.map(|(details, extras)| [(); 5].map(|()| Trial::new(details, extras)));
     let mut findings = Findings::default();
     let (mut wrong, doubts) = transcript::record(async {
         let steps = async {
             check.read(items).await?;
-            let Some([first, in_ascii, rival, second]) = &mut trials else { return Ok(()) };
+            let Some([first, in_ascii, rival, successor, second]) = &mut trials else {
+                return Ok(());
+            };
             let booked = match check.book(first).await {
                 Err(why) if first.was_refused && first.details.reserved_by == GUEST => {
                     step(format_args!("For \"{GUEST}\", {why}. Trying a name in ASCII"));
-                    for trial in [&mut *in_ascii, &mut *rival, &mut *second] {
+                    for trial in [&mut *in_ascii, &mut *rival, &mut *successor, &mut *second] {
                         trial.details.reserved_by = ASCII_GUEST.into();
                     }
                     check.book(in_ascii).await?;
@@ -80,8 +84,18 @@ pub(crate) async fn run(
                 findings.clash_refused_in_ms = check.clash(rival).await?;
                 check.expect_booking(booked).await?;
             }
-            check.change_and_cancel(booked).await?;
-            findings.was_withdrawn = booked.is_pending;
+            check.read_and_change(booked).await?;
+            findings.was_undecided = booked.is_pending;
+            if !check.can_cancel() {
+                findings.kept_id = booked.ids.first().cloned();
+                booked.may_exist = false;
+                return Ok(());
+            }
+            if check.lacks_find() {
+                check.cancel_by_id(booked, successor).await?;
+            } else {
+                check.cancel_twice(booked).await?;
+            }
             if settings.capabilities.idempotent {
                 check.book_two_copies(second).await
             } else {
@@ -128,7 +142,7 @@ struct Trial {
     extras: Extras,
     /// The ids of its bookings. There should be one.
     ids: BTreeSet<String>,
-    /// A request that may have booked was sent.
+    /// A request that may have booked was sent, and the cleanup has to deal with it.
     may_exist: bool,
     /// The response says that nothing was booked.
     was_declined: bool,
@@ -185,10 +199,20 @@ fn step(what: impl Display) {
 }
 
 impl Check<'_> {
+    fn can_cancel(&self) -> bool {
+        self.mapping.is_none_or(Mapping::has_cancel)
+    }
+
+    fn lacks_find(&self) -> bool {
+        self.mapping.is_some_and(|mapping| !mapping.has_find())
+    }
+
     async fn read(&self, items: &[Details]) -> Result<(), String> {
-        step("Checking the address and the credentials");
+        if self.mapping.is_none() || !items.is_empty() {
+            step("Checking the address and the credentials");
+        }
         self.system.check().await.map_err(|error| error.to_string())?;
-        if items.is_empty() {
+        if self.mapping.is_none() && items.is_empty() {
             return self.expect_absence(None).await;
         }
         for details in items {
@@ -230,8 +254,19 @@ impl Check<'_> {
     /// Leaves a booking that stands, or that waits for approval.
     async fn book(&self, trial: &mut Trial) -> Result<(), String> {
         let result = self.request(trial).await;
+        if self.mapping.is_some() && result == Sent::NoEffect(Fault::NotAccepted { status: 401 }) {
+            return Err(format!("the booking gave {}; {CHECK_CREDENTIALS}", said(&result)));
+        }
         if !has_arrived(&result) {
             return Err(format!("the booking gave {}", said(&result)));
+        }
+        if self.lacks_find()
+            && let Sent::Done { result: booking, .. } = &result
+        {
+            let fields = booking.shown.differences(&trial.details).join(", ");
+            if !fields.is_empty() {
+                return Err(format!("the response shows other values than were sent: {fields}"));
+            }
         }
         self.expect_booking(trial).await?;
         // Only now is there certainly a booking that a search without its filter would return.
@@ -246,8 +281,11 @@ impl Check<'_> {
                 result,
                 Sent::Done { .. } | Sent::Pending { .. } | Sent::Unknown(Fault::Exists)
             ) {
-                let advice =
-                    self.of_mapping("; add a rule `exists`, or write `deduplicates = false`");
+                let advice = if self.lacks_find() {
+                    "; write `deduplicates = false`"
+                } else {
+                    self.of_mapping("; add a rule `exists`, or write `deduplicates = false`")
+                };
                 return Err(format!(
                     "the repeated booking gave {}, which does not prove that the system \
                      deduplicates{advice}",
@@ -318,8 +356,8 @@ impl Check<'_> {
         }
     }
 
-    /// The rest of a booking's life. Callers cannot read or change one that waits for approval.
-    async fn change_and_cancel(&self, trial: &mut Trial) -> Result<(), String> {
+    /// Callers cannot read or change a booking that waits for approval.
+    async fn read_and_change(&self, trial: &mut Trial) -> Result<(), String> {
         if self.settings.capabilities.lookup && !trial.is_pending {
             step("Reading it for a caller");
             match self.system.inspect(&trial.context()).await {
@@ -344,7 +382,55 @@ impl Check<'_> {
                     .into(),
             );
         }
-        self.cancel_twice(trial).await
+        Ok(())
+    }
+
+    /// Cancels without lookups, and tests `reuses_ids = false` with a second booking. The repeated
+    /// cancellation comes after that test, because with a reused id it could hit a guest's booking.
+    async fn cancel_by_id(&self, first: &mut Trial, successor: &mut Trial) -> Result<(), String> {
+        let key = new_key();
+        self.cancel_active(first, &key).await?;
+        step("Booking once more, which must give another id");
+        let result = self.request(successor).await;
+        if !matches!(result, Sent::Done { .. }) {
+            return Err(format!("the booking after the cancellation gave {}", said(&result)));
+        }
+        if successor.ids == first.ids {
+            return Err("the system gave the id of the cancelled booking to the next one, so a \
+                        repeated cancellation would hit another guest. `reuses_ids = false` is \
+                        wrong: add [find], or remove [cancel]"
+                .into());
+        }
+        step("Repeating the first cancellation");
+        let repeated = self.system.cancel(&first.context(), &key).await;
+        if !matches!(repeated, Sent::Done { .. }) {
+            return Err(format!(
+                "the second cancellation gave {}; add a rule `done` whose `when` recognises a \
+                 booking that is cancelled already",
+                said(&repeated)
+            ));
+        }
+        self.cancel_active(successor, &new_key()).await
+    }
+
+    async fn cancel_active(&self, trial: &mut Trial, key: &str) -> Result<(), String> {
+        step("Cancelling");
+        let result = self.system.cancel(&trial.context(), key).await;
+        if !self.has_cancelled(&result) {
+            return Err(format!(
+                "the cancellation of an active booking gave {}; it needs a 2xx that a rule calls \
+                 `done`, so check the path and the rules of [cancel]",
+                said(&result)
+            ));
+        }
+        trial.may_exist = false;
+        Ok(())
+    }
+
+    /// Whether a call has cancelled an active booking. Without `[find]` only a 2xx shows that,
+    /// because a 404 that the file calls `done` may come from a wrong path.
+    fn has_cancelled(&self, result: &Sent) -> bool {
+        matches!(result, Sent::Done { status, .. } if *status < 300 || !self.lacks_find())
     }
 
     /// A proxy may send a request twice. The engine believes a refusal if a lookup then finds
@@ -624,7 +710,10 @@ impl Check<'_> {
         for booking_id in ids {
             let result =
                 self.system.cancel(&Context { booking_id, ..trial.context() }, &new_key()).await;
-            is_cancelled &= matches!(result, Sent::Done { .. });
+            is_cancelled &= self.has_cancelled(&result);
+        }
+        if has_lookup && !self.can_cancel() {
+            return trial.was_found && has_ended(&self.look_up(trial).await);
         }
         if has_lookup {
             return has_ended(&self.look_up_until(trial, "it has ended", has_ended).await)

@@ -29,7 +29,7 @@ impl OperatorError {
             ),
             Self::NothingToAsk => {
                 "the booking system supports neither lookups nor deduplication (BOOKING_LOOKUP, \
-                 BOOKING_IDEMPOTENT)"
+                 BOOKING_IDEMPOTENT, or BOOKING_MAPPING)"
                     .into()
             }
             Self::NotUnknown(state) => format!("the key is {state}"),

@@ -154,7 +154,7 @@ async fn values_without_an_order_prove_no_list_complete(case: &Case) {
         ("headers.page < headers.total", "`| int`"),
         ("body | length != headers.total", "`| int`"),
         ("not (true and body | length == headers.total)", "`| int`"),
-        ("body | length >= none", "`| int`"),
+        ("body | length >= none", "with the page size"),
         ("body | length != headers.typo", "undefined value"),
     ] {
         let ended = system.check(&[("true", complete)]).await;

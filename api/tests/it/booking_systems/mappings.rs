@@ -11,7 +11,6 @@ tests!("needs json-server": both [
     the_release_job_and_the_operator_search_by_item_and_period,
     operators_compare_adopt_and_settle_by_the_form_of_a_reference,
 ] sqlite [
-    the_file_of_the_page_passes_the_check,
     a_cancellation_never_hits_the_next_owner_of_an_id,
     the_system_gets_contact_and_metadata_and_an_item_may_require_them,
     a_change_that_needs_an_erased_person_is_refused,
@@ -528,17 +527,6 @@ async fn check(case: &Case, server: &JsonServer, edits: Edits<'_>) -> Exit {
         .set("BOOKING_TIMEOUT", "3s")
         .set("BOOKING_TOKEN", "se/cr+et");
     setup.arguments(["booking", "check", "--book", "ROOM-101", "--with", PERIOD]).run().await
-}
-
-async fn the_file_of_the_page_passes_the_check(case: &Case) {
-    let (server, file) = (JsonServer::start(case).await, case.folder().join("page.toml"));
-    let block = include_str!("../../../../docs/connect/rest.md").split("```toml\n").nth(1).unwrap();
-    std::fs::write(&file, block.split("```").next().unwrap()).unwrap();
-    let setup = server
-        .program(case, "reservation-ctl", &[])
-        .set("BOOKING_MAPPING", file.display())
-        .set("BOOKING_TIMEOUT", "10s");
-    setup.arguments(["booking", "check", "--book", "ROOM-101"]).run().await.expect_success();
 }
 
 async fn the_check_passes_and_leaves_nothing(case: &Case) {

@@ -189,8 +189,17 @@ impl RestBookingSystem {
         context: &Context<'_>,
         key: &str,
     ) -> Result<Sent, Unanswered> {
-        // Whatever else staff have entered, it must not keep the booking from being cancelled.
-        let (rows, _) = self.existing(context, &self.lagging(context)).await?;
+        let Some(call) = &self.mapping.cancel else {
+            return Err(refused(
+                "Only staff can cancel this booking, in the booking system.".into(),
+            ));
+        };
+        let rows = if self.mapping.has_find() {
+            // Whatever else staff have entered, it must not keep the booking from being cancelled.
+            self.existing(context, &self.lagging(context)).await?.0
+        } else {
+            vec![super::without_find::stored_row(context)?]
+        };
         let Some(row) = ours(&rows, context)? else {
             let result = Applied { was_absent: rows.is_empty(), ..Applied::default() };
             return Ok(Sent::Done { status: 200, result });
@@ -199,7 +208,7 @@ impl RestBookingSystem {
         if context.was_sent && context.booking_id.is_some() && !row.has_id(context.booking_id) {
             return Err(Unanswered::NoEffect(Fault::OtherBooking));
         }
-        let (call, scope) = (&self.mapping.cancel, self.scope(context, context.details));
+        let scope = self.scope(context, context.details);
         let response = match self.send_to(row, Purpose::Cancel, call, &scope, context, key).await {
             // Nothing was sent. Without a stand-in, nobody could cancel this booking any more.
             Err(Unanswered::NoEffect(Fault::Expression)) if context.is_erased() => {

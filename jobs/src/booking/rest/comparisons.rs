@@ -4,6 +4,7 @@
 //! `body | length < headers['x-per-page']` would call every page the last one, and the service
 //! would book again. The library has no hook for operators, so each comparison becomes a filter.
 
+use minijinja::value::ValueKind;
 use minijinja::{Error, ErrorKind, Value};
 
 use super::language::failure;
@@ -55,7 +56,7 @@ fn rewrite_group(rest: &mut &str, is_strict: bool, is_group_negated: bool) -> St
 }
 
 /// Consumes a quoted text, a name with its dots, an operator, or one character.
-fn next_token<'a>(rest: &mut &'a str) -> &'a str {
+pub(super) fn next_token<'a>(rest: &mut &'a str) -> &'a str {
     let is_of_name = |c: char| c.is_alphanumeric() || "_.".contains(c);
     let length = match rest.chars().next() {
         Some(quote @ ('\'' | '"')) => {
@@ -81,8 +82,8 @@ fn next_token<'a>(rest: &mut &'a str) -> &'a str {
 /// Evaluates a `chain` of operands with the operators between them. Values of different kinds have
 /// no order. Unless it `is_strict`, none is below everything, as in `body.error_code > 0`.
 ///
-/// A header that is no number differs from every count. `needs_numbers` is the operator with which
-/// that would prove a list complete.
+/// A header that is no number differs from every count, and "yes" differs from true.
+/// `needs_numbers` is the operator with which that would prove a list complete.
 pub(super) fn compare(chain: &Value, is_strict: bool, needs_numbers: &str) -> Result<bool, Error> {
     for link in Vec::from_iter(chain.try_iter()?).windows(3).step_by(2) {
         let (left, operator, right) = (&link[0], link[1].as_str().unwrap_or_default(), &link[2]);
@@ -93,11 +94,25 @@ pub(super) fn compare(chain: &Value, is_strict: bool, needs_numbers: &str) -> Re
         // The ids "07" and "7" stay different.
         let numbers = number(left).zip(number(right));
         let numbers = numbers.filter(|_| is_order || left.kind() != right.kind());
-        let (left, right) = numbers.unwrap_or_else(|| (left.clone(), right.clone()));
+        let booleans = boolean(left).zip(boolean(right)).filter(|_| left.kind() != right.kind());
+        let (left, right) = numbers.or(booleans).unwrap_or_else(|| (left.clone(), right.clone()));
         let is_mixed = left.kind() != right.kind() || number(&left).xor(number(&right)).is_some();
         let has_text = left.as_str().or(right.as_str()).is_some();
         let has_number = left.is_number() || right.is_number();
         let has_no_order = is_order && is_mixed && (is_strict || (has_text && has_number));
+        if has_no_order && (left.is_none() || right.is_none()) {
+            return Err(failure(
+                "it compares with null, which may mean \"not counted\"; compare the number of rows \
+                 with the page size instead, as in `body.results | length < 100`",
+            ));
+        }
+        let has_boolean = left.kind() == ValueKind::Bool || right.kind() == ValueKind::Bool;
+        if operator == needs_numbers && has_text && has_boolean {
+            return Err(failure(
+                "it compares true or false with another word; compare the header with the text \
+                 that it has on the last page",
+            ));
+        }
         if has_no_order || (operator == needs_numbers && has_text && has_number) {
             return Err(failure(
                 "it compares a number with something else; give `| int` a text with only digits",
@@ -116,6 +131,13 @@ pub(super) fn compare(chain: &Value, is_strict: bool, needs_numbers: &str) -> Re
         }
     }
     Ok(true)
+}
+
+fn boolean(value: &Value) -> Option<Value> {
+    match value.as_str() {
+        Some(text) => text.trim().to_ascii_lowercase().parse::<bool>().ok().map(Value::from),
+        None => (value.kind() == ValueKind::Bool).then(|| value.clone()),
+    }
 }
 
 fn number(value: &Value) -> Option<Value> {

@@ -6,20 +6,69 @@
 
 use std::error::Error;
 
+use entity::database::{Database, StoreError};
 use entity::lifecycle::Keys;
 use entity::tables::{booking_system, reservation};
+use reqwest::Url;
+use sha2::{Digest as _, Sha256};
 
 use super::Mapping;
 use crate::booking::latest_bookings::{BookingsLookup, LatestBookings};
 use crate::booking::{BookingSystem, Unknown};
 
 const SAMPLE: &str = "00000000-0000-7000-8000-000000000000";
+/// Separates the sample from the hash of `BOOKING_URL`, in the note of a file without `[find]`.
+const AT_URL: &str = "-at-";
+/// Ends that note if the file claims deduplication.
+const DEDUPLICATES: &str = "-deduplicates";
+const OTHER_URL: &str = "this database was used with another BOOKING_URL, and without [find] nothing \
+     shows whether this is the same booking system. Give all processes the same BOOKING_URL. If the \
+     system has moved and kept its ids, run `reservation-ctl booking moved --reason ...` with the \
+     new URL";
+const LEAVE_SANDBOX: &str =
+    "Stop the server of the sandbox and delete the folder data/, or use another DATABASE_URL";
 
 impl Mapping {
     /// The table `booking_system` notes this of a mapping. It changes with `[reference]`.
+    ///
+    /// Without `[find]`, it also changes with `BOOKING_URL`. No lookup would notice another system,
+    /// where a stored id is a stranger's booking and a repeated request is a new one.
     #[must_use]
     pub fn sample_reference(&self) -> String {
-        self.reference.as_ref().map_or_else(|| SAMPLE.to_owned(), |form| form.of(SAMPLE))
+        let sample =
+            self.reference.as_ref().map_or_else(|| SAMPLE.to_owned(), |form| form.of(SAMPLE));
+        if self.has_find() {
+            return sample;
+        }
+        let claim = if self.deduplicates.is_some() { DEDUPLICATES } else { "" };
+        format!("{sample}{AT_URL}{}{claim}", self.url_hash)
+    }
+
+    /// Adds `BOOKING_URL` for [`Mapping::sample_reference`]. It is hashed, because its path may hold
+    /// a secret.
+    pub(super) fn used_at(self, url: &Url) -> Self {
+        let hash = Sha256::digest(url.as_str().trim_end_matches('/'));
+        Self { url_hash: hash[..8].iter().map(|byte| format!("{byte:02x}")).collect(), ..self }
+    }
+
+    /// Whether the latest server has noted other settings, and its file or this one has no `[find]`.
+    /// A scheduler asks before each run, because it may have started while the database was empty.
+    pub(crate) async fn conflicts_with_server(&self, db: &Database) -> Result<bool, StoreError> {
+        let Some(noted) = booking_system::noted(db).await?.and_then(|noted| noted.mapping) else {
+            return Ok(false);
+        };
+        let lacks_find = noted.contains(AT_URL) || !self.has_find();
+        Ok(lacks_find && noted != self.sample_reference())
+    }
+
+    /// Whether this file has no `[find]`, and the `noted` sample differs at most in its URL.
+    pub(crate) fn differs_at_most_in_url(&self, noted: &str) -> bool {
+        match (noted.split_once(AT_URL), self.sample_reference().split_once(AT_URL)) {
+            (Some((noted, rest)), Some((ours, _))) => {
+                noted == ours && rest.ends_with(DEDUPLICATES) == self.deduplicates.is_some()
+            }
+            _ => false,
+        }
     }
 }
 
@@ -41,17 +90,47 @@ pub async fn check_continuity(
     if noted == ours {
         return Ok(());
     }
-    let was = match (&noted, mapping) {
-        (None, _) => "without a mapping",
-        (Some(_), None) => "with BOOKING_PROTOCOL=rest and BOOKING_MAPPING",
-        (Some(_), Some(_)) => "with another [reference] in BOOKING_MAPPING",
-    };
     let backlog = keys.backlog().await?;
     let waiting = keys.count_waiting().await?;
-    if backlog.in_progress + backlog.outcome_unknown + backlog.released + waiting > 0 {
+    let has_unsettled_keys =
+        backlog.in_progress + backlog.outcome_unknown + backlog.released + waiting > 0;
+    if !has_unsettled_keys && reservation::latest_confirmed(keys.db(), 1).await?.is_empty() {
+        return Ok(());
+    }
+    if let (Some(noted), Some(ours)) = (&noted, &ours)
+        && noted.trim_end_matches(DEDUPLICATES) == ours.trim_end_matches(DEDUPLICATES)
+    {
+        // An earlier call may have had no key, so the system would not recognise its repetition.
+        if has_unsettled_keys && ours.ends_with(DEDUPLICATES) {
+            return Err(
+                "this database was used with `deduplicates = false` in BOOKING_MAPPING, and \
+                        has unsettled keys, which could book twice now. Settle them with the \
+                        earlier file first"
+                    .into(),
+            );
+        }
+        return Ok(());
+    }
+    let is_of_sandbox = booking_system::used(keys.db()).await?.is_none();
+    let was = match (&noted, mapping) {
+        (None, _) if is_of_sandbox => "with the sandbox",
+        (None, _) => "without a mapping",
+        (Some(_), None) => "with BOOKING_PROTOCOL=rest and BOOKING_MAPPING",
+        (Some(noted), Some(ours)) if ours.differs_at_most_in_url(noted) => {
+            return Err(OTHER_URL.into());
+        }
+        (Some(noted), Some(ours)) => match (noted.contains(AT_URL), ours.has_find()) {
+            (true, true) => "without [find] in BOOKING_MAPPING",
+            (false, false) => "with [find] in BOOKING_MAPPING",
+            (false, true) => "with another [reference] in BOOKING_MAPPING",
+            (true, false) => "with another [reference], or another BOOKING_URL and `deduplicates`",
+        },
+    };
+    if has_unsettled_keys {
+        let advice = if is_of_sandbox { LEAVE_SANDBOX } else { "Use the earlier settings" };
         return Err(format!(
             "this database was used {was}, and has unsettled keys, which could book twice now. \
-                 Use the earlier settings"
+             {advice}"
         )
         .into());
     }
@@ -61,11 +140,20 @@ pub async fn check_continuity(
         // A system of another protocol may respond with anything.
         Ok(false) | Err(_) => {}
     }
+    if is_of_sandbox {
+        return Err(
+            format!("this database has reservations of the sandbox. {LEAVE_SANDBOX}").into()
+        );
+    }
+    let condition = match mapping {
+        Some(ours) if !ours.has_find() => "If this is the same system with the same ids",
+        _ => "If all bookings are over",
+    };
     // A sample has only letters, digits and hyphens.
     let value = ours.map_or_else(|| "NULL".into(), |sample| format!("'{sample}'"));
     Err(format!(
         "this database was used {was}, and these settings find none of its latest bookings. \
-         Use the earlier settings or another DATABASE_URL. If all bookings are over, run: \
+         Use the earlier settings or another DATABASE_URL. {condition}, run: \
          INSERT INTO booking_system VALUES (1, '', {value}) ON CONFLICT (id) DO UPDATE \
          SET mapping = {value}"
     )

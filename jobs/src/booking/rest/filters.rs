@@ -10,7 +10,7 @@ use minijinja::value::{Rest, ValueKind};
 use minijinja::{Environment, Error, ErrorKind, State, Value, filters};
 
 use super::language::{failure, failure_on};
-use super::{remarks, warnings};
+use super::{ambiguity, remarks, warnings};
 use crate::booking::shown::Day;
 use crate::booking::zone::Zone;
 
@@ -53,7 +53,9 @@ pub(super) fn add_to(language: &mut Environment<'static>) {
     language.add_filter("int", int);
     language.add_filter("join", join);
     language.add_filter("last", |value: &Value| filters::last(defined(value)?.clone()));
-    language.add_filter("length", |value: &Value| filters::length(defined(value)?));
+    language.add_filter("length", |state: &State, value: &Value| {
+        ambiguity::length(state, defined(value)?)
+    });
     language.add_filter("lower", |value: &Value| on_text(value, str::to_lowercase));
     language.add_filter("read_time", read_time);
     language.add_filter("replace", |value: &Value, from: &str, to: &str| {

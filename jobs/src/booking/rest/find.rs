@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::rows::{Owner, Row};
 use super::rules::{Meaning, Response};
 use super::template::Scope;
-use super::{Mistake, Purpose, RestBookingSystem, Unanswered};
+use super::{Mistake, Purpose, RestBookingSystem, Unanswered, paging};
 
 use crate::booking::adapter::{Adapter as _, Fault};
 use crate::booking::{Context, transcript};
@@ -33,10 +33,10 @@ impl RestBookingSystem {
         context: &Context<'_>,
         needed: &[&str],
     ) -> Result<Vec<Row>, Unanswered> {
+        let call = self.mapping.find.as_ref().ok_or(Unanswered::NoEffect(Fault::NoFind))?;
         let scope = self.scope(context, context.details);
-        let (meaning, response) = self
-            .call(Purpose::LookUp, &self.mapping.find, &scope, &Context::new(context.reference))
-            .await?;
+        let (meaning, response) =
+            self.call(Purpose::LookUp, call, &scope, &Context::new(context.reference)).await?;
         let reference = self.form_of(context.reference);
         let (mut rows, complete) = match meaning {
             Meaning::Absent => return Ok(Vec::new()),
@@ -44,7 +44,7 @@ impl RestBookingSystem {
                 let list = |value| if let Value::Array(rows) = value { Some(rows) } else { None };
                 let blame = |mistake| response.blame(mistake);
                 let rows = rows.typed(&response.scope, "a list", list).map_err(blame)?;
-                (rows, complete.is_true(&response.scope))
+                (rows, complete)
             }
             other => {
                 let row = self.only_row(other, &response, &reference, &scope, needed)?;
@@ -55,6 +55,7 @@ impl RestBookingSystem {
                 return Ok(vec![row]);
             }
         };
+        let row_count = rows.len();
         rows.retain(|row| !self.has_other_id(row, &scope, context));
         let (mut ours, mut unreadable, mut has_others) = (Vec::new(), None::<Mistake>, false);
         let mut doubtful = None;
@@ -67,12 +68,16 @@ impl RestBookingSystem {
                 Err(mistake) => unreadable = Some(mistake),
             }
         }
-        if has_others && self.mapping.find.sends.has("reference") {
-            transcript::doubt(
-                "the search for one reference returns bookings with others, so the system ignores \
-                 the filter of [find]",
-            );
+        if has_others && self.mapping.searches_by_reference() {
+            paging::report_ignored_filter(complete);
         }
+        // Beside our rows alone, a total may count all bookings of the system, not those found.
+        let complete =
+            if ours.len() < row_count && paging::disproves(complete, &response, row_count) {
+                Ok(false)
+            } else {
+                complete.is_true(&response.scope)
+            };
         let (standing, mut ended): (Vec<_>, Vec<_>) = ours.into_iter().partition(Row::stands);
         if standing.len() > 1 {
             transcript::note("several bookings have this reference");

@@ -1,15 +1,62 @@
 //! The table `[items]`: what each `item_code` books, and which requests it refuses before anything
 //! is sent.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::document::{Mistake, Node};
-use super::template::Uses;
+use super::uses::Uses;
 use crate::booking::{Reason, Refusal};
 
 /// The members that a request may lack. `metadata.NAME` is one, too.
 pub(super) const OPTIONAL: [&str; 6] =
     ["starts_at", "ends_at", "note", "client_reference", "contact.email", "contact.phone"];
+
+#[derive(Debug)]
+pub(super) struct Items {
+    pub(super) listed: BTreeMap<String, Item>,
+    /// `[items."*"]`, which takes the codes that are not listed.
+    pub(super) wildcard: Option<Item>,
+}
+
+impl Items {
+    /// For the arguments, see [`Item::read`].
+    pub(super) fn read(
+        node: Node,
+        created: &Uses,
+        searched: &Uses,
+        all: &Uses,
+        tolerated: &mut Vec<Mistake>,
+    ) -> Result<Self, Mistake> {
+        let table = node.open_table()?;
+        if table.members.is_empty() {
+            return Err(table.place.mistake("is empty"));
+        }
+        let mut listed = BTreeMap::new();
+        for (code, node) in table.members {
+            if code == "*" && !created.has("item_code") {
+                return Err(node.place.mistake(
+                    "takes any code, but [create] does not send `item_code`, so all codes would \
+                     book the same thing",
+                ));
+            }
+            listed.insert(code, Item::read(node, created, searched, all, tolerated)?);
+        }
+        let wildcard = listed.remove("*");
+        Ok(Self { listed, wildcard })
+    }
+
+    pub(super) fn get(&self, code: &str) -> Option<&Item> {
+        self.listed.get(code).or_else(|| self.wildcard.as_ref().filter(|_| is_plain_code(code)))
+    }
+}
+
+/// Whether a code is free of the characters with which a caller could alter a path or a filter.
+fn is_plain_code(code: &str) -> bool {
+    code.starts_with(char::is_alphanumeric)
+        && code.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c))
+}
 
 #[derive(Debug)]
 pub(super) struct Item {
@@ -22,19 +69,18 @@ pub(super) struct Item {
 
 impl Item {
     /// `created` and `searched` are the names that the requests of `[create]` and `[find]` use, and
-    /// `all` those of the whole file.
-    pub(super) fn read(
+    /// `all` those of the whole file. For `tolerated`, see [`Uses::check`].
+    fn read(
         node: Node,
         created: &Uses,
         searched: &Uses,
         all: &Uses,
+        tolerated: &mut Vec<Mistake>,
     ) -> Result<Self, Mistake> {
         let mut table = node.open_table()?;
         let mut members =
             |name| table.list(name).iter().map(optional_member).collect::<Result<Vec<_>, _>>();
         let (mut requires, mut forbids) = (members("requires")?, members("forbids")?);
-        // No lookup could find a booking without it.
-        requires.extend(searched.has("window").then(|| "starts_at".to_owned()));
         // Otherwise the service would confirm a time or a quantity that the booking system never
         // heard of.
         forbids.extend(
@@ -43,10 +89,20 @@ impl Item {
                 .filter(|time| !created.has(time))
                 .map(str::to_owned),
         );
-        if let Some(both) = requires.iter().find(|member| forbids.contains(member)) {
-            return Err(table.place.mistake(format!(
-                "requires `{both}`, but forbids it, or [create] does not send it"
-            )));
+        searched.check(tolerated, |searched| {
+            let is_required = |field: &&String| {
+                requires.contains(field) || (*field == "starts_at" && searched.has("window"))
+            };
+            match forbids.iter().find(is_required) {
+                Some(both) => Err(table.place.mistake(format!(
+                    "requires `{both}`, but forbids it, or [create] does not send it"
+                ))),
+                None => Ok(()),
+            }
+        })?;
+        // No lookup could find a booking without its start.
+        if searched.has("window") && !forbids.iter().any(|field| field == "starts_at") {
+            requires.push("starts_at".to_owned());
         }
         let max_quantity =
             table.optional("max_quantity").map_or(Ok(1), |node| node.number(1, 10_000))?;
@@ -62,13 +118,14 @@ impl Item {
                 "is used by no expression, and is not `requires`, `forbids` or `max_quantity`",
             ));
         }
-        if let Some((name, place)) =
-            all.members("item").find(|(name, _)| !table.members.contains_key(*name))
-        {
-            return Err(table
-                .place
-                .mistake(format!("lacks `{name}`, which line {} uses", place.line)));
-        }
+        all.check(tolerated, |all| {
+            match all.fields("item").find(|(name, _)| !table.members.contains_key(*name)) {
+                Some((name, place)) => Err(table
+                    .place
+                    .mistake(format!("lacks `{name}`, which line {} uses", place.line))),
+                None => Ok(()),
+            }
+        })?;
         let values =
             table.members.into_iter().map(|(name, node)| (name, node.into_json())).collect();
         Ok(Self { values, requires, forbids, max_quantity })

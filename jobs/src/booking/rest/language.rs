@@ -107,6 +107,12 @@ pub(super) fn compile(source: &str) -> Result<Expression<'static, 'static>, Stri
     Ok(compiled)
 }
 
+/// All names that a valid expression uses, also those inside a slice.
+pub(super) fn names_in(source: &str) -> Vec<String> {
+    let copy = ENVIRONMENT.compile_expression_owned(super::uses::without_slices(source));
+    copy.iter().flat_map(|copy| copy.undeclared_variables(true)).collect()
+}
+
 /// Compiles an expression that [`compile`] has accepted, with the operators of [`comparisons`].
 pub(super) fn compile_condition(
     source: &str,
@@ -137,7 +143,7 @@ fn refuse_none_as_text(code: &str) -> Result<(), String> {
 }
 
 /// An expression without what stands in quotes.
-fn without_texts(source: &str) -> String {
+pub(super) fn without_texts(source: &str) -> String {
     let (mut code, mut quote, mut chars) = (String::new(), None, source.chars());
     while let Some(c) = chars.next() {
         match (quote, c) {

@@ -13,7 +13,8 @@ use super::remarks;
 use super::request::{self, Headers, Request};
 use super::rules::Response;
 use super::service_account::{self, ServiceAccount};
-use super::template::{Scope, Template, Uses, as_text};
+use super::template::{Scope, Template, as_text};
+use super::uses::Uses;
 use crate::booking::adapter::Fault;
 use crate::booking::client::{Client, HttpSettings};
 use crate::booking::secrets::Secrets;
@@ -78,10 +79,10 @@ impl Login {
     /// Learns from the `uses` of the whole file where the token is. An expression such as
     /// `login[0]` names no field, so any response may then have a token.
     pub(super) fn used_by(self, uses: &Uses) -> Self {
-        if uses.0.contains_key("login") {
+        if uses.unsliced.0.contains_key("login") {
             return self;
         }
-        let fields = uses.0.keys().filter_map(|name| name.strip_prefix("login."));
+        let fields = uses.unsliced.0.keys().filter_map(|name| name.strip_prefix("login."));
         let token_fields = fields.filter(|field| *field != "token_type").map(Into::into).collect();
         Self { token_fields, ..self }
     }

@@ -1,29 +1,31 @@
 //! The file `BOOKING_MAPPING`. Reading it finds every mistake that can be found without the booking
 //! system.
 
-use std::collections::BTreeMap;
 use std::path::Path;
 use std::time::Duration;
 
 use serde_json::Value;
 
 use super::document::{self, Content, Mistake, Node, Place, Table};
-use super::items::Item;
+use super::items::{Item, Items};
 use super::login::Login;
 use super::reference::ReferenceForm;
 use super::request::{self, Headers, Request};
 use super::rows::{RowReader, SHOWN};
 use super::rules::{self, Rule};
-use super::template::{Template, Uses};
+use super::template::Template;
+use super::uses::{Names, Uses};
+use super::without_find;
 use crate::process::text_file;
 use crate::process::values::{duration, duration_or_zero};
 
-const TABLES: [&str; 16] = [
+const TABLES: [&str; 17] = [
     "format",
     "deduplicates",
     "absent_after",
     "keeps_cancelled",
     "stable_ids",
+    "reuses_ids",
     "headers",
     "rules",
     "reference",
@@ -62,25 +64,30 @@ pub struct Mapping {
     pub(super) rules: Vec<Rule>,
     pub(super) reference: Option<ReferenceForm>,
     pub(super) login: Option<Login>,
-    pub(super) items: BTreeMap<String, Item>,
+    pub(super) items: Items,
     pub(super) create: Call,
-    pub(super) find: Call,
+    pub(super) find: Option<Call>,
     pub(super) booking: RowReader,
     /// What callers get of a booking, such as its tickets.
     pub(super) details: Option<Template>,
     /// The call, and the members of a reservation that it can change.
     pub(super) change: Option<(Call, Vec<String>)>,
-    pub(super) cancel: Call,
-    /// The environment variables that expressions use.
-    pub(super) secrets: Vec<(String, Place)>,
+    pub(super) cancel: Option<Call>,
+    /// The names that the whole file uses, among them its secrets.
+    pub(super) uses: Uses,
+    /// A hash of `BOOKING_URL`; see [`Mapping::used_at`].
+    pub(super) url_hash: String,
 }
 
 #[derive(Debug)]
 pub(super) struct Call {
+    pub(super) place: Place,
     pub(super) request: Request,
     pub(super) rules: Vec<Rule>,
     /// The names that the request uses.
     pub(super) sends: Uses,
+    /// The names that the request or a rule uses.
+    pub(super) uses: Uses,
     /// The request or a rule uses a member that an erasure removes.
     pub(super) is_personal: bool,
 }
@@ -118,6 +125,11 @@ impl Mapping {
         let absent_after = duration_or_zero(absent_after.text()?)
             .map_err(|why| absent_after.place.mistake(format!("is wrong: {why}")))?;
 
+        let has_find = file.members.contains_key("find");
+        if !has_find {
+            without_find::check_tables(&file)?;
+        }
+        file.optional("reuses_ids").map(flag).transpose()?;
         let keeps_cancelled = file.optional("keeps_cancelled").map(flag).transpose()?;
         let stable_ids = file.optional("stable_ids").map_or(Ok(false), flag)?;
 
@@ -132,6 +144,7 @@ impl Mapping {
             .collect::<Result<_, _>>()?;
         let booking = RowReader::read(
             file.required("booking", "a table that says how to read a booking")?,
+            has_find,
             &mut uses,
         )?;
 
@@ -144,29 +157,26 @@ impl Mapping {
         let mut table =
             file.required("create", "a table with the request that books")?.table(&members)?;
         let create = call(&mut table, rules::CREATE, &[&PERSONAL[..], &["key"]].concat())?;
-        if !create.sends.has("reference") {
-            return Err(table
-                .place
-                .mistake("does not send `reference`, so no lookup could find the booking"));
+        if has_find && !create.sends.unsliced.has("reference") {
+            return Err(table.place.mistake(
+                "does not send `reference`, or only in a slice, so no lookup could find the booking",
+            ));
         }
-        let find = call(
-            &mut file
-                .required("find", "a table with the request that looks up")?
-                .table(&members)?,
-            rules::FIND,
-            &["window"],
-        )?;
+        let find = file
+            .optional("find")
+            .map(|node| call(&mut node.table(&members)?, rules::FIND, &["window"]))
+            .transpose()?;
+        let no_search = Uses::default();
+        let searched = find.as_ref().map_or(&no_search, |find| &find.sends);
         let existing = [&PERSONAL[..], &["key", "booking_id", "row"]].concat();
         // After `person erase`, an expression with `metadata` would fail, and nobody could cancel
         // the booking.
         let lasting: Vec<_> = existing.iter().copied().filter(|name| *name != "metadata").collect();
-        let cancel = call(
-            &mut file
-                .required("cancel", "a table with the request that cancels")?
-                .table(&members)?,
-            rules::CHANGE,
-            &lasting,
-        )?;
+        let cancel = file
+            .optional("cancel")
+            .map(|node| call(&mut node.table(&members)?, rules::CHANGE, &lasting))
+            .transpose()?;
+        let mut tolerated = Vec::new();
         let mut change = None;
         if let Some(node) = file.optional("change") {
             let mut table = node.table(&[&members[..], &["members"]].concat())?;
@@ -175,33 +185,20 @@ impl Mapping {
                 table.required("members", "what the request changes, such as [\"note\"]")?.list();
             let members = members
                 .iter()
-                .map(|node| changeable(node, &call, &find, &booking))
+                .map(|node| changeable(node, &call, searched, &booking, &mut tolerated))
                 .collect::<Result<_, _>>()?;
             change = Some((call, members));
         }
 
-        for (whole, known) in [("contact", ["email", "phone"]), ("window", ["start", "end"])] {
-            if let Some((name, place)) = uses.members(whole).find(|(name, _)| !known.contains(name))
-            {
-                return Err(place
-                    .mistake(format!("uses `{whole}.{name}`; there are {}", known.join(" and "))));
-            }
-        }
-        let table = file
-            .required("items", "a table such as [items.ROOM-101] for each item_code")?
-            .open_table()?;
-        if table.members.is_empty() {
-            return Err(table.place.mistake("is empty"));
-        }
-        let items = table
-            .members
-            .into_iter()
-            .map(|(code, node)| Ok((code, Item::read(node, &create.sends, &find.sends, &uses)?)));
-        let items = items.collect::<Result<_, Mistake>>()?;
+        uses.check(&mut tolerated, check_fixed_fields)?;
+        let items = file.required(
+            "items",
+            "a table such as [items.ROOM-101] for each item_code, or [items.\"*\"] for all",
+        )?;
+        let items = Items::read(items, &create.sends, searched, &uses, &mut tolerated)?;
+        uses.tolerated.extend(tolerated);
         let reference = file.optional("reference").map(ReferenceForm::read).transpose()?;
-        let secrets =
-            uses.members("secret").map(|(name, place)| (name.to_owned(), place.clone())).collect();
-        Ok(Self {
+        let mapping = Self {
             deduplicates,
             absent_after,
             keeps_cancelled: keeps_cancelled == Some(true),
@@ -218,8 +215,41 @@ impl Mapping {
             details,
             change,
             cancel,
-            secrets,
-        })
+            uses,
+            url_hash: String::new(),
+        };
+        if !has_find {
+            without_find::check_requests(&mapping)?;
+        }
+        Ok(mapping)
+    }
+
+    pub(crate) const fn has_find(&self) -> bool {
+        self.find.is_some()
+    }
+
+    pub(crate) const fn has_cancel(&self) -> bool {
+        self.cancel.is_some()
+    }
+
+    /// Whether a 401 means `misconfigured` although no rule says so. With `[login]` it does not,
+    /// because the adapter would then repeat the call with a new token.
+    pub(super) fn has_default_for_401(&self) -> bool {
+        let change = self.change.as_ref().map(|(call, _)| call);
+        let calls = [Some(&self.create), self.find.as_ref(), change, self.cancel.as_ref()];
+        let mut rules = calls.into_iter().flatten().flat_map(|call| &call.rules).chain(&self.rules);
+        self.login.is_none() && !rules.any(|rule| rule.statuses.contains(&401))
+    }
+
+    /// The items for lookups that only test the connection. Empty if there is no `[find]`, or if it
+    /// needs a code and the file lists none.
+    pub(crate) fn items_to_probe(&self) -> Vec<&str> {
+        let Some(find) = &self.find else { return Vec::new() };
+        if self.items.listed.is_empty() && !find.uses.has("item_code") {
+            // This code selects the values of `[items."*"]`, and is never sent.
+            return vec!["any-item"];
+        }
+        self.item_codes().collect()
     }
 
     /// The largest quantity of an item, or 1 if there is no such item.
@@ -235,15 +265,17 @@ impl Mapping {
     /// Makes an example request, which has both times, fit the first item.
     #[doc(hidden)]
     pub fn fit_example(&self, request: &mut Value) {
-        if let Some((code, item)) = self.items.first_key_value() {
+        if let Some((code, item)) = self.items.listed.first_key_value() {
             request["item_code"] = code.as_str().into();
+            item.fit(request);
+        } else if let Some(item) = &self.items.wildcard {
             item.fit(request);
         }
     }
 
-    /// Every `item_code`.
+    /// Every listed `item_code`, so not `*`.
     pub fn item_codes(&self) -> impl Iterator<Item = &str> {
-        self.items.keys().map(String::as_str)
+        self.items.listed.keys().map(String::as_str)
     }
 }
 
@@ -268,8 +300,19 @@ impl Call {
             .collect::<Result<_, _>>()?;
         uses.add(&used);
         let is_personal = PERSONAL.iter().any(|name| used.has(name));
-        Ok(Self { request, rules, sends, is_personal })
+        Ok(Self { place: table.place.clone(), request, rules, sends, uses: used, is_personal })
     }
+}
+
+fn check_fixed_fields(used: &Names) -> Result<(), Mistake> {
+    for (whole, known) in [("contact", ["email", "phone"]), ("window", ["start", "end"])] {
+        if let Some((name, place)) = used.fields(whole).find(|(name, _)| !known.contains(name)) {
+            return Err(
+                place.mistake(format!("uses `{whole}.{name}`; there are {}", known.join(" and ")))
+            );
+        }
+    }
+    Ok(())
 }
 
 /// The expressions have no secrets, because callers see the result.
@@ -298,20 +341,27 @@ fn deduplicates(node: &Node) -> Result<Option<Duration>, Mistake> {
 fn changeable(
     node: &Node,
     change: &Call,
-    find: &Call,
+    searched: &Uses,
     booking: &RowReader,
+    tolerated: &mut Vec<Mistake>,
 ) -> Result<String, Mistake> {
-    match node.text()? {
-        name if !change.sends.has(name) => {
-            Err(node.place.mistake(format!("has `{name}`, which the request does not send")))
-        }
-        name if find.sends.has(name) => Err(node.place.mistake(format!(
-            "has `{name}`, by which [find] searches; it would miss a changed booking. For \
-                     times, use `window`"
-        ))),
-        name if SHOWN.contains(&name) && !booking.shows(name) => Err(node.place.mistake(format!(
-            "has `{name}`, which [booking] does not read; no lookup could tell whether it changed"
-        ))),
-        name => Ok(name.to_owned()),
+    let name = node.text()?;
+    if !change.sends.has(name) {
+        return Err(node.place.mistake(format!("has `{name}`, which the request does not send")));
     }
+    searched.check(tolerated, |searched| {
+        if searched.has(name) {
+            return Err(node.place.mistake(format!(
+                "has `{name}`, by which [find] searches; it would miss a changed booking. For \
+                 times, use `window`"
+            )));
+        }
+        Ok(())
+    })?;
+    if SHOWN.contains(&name) && !booking.shows(name) {
+        return Err(node.place.mistake(format!(
+            "has `{name}`, which [booking] does not read; no lookup could tell whether it changed"
+        )));
+    }
+    Ok(name.to_owned())
 }

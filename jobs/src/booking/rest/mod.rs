@@ -3,6 +3,7 @@
 //! The file says what to send and how to read a response. It decides nothing that can book twice:
 //! this adapter compares the references, and whatever the file does not explain is unknown.
 
+mod ambiguity;
 mod change;
 mod comparisons;
 mod continuity;
@@ -13,6 +14,7 @@ mod items;
 mod language;
 mod login;
 mod mapping;
+mod paging;
 mod pending;
 mod reference;
 mod remarks;
@@ -23,7 +25,9 @@ mod service_account;
 mod settings;
 mod stable_ids;
 mod template;
+mod uses;
 mod warnings;
+mod without_find;
 
 use std::error::Error;
 use std::sync::Arc;
@@ -55,6 +59,8 @@ use rows::{Row, SHOWN, State};
 use rules::{Meaning, Response};
 use template::Scope;
 
+pub(crate) const CHECK_CREDENTIALS: &str = "check the credentials: the secrets of BOOKING_MAPPING, \
+     and that its common `headers` are above the first table";
 const DAY_US: i64 = 86_400_000_000;
 
 pub struct RestBookingSystem {
@@ -65,6 +71,8 @@ pub struct RestBookingSystem {
     /// The same, for expressions.
     secret_scope: Scope,
     session: Option<Session>,
+    /// These mistakes fail `booking check`, but do not stop a start; see [`uses::Uses::check`].
+    tolerated: Vec<Mistake>,
 }
 
 /// Leaves out the secrets.
@@ -148,6 +156,15 @@ fn request_names(details: &Details, extras: &Extras) -> Value {
     names
 }
 
+fn checked_secret(name: &str, value: Option<String>, line: usize) -> Result<String, String> {
+    let missing = || format!("{name} is not set; line {line} of BOOKING_MAPPING uses it");
+    let value = value.filter(|value| !value.is_empty()).ok_or_else(missing)?;
+    if value.contains(char::is_control) {
+        return Err(format!("{name} contains a line end or another control character; remove it"));
+    }
+    Ok(value)
+}
+
 impl RestBookingSystem {
     /// Prepares the client. It does not connect yet. `secret` reads an environment variable.
     ///
@@ -159,17 +176,14 @@ impl RestBookingSystem {
         secret: impl Fn(&str) -> Option<String>,
     ) -> Result<Self, Box<dyn Error>> {
         let mut secrets = Map::new();
-        for (name, place) in &mapping.secrets {
-            let missing =
-                || format!("{name} is not set; line {} of BOOKING_MAPPING uses it", place.line);
-            let value = secret(name).filter(|value| !value.is_empty()).ok_or_else(missing)?;
-            if value.contains(char::is_control) {
-                return Err(format!(
-                    "{name} contains a line end or another control character; remove it"
-                )
-                .into());
+        let mut tolerated = mapping.uses.tolerated.clone();
+        for (name, place) in mapping.uses.all.fields("secret") {
+            let is_sliced = !mapping.uses.unsliced.fields("secret").any(|(used, _)| used == name);
+            match checked_secret(name, secret(name), place.line) {
+                Ok(value) => _ = secrets.insert(name.to_owned(), value.into()),
+                Err(message) if is_sliced => tolerated.push(Mistake { line: place.line, message }),
+                Err(message) => return Err(message.into()),
             }
-            secrets.insert(name.clone(), value.into());
         }
         // The mapping says how to send a token.
         let settings = HttpSettings { token: None, ..settings.clone() };
@@ -178,7 +192,7 @@ impl RestBookingSystem {
         let secret_scope = Scope::of(&secrets);
         let open = |login| Session::new(login, &client, &settings, &secrets);
         let session = mapping.login.as_ref().map(open).transpose()?;
-        Ok(Self { client, mapping, secrets, secret_scope, session })
+        Ok(Self { client, mapping, secrets, secret_scope, session, tolerated })
     }
 
     /// The names that expressions have for a booking. Without `details`, an expression that needs
@@ -188,6 +202,9 @@ impl RestBookingSystem {
             details.map_or_else(|| json!({}), |details| request_names(details, context.extras));
         if let Some(item) = details.and_then(|details| self.mapping.items.get(&details.item_code)) {
             names["item"] = item.values.clone();
+        }
+        if details.is_some_and(|it| !self.mapping.items.listed.contains_key(&it.item_code)) {
+            names[template::UNLISTED_CODE] = names["item_code"].clone();
         }
         let times = || {
             context
@@ -323,6 +340,11 @@ impl RestBookingSystem {
                 meaning => return Ok((meaning, response)),
             });
         }
+        // 403 and 429 get no default: they can follow a booking, and the retry would book again.
+        if status == 401 && self.mapping.has_default_for_401() {
+            transcript::note("default rule for 401: misconfigured");
+            return Err(Unanswered::NoEffect(Fault::NotAccepted { status }));
+        }
         transcript::note(format_args!("no rule matches status {status} with this body"));
         Err(Unanswered::Unknown(reply.inconclusive()))
     }
@@ -374,8 +396,17 @@ impl RestBookingSystem {
 impl Adapter for RestBookingSystem {
     /// Looks up a reference that nobody has used.
     async fn check(&self) -> Result<(), CheckError> {
+        for mistake in &self.tolerated {
+            if !transcript::doubt(mistake) {
+                tracing::warn!("BOOKING_MAPPING: {mistake}");
+            }
+        }
+        let Some(&item_code) = self.mapping.items_to_probe().first() else { return Ok(()) };
         let reference = uuid::Uuid::now_v7().to_string();
-        let sample = self.mapping.item_codes().next().and_then(crate::booking::sample);
+        let sample = crate::booking::sample(item_code);
+        let wrong_credentials = |status: u16| {
+            Err(CheckError::Unavailable(format!("it answers {status}; {CHECK_CREDENTIALS}")))
+        };
         let mistake = |what: String| Err(CheckError::Mistakes(vec![what]));
         match self
             .find(&Context { details: sample.as_ref(), ..Context::new(&reference) }, &SHOWN)
@@ -395,6 +426,15 @@ impl Adapter for RestBookingSystem {
             ) => Err(CheckError::Unavailable(
                 "the proxy answers 407; check the user and the password in BOOKING_PROXY".into(),
             )),
+            // Only a rule of the file stops the start. Without one, replays go on.
+            Err(Unanswered::NoEffect(Fault::NotAccepted { status: 401 }))
+                if self.mapping.has_default_for_401() =>
+            {
+                wrong_credentials(401)
+            }
+            Err(Unanswered::Unknown(Fault::Status { status: status @ (401 | 403), .. })) => {
+                wrong_credentials(status)
+            }
             Err(Unanswered::NoEffect(Fault::NotAccepted { status })) => mistake(format!(
                 "the booking system answers {status}: check BOOKING_URL, the secrets, and that \
                      the common `headers` stand above the first table"
@@ -409,7 +449,8 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
-        self.book(new, context).await.unwrap_or_else(Into::into)
+        let sent = self.book(new, context).await.unwrap_or_else(Into::into);
+        self.distrust_late_refusal(sent, context)
     }
 
     async fn change(&self, context: &Context<'_>, key: &str, details: &Details) -> Sent {
@@ -419,7 +460,8 @@ impl Adapter for RestBookingSystem {
     }
 
     async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
-        self.send_cancellation(context, key).await.unwrap_or_else(Into::into)
+        let sent = self.send_cancellation(context, key).await.unwrap_or_else(Into::into);
+        self.distrust_late_refusal(sent, context)
     }
 
     async fn look_up(&self, context: &Context<'_>) -> Lookup {
@@ -495,7 +537,7 @@ impl Adapter for RestBookingSystem {
             asks_first: true,
             repeats_changes: true,
             lags_for: self.mapping.absent_after,
-            decides_later: self.mapping.booking.may_be_pending,
+            decides_later: self.mapping.has_find() && self.mapping.booking.may_be_pending,
             sets_end: self.mapping.change.iter().any(|(call, _)| call.sends.has("ends_at")),
         }
     }

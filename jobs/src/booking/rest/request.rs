@@ -7,7 +7,8 @@ use serde_json::Value;
 
 use super::document::{Mistake, Node, Place, Table};
 use super::remarks;
-use super::template::{Scope, Template, Uses, as_text};
+use super::template::{Scope, Template, as_text};
+use super::uses::Uses;
 use crate::booking::client::Client;
 
 /// The members of a table that describe a request.

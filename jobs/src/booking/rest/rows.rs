@@ -4,9 +4,10 @@
 
 use serde_json::{Map, Value, json};
 
-use super::document::{Mistake, Node};
+use super::document::{Content, Mistake, Node};
 use super::remarks;
-use super::template::{Scope, Template, Uses, as_text};
+use super::template::{Scope, Template, as_text};
+use super::uses::Uses;
 pub(super) use crate::booking::adapter::BookingState as State;
 use crate::booking::shown::Shown;
 use crate::booking::{Booking, is_booking_id, is_same_id};
@@ -61,7 +62,8 @@ pub(super) enum Owner {
 
 #[derive(Debug)]
 pub(super) struct RowReader {
-    reference: Template,
+    /// Only a file without `[find]` may lack it. Its only rows are the responses to `[create]`.
+    pub(super) reference: Option<Template>,
     id: Template,
     state: Template,
     shown: Vec<(&'static str, Template)>,
@@ -70,15 +72,20 @@ pub(super) struct RowReader {
 }
 
 impl RowReader {
-    pub(super) fn read(node: Node, uses: &mut Uses) -> Result<Self, Mistake> {
+    pub(super) fn read(node: Node, has_find: bool, uses: &mut Uses) -> Result<Self, Mistake> {
         // Without `reference`: an expression that returned it would make every booking ours.
         const NAMES: [&str; 2] = ["row", "item"];
         let mut table = node.table(&[&["reference", "id", "state"][..], &SHOWN].concat())?;
-        let reference = Template::read_computed(
-            table.required("reference", "such as \"= row.reference\"")?,
-            &NAMES,
-            uses,
-        )?;
+        let mut reference = None;
+        if has_find || table.members.contains_key("reference") {
+            let node = table.required("reference", "such as \"= row.reference\"")?;
+            reference = Some(Template::read_computed(node, &NAMES, uses)?);
+        }
+        if !has_find {
+            let booked =
+                Node { place: table.place.clone(), content: Content::Scalar("booked".into()) };
+            table.members.entry("state".into()).or_insert(booked);
+        }
         let id =
             Template::read_computed(table.required("id", "such as \"= row.id\"")?, &NAMES, uses)?;
         let state = table.required(
@@ -113,30 +120,12 @@ impl RowReader {
         booking: &Scope,
         needed: &[&str],
     ) -> Result<Owner, Mistake> {
-        // With a default, a list of bare ids would look like the bookings of other channels.
-        if !row.is_object() && !row.is_array() {
-            return Err(self
-                .reference
-                .place
-                .mistake("got a booking that is neither an object nor a list"));
-        }
         let mut names = json!({"row": row});
         let scope = booking.and(&Scope::of(&names));
-        // A number is not accepted: it would have lost the zeros at its beginning.
-        let named = self.reference.typed(&scope, "a text or none", |value| {
-            serde_json::from_value::<Option<String>>(value).ok()
-        })?;
-        let named = named.as_deref().unwrap_or_default().trim();
-        if !named.eq_ignore_ascii_case(reference) {
-            // With a misspelt member and a default, every booking would be somebody else's, and the
-            // service would book again.
-            if mentions(&names["row"], &reference.to_ascii_lowercase()) {
-                return Ok(Owner::Doubtful(self.reference.place.mistake(
-                    "does not give our reference, although the booking contains it; compare it \
-                     with where [create] puts `reference`, and with the `row` of the rule",
-                )));
-            }
-            return Ok(if named.is_empty() { Owner::Nobody } else { Owner::Other });
+        if let Some(template) = &self.reference
+            && let Some(owner) = other_owner(template, &names["row"], reference, &scope)?
+        {
+            return Ok(owner);
         }
         let state = self.state.typed(
             &scope,
@@ -164,6 +153,36 @@ impl RowReader {
         let booking = Booking { booking_id: booking_id(&self.id, &scope)?, shown };
         Ok(Owner::We(Box::new(Row { booking, state, json: names["row"].take() })))
     }
+}
+
+/// Compares our `reference` with the one that the `template` reads. `None`: the row is ours.
+fn other_owner(
+    template: &Template,
+    row: &Value,
+    reference: &str,
+    scope: &Scope,
+) -> Result<Option<Owner>, Mistake> {
+    // With a default, a list of bare ids would look like the bookings of other channels.
+    if !row.is_object() && !row.is_array() {
+        return Err(template.place.mistake("got a booking that is neither an object nor a list"));
+    }
+    // A number is not accepted: it would have lost the zeros at its beginning.
+    let named = template.typed(scope, "a text or none", |value| {
+        serde_json::from_value::<Option<String>>(value).ok()
+    })?;
+    let named = named.as_deref().unwrap_or_default().trim();
+    if named.eq_ignore_ascii_case(reference) {
+        return Ok(None);
+    }
+    // With a misspelt member and a default, every booking would be somebody else's, and the
+    // service would book again.
+    if mentions(row, &reference.to_ascii_lowercase()) {
+        return Ok(Some(Owner::Doubtful(template.place.mistake(
+            "does not give our reference, although the booking contains it; compare it with where \
+             [create] puts `reference`, and with the `row` of the rule",
+        ))));
+    }
+    Ok(Some(if named.is_empty() { Owner::Nobody } else { Owner::Other }))
 }
 
 /// Whether any text in the value contains this one, which is in small letters.

@@ -6,7 +6,8 @@ use serde_json::{Map, Value, json};
 
 use super::Unanswered;
 use super::document::{Mistake, Node, Place};
-use super::template::{Scope, Template, Uses};
+use super::template::{Scope, Template};
+use super::uses::Uses;
 use crate::booking::adapter::Fault;
 use crate::booking::client::Reply;
 use crate::booking::secrets::Secrets;
@@ -60,7 +61,7 @@ pub(super) struct Rule {
     pub(super) place: Place,
     pub(super) word: &'static str,
     pub(super) meaning: Meaning,
-    statuses: Vec<u16>,
+    pub(super) statuses: Vec<u16>,
     when: Option<Template>,
     pub(super) when_text: Option<String>,
     pub(super) logs: LogLimiter,

@@ -12,7 +12,8 @@ use rustls::sign::Signer;
 use serde_json::{Value, json};
 
 use super::document::{Mistake, Node};
-use super::template::{Scope, Template, Uses, as_text};
+use super::template::{Scope, Template, as_text};
+use super::uses::Uses;
 use crate::booking::client::wall_clock;
 use crate::process::text_file;
 use crate::process::values::{base_address, is_loopback};

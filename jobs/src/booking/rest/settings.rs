@@ -79,8 +79,11 @@ impl FromArgMatches for RestArgs {
                 name.to_uppercase()
             )));
         }
-        let mapping = Mapping::read(path)
+        let mut mapping = Mapping::read(path)
             .map_err(|mistake| wrong(format!("BOOKING_MAPPING ({}): {mistake}", path.display())))?;
+        if let Ok(Some(url)) = matches.try_get_one::<reqwest::Url>("booking_url") {
+            mapping = mapping.used_at(url);
+        }
         Ok(Self { mapping: Some(Arc::new(mapping)) })
     }
 

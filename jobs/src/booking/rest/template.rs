@@ -2,16 +2,18 @@
 //! of an expression is data. Nothing reads it as an expression, a path or JSON again, so a caller's
 //! text stays text.
 
-use std::collections::BTreeMap;
-
 use minijinja::value::{Serde, ValueKind, merge_maps};
 use serde_json::Value;
 
+use super::ambiguity::Ambiguity;
 use super::document::{Content, Mistake, Node, Place};
 use super::language::{self, Omit};
+use super::uses::{Names, Uses};
 use crate::booking::transcript;
 
 const CALLERS_TEXTS: [&str; 5] = ["reserved_by", "note", "client_reference", "contact", "metadata"];
+/// The scope has the `item_code` under this name too if `[items."*"]` has taken it.
+pub(super) const UNLISTED_CODE: &str = "unlisted item_code";
 /// The most values in the result of an expression.
 const VALUE_LIMIT: usize = 200_000;
 
@@ -29,39 +31,22 @@ impl Scope {
         Self(merge_maps([self.0.clone(), other.0.clone()]))
     }
 
+    /// The value of a name, or null.
+    pub(super) fn json_of(&self, name: &str) -> Value {
+        let value = self.0.get_attr(name).unwrap_or_default();
+        serde_json::to_value(value).unwrap_or_default()
+    }
+
+    /// Whether the text is a part of an `item_code` that the caller has chosen freely.
+    fn is_in_unlisted_code(&self, text: &str) -> bool {
+        super::rows::mentions(&self.json_of(UNLISTED_CODE), &text.to_ascii_lowercase())
+    }
+
     /// Whether the text is a part of one that the caller has sent.
     fn is_callers(&self, text: &str) -> bool {
         let sent = CALLERS_TEXTS.iter().filter_map(|name| self.0.get_attr(name).ok());
         let sent = sent.filter_map(|value| serde_json::to_value(value).ok());
         sent.into_iter().any(|value| super::rows::mentions(&value, &text.to_ascii_lowercase()))
-    }
-}
-
-/// The names that expressions use, such as `item.room`, each with one of its places.
-#[derive(Debug, Default)]
-pub(super) struct Uses(pub(super) BTreeMap<String, Place>);
-
-impl Uses {
-    /// Whether an expression uses this name, a member of it, or the whole of which it is a member.
-    pub(super) fn has(&self, name: &str) -> bool {
-        let is_within = |part: &str, whole: &str| {
-            part.strip_prefix(whole).is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
-        };
-        self.0.keys().any(|used| is_within(used, name) || is_within(name, used))
-    }
-
-    /// The members of `whole` that expressions use.
-    pub(super) fn members<'a>(
-        &'a self,
-        whole: &'a str,
-    ) -> impl Iterator<Item = (&'a str, &'a Place)> {
-        self.0.iter().filter_map(move |(used, place)| {
-            Some((used.strip_prefix(whole)?.strip_prefix('.')?.split('.').next()?, place))
-        })
-    }
-
-    pub(super) fn add(&mut self, other: &Self) {
-        self.0.extend(other.0.clone());
     }
 }
 
@@ -78,6 +63,9 @@ enum Form {
         compiled: Box<minijinja::Expression<'static, 'static>>,
         is_secret: bool,
         is_callers: bool,
+        uses_item_code: bool,
+        /// Only a condition of `[find]` has any.
+        ambiguities: Vec<Ambiguity>,
     },
     List(Vec<Template>),
     Table(Vec<(String, Template)>),
@@ -148,7 +136,14 @@ impl Template {
     ) -> Result<Self, Mistake> {
         let source = node.text().unwrap_or_default().replacen('=', "", 1);
         let mut template = Self::read_computed(node, names, uses)?;
-        if let Form::Expression { compiled, .. } = &mut template.form {
+        if let Form::Expression { compiled, ambiguities, .. } = &mut template.form {
+            let code = language::without_texts(&source);
+            if code.contains('+') {
+                ambiguities.push(Ambiguity::SumOfTexts);
+            }
+            if is_strict && code.contains("length") {
+                ambiguities.push(Ambiguity::LengthOfObject);
+            }
             **compiled = language::compile_condition(&source, is_strict)
                 .map_err(|_| template.place.mistake("has a comparison that cannot be read"))?;
         }
@@ -162,32 +157,42 @@ impl Template {
         uses: &mut Uses,
     ) -> Result<Self, Mistake> {
         let compiled = language::compile(source).map_err(|what| place.mistake(what))?;
-        let (mut used, mut is_secret) =
-            (Vec::from_iter(compiled.undeclared_variables(true)), false);
+        let mut used = Vec::from_iter(compiled.undeclared_variables(true));
         if used.iter().any(|name| name == "login")
             && let Some(fields) = login_fields(source)
         {
             used.retain(|name| name != "login");
             used.extend(fields);
         }
-        used.sort();
-        let is_callers = used
-            .iter()
-            .any(|name| name.split('.').next().is_some_and(|whole| CALLERS_TEXTS.contains(&whole)));
-        for name in used {
-            let whole = name.split('.').next().unwrap_or_default();
-            if whole != "omit" && !names.contains(&whole) {
-                return Err(
-                    place.mistake(format!("uses `{whole}`; this place has {}", names.join(", ")))
-                );
+        let placed = |used: &[String]| {
+            Names(used.iter().map(|name| (name.clone(), place.clone())).collect())
+        };
+        let unsliced = placed(&used);
+        used.extend(language::names_in(source));
+        let own = Uses { all: placed(&used), unsliced, tolerated: Vec::new() };
+        own.check(&mut uses.tolerated, |used| {
+            let mut wholes = used.0.keys().filter_map(|name| name.split('.').next());
+            match wholes.find(|whole| *whole != "omit" && !names.contains(whole)) {
+                Some(whole) => {
+                    Err(place
+                        .mistake(format!("uses `{whole}`; this place has {}", names.join(", "))))
+                }
+                None => Ok(()),
             }
-            is_secret |= matches!(whole, "secret" | "login");
-            uses.0.entry(name).or_insert_with(|| place.clone());
-        }
-        Ok(Self {
-            place,
-            form: Form::Expression { compiled: Box::new(compiled), is_secret, is_callers },
-        })
+        })?;
+        uses.add(&own);
+        let form = Form::Expression {
+            compiled: Box::new(compiled),
+            is_secret: own.has("secret") || own.has("login"),
+            is_callers: CALLERS_TEXTS.iter().any(|name| own.has(name)),
+            uses_item_code: own.has("item_code"),
+            ambiguities: Vec::new(),
+        };
+        Ok(Self { place, form })
+    }
+
+    pub(super) const fn is_literal_true(&self) -> bool {
+        matches!(self.form, Form::Literal(Value::Bool(true)))
     }
 
     pub(super) fn literal(text: &str, place: Place) -> Self {
@@ -213,10 +218,13 @@ impl Template {
                 };
                 members.iter().filter_map(member).collect::<Result<_, _>>()?
             }
-            Form::Expression { compiled, is_secret, is_callers } => {
+            Form::Expression { compiled, is_secret, is_callers, uses_item_code, .. } => {
                 let value = compiled.eval(scope.0.clone()).map_err(|error| {
-                    let unread = language::unread_text(&error).filter(|_| *is_callers);
-                    if unread.is_some_and(|text| scope.is_callers(text)) {
+                    let is_from_caller = |text| {
+                        (*is_callers && scope.is_callers(text))
+                            || (*uses_item_code && scope.is_in_unlisted_code(text))
+                    };
+                    if language::unread_text(&error).is_some_and(is_from_caller) {
                         super::remarks::unfit(
                             "A text of this request is not the number or the time that the booking \
                              system needs.",
@@ -256,7 +264,16 @@ impl Template {
     }
 
     pub(super) fn is_true(&self, scope: &Scope) -> Result<bool, Mistake> {
-        self.typed(scope, "true or false", |value| value.as_bool())
+        let evaluate = |scope: &Scope| self.typed(scope, "true or false", |value| value.as_bool());
+        let result = evaluate(scope)?;
+        if let Form::Expression { ambiguities, .. } = &self.form {
+            for ambiguity in ambiguities {
+                if evaluate(&ambiguity.other_scope(scope)) == Ok(!result) {
+                    return Err(self.place.mistake(ambiguity.advice()));
+                }
+            }
+        }
+        Ok(result)
     }
 }
 

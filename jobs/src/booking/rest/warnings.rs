@@ -17,24 +17,31 @@ impl Mapping {
     #[must_use]
     pub fn warnings(&self) -> Vec<String> {
         let is_quoted =
-            |name: &&String| std::env::var(name).is_ok_and(|it| program::arguments::is_quoted(&it));
-        let quoted = self.secrets.iter().map(|(name, _)| name).filter(is_quoted).map(|name| {
-            format!(
-                "the value of {name} is in quotes, which are sent as a part of it; remove them \
+            |name: &&str| std::env::var(name).is_ok_and(|it| program::arguments::is_quoted(&it));
+        let quoted =
+            self.uses.all.fields("secret").map(|(name, _)| name).filter(is_quoted).map(|name| {
+                format!(
+                    "the value of {name} is in quotes, which are sent as a part of it; remove them \
                  unless they belong to the secret"
-            )
-        });
+                )
+            });
         let months = months_warning("`absent_after` in BOOKING_MAPPING", self.absent_after);
         let retention = self
             .deduplicates
             .and_then(|it| retention_warning("`deduplicates` in BOOKING_MAPPING", it));
-        quoted.chain(months).chain(retention).collect()
+        let paging = self.unproven_complete().map(|doubt| format!("BOOKING_MAPPING: {doubt}"));
+        quoted.chain(months).chain(retention).chain(paging).collect()
     }
 }
 
 /// Fails `booking check`. A running service only warns.
 pub(super) fn doubt(what: &'static str) {
-    if !transcript::doubt(what) && LOGS.pass(what, BootInstant::now()).is_some() {
+    doubt_of_kind(what, what);
+}
+
+/// As [`doubt`], for a text that varies. The log gets one line per minute of each `kind`.
+pub(super) fn doubt_of_kind(kind: &'static str, what: impl std::fmt::Display) {
+    if !transcript::doubt(&what) && LOGS.pass(kind, BootInstant::now()).is_some() {
         tracing::warn!("BOOKING_MAPPING: {what}");
     }
 }

@@ -10,9 +10,12 @@ use program::terminal::{print_error, show};
 use serde::Deserialize as _;
 use serde_json::{Map, Value, json};
 
+use super::Action;
 use crate::booking::adapter::{self, Lookup};
+use crate::booking::rest::Mapping;
 use crate::booking::{Context, sample};
 use crate::config::{self, BookingArgs, KeyArgs, Protocol};
+use crate::engine::settle::policy::Capabilities;
 use crate::operator::booking_check;
 
 /// The command without `--clash`. Programs match this enum, so it gets no field.
@@ -32,18 +35,25 @@ pub enum BookingCommand {
 #[non_exhaustive]
 pub enum Checks {
     /// Try the settings on the booking system; it only reads, unless you add --book
-    Check {
-        /// Make real bookings of this item_code, change them and cancel them
-        #[arg(long, value_name = "ITEM")]
-        book: Option<String>,
-        /// More fields of the request, such as
-        /// '{"quantity":1,"contact":{"email":"me@example.com"}}'
-        #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
-        with: Option<Map<String, Value>>,
-        /// Also ask for the booked slot under a second reference, and expect a refusal
-        #[arg(long, requires = "book")]
-        clash: bool,
-    },
+    Check(CheckArgs),
+    /// For a mapping without a search: record that BOOKING_URL is the same system as before, with
+    /// the same ids
+    Moved(Action),
+}
+
+#[doc(hidden)]
+#[derive(Debug, clap::Args)]
+pub struct CheckArgs {
+    /// Make real bookings of this item_code, change them and cancel them
+    #[arg(long, value_name = "ITEM")]
+    book: Option<String>,
+    /// More fields of the request, such as
+    /// '{"quantity":1,"contact":{"email":"me@example.com"}}'
+    #[arg(long, value_name = "JSON", requires = "book", value_parser = members)]
+    with: Option<Map<String, Value>>,
+    /// Also ask for the booked slot under a second reference, and expect a refusal
+    #[arg(long, requires = "book")]
+    clash: bool,
 }
 
 fn members(text: &str) -> Result<Map<String, Value>, String> {
@@ -60,14 +70,27 @@ pub async fn run(
     BookingCommand::Check { book, with }: &BookingCommand,
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
-    let command = Checks::Check { book: book.clone(), with: with.clone(), clash: false };
+    let command = CheckArgs { book: book.clone(), with: with.clone(), clash: false };
     check(booking, keys, &command, stop).await
 }
 
 pub(super) async fn check(
     booking: &BookingArgs,
     keys: &KeyArgs,
-    Checks::Check { book, with, clash }: &Checks,
+    arguments: &CheckArgs,
+    stop: &mut StopSignal,
+) -> Result<String, Box<dyn Error>> {
+    let conclusion = try_settings(booking, keys, arguments, stop).await?;
+    Ok(match booking.rest.mapping().and_then(|mapping| mapping.unproven_complete()) {
+        Some(doubt) => format!("{conclusion}\nNOT PROVEN: {doubt}."),
+        None => conclusion,
+    })
+}
+
+async fn try_settings(
+    booking: &BookingArgs,
+    keys: &KeyArgs,
+    CheckArgs { book, with, clash }: &CheckArgs,
     stop: &mut StopSignal,
 ) -> Result<String, Box<dyn Error>> {
     config::check(booking, keys)?;
@@ -98,14 +121,17 @@ pub(super) async fn check(
     {
         (details.starts_at, details.ends_at) = (near.starts_at, near.ends_at);
     }
-    let items: Vec<_> = booking
-        .rest
-        .mapping()
-        .iter()
-        .flat_map(|mapping| mapping.item_codes())
-        .filter_map(sample)
-        .collect();
+    let mapping: Option<&Mapping> = booking.rest.mapping().map(AsRef::as_ref);
+    let items: Vec<_> =
+        mapping.into_iter().flat_map(Mapping::items_to_probe).filter_map(sample).collect();
     match book {
+        Some(item) if mapping.is_some_and(|mapping| !mapping.has_cancel()) => show(&format!(
+            "This check makes a REAL booking of {item} at {address}. The mapping has no [cancel], \
+             so that booking will stay."
+        )),
+        None if mapping.is_some_and(|mapping| !mapping.has_find()) => {
+            return Err("without [find] there is nothing to read; add --book ITEM".into());
+        }
         Some(item) => show(&format!(
             "This check makes REAL bookings of {item} at {address}, changes them and cancels them."
         )),
@@ -122,7 +148,7 @@ pub(super) async fn check(
         &items,
         request.as_ref(),
         *clash,
-        booking.rest.mapping().map(AsRef::as_ref),
+        mapping,
         stop,
     )
     .await;
@@ -131,6 +157,13 @@ pub(super) async fn check(
         "the check failed"
     })?;
     if book.is_none() {
+        if mapping.is_some() && items.is_empty() {
+            return Ok(
+                "NOT PROVEN: [find] needs an item, and the file lists none, so nothing was \
+                       sent. Add --book ITEM."
+                    .into(),
+            );
+        }
         // The check of OCTO has read the products.
         let probe = takes_any_path(booking, &address, items.first());
         if booking.protocol() != Protocol::Octo && stop.unless("the booking system", probe).await? {
@@ -145,13 +178,13 @@ pub(super) async fn check(
         );
     }
     let has_times = request.is_some_and(|(details, _)| details.starts_at.is_some());
-    Ok(conclusion(&findings, settings.capabilities.idempotent, has_times, *clash))
+    Ok(conclusion(&findings, settings.capabilities, has_times, *clash))
 }
 
 /// What a check with `--book` has proven, and what it has not.
 fn conclusion(
     findings: &booking_check::Findings,
-    deduplicates: bool,
+    Capabilities { idempotent: deduplicates, lookup }: Capabilities,
     has_times: bool,
     clash: bool,
 ) -> String {
@@ -162,7 +195,11 @@ fn conclusion(
     let mut open = vec![
         repetitions,
         "how late a booking may show under load",
-        "a list with a second page",
+        if lookup {
+            "a list with a second page"
+        } else {
+            "what the system has stored: there is no lookup"
+        },
         "refusals, such as sold out",
         "other items",
     ];
@@ -179,7 +216,10 @@ fn conclusion(
         true => "It booked only a name in ASCII, so expect refusals for guests such as Jörg.\n",
         false => "",
     };
-    let approval = match findings.was_withdrawn {
+    let approval = match findings.was_undecided {
+        true if findings.kept_id.is_some() => {
+            "NOT PROVEN: that an approval is read, and the changes after it. Nobody decided.\n"
+        }
         true => {
             "NOT PROVEN: that an approval is read, and the changes after it. Nobody decided, so \
              the check withdrew its booking. Run it again, and approve while it waits. If nobody \
@@ -192,9 +232,19 @@ fn conclusion(
         None if clash => "NOT PROVEN: that a taken slot is refused. Nobody decided.\n".into(),
         None => String::new(),
     };
+    let left = match &findings.kept_id {
+        Some(id) => format!("the booking with the id {id} stays: cancel it in the booking system"),
+        None => "no booking is left".into(),
+    };
+    let copies = if deduplicates && findings.kept_id.is_some() {
+        "NOT PROVEN: that two concurrent copies of a request book once. Without [cancel], that \
+         test would leave another booking.\n"
+    } else {
+        ""
+    };
     format!(
-        "OK: the system did what the settings claim, and no booking is left.\n\
-         {names}{approval}{clash}Not verified:\n- {}",
+        "OK: the system did what the settings claim, and {left}.\n\
+         {copies}{names}{approval}{clash}Not verified:\n- {}",
         open.join("\n- ")
     )
 }

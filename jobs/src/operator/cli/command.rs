@@ -10,6 +10,7 @@ use program::terminal::{print_error, show};
 
 use super::attention::{self, AttentionCommand};
 use super::booking::{self, BookingCommand, Checks};
+use super::booking_moved;
 use super::bookings::{self, BookingsCommand};
 use super::database::{self, DatabaseCommand};
 use super::keys::{self, KeysCommand};
@@ -36,7 +37,7 @@ pub enum Command {
     /// Compare the booking system's bookings with the reservations, and follow its cancellations
     #[command(subcommand)]
     Bookings(Bookings),
-    /// Try the settings on the booking system
+    /// Try the settings on the booking system, or record its new URL
     #[command(subcommand, name = "booking")]
     Checks(Checks),
     /// Create, list and revoke bearer tokens
@@ -94,6 +95,9 @@ pub fn uses_setting(command: &[&str], setting: &str) -> bool {
     const RESPONSES: &[&str] = &["KEY_RETENTION", "PUBLIC_URL"];
     let used: &[&[&str]] = match command {
         ["database", ..] => &[&["DATABASE_URL"]],
+        ["booking", "moved"] => {
+            &[DATABASE, &["BOOKING_URL", "BOOKING_PROTOCOL", "BOOKING_MAPPING"]]
+        }
         ["booking", ..] if matches!(setting, "BOOKING_CONCURRENCY" | "BOOKING_RATE") => &[],
         ["booking", ..] => &[CALLS, WAITS],
         ["octo", ..] => &[CALLS],
@@ -124,7 +128,7 @@ impl Command {
     pub async fn run(&self, settings: Settings<'_>) -> Result<(), Box<dyn Error>> {
         let run = Box::pin(self.run_and_show(settings));
         match self {
-            Self::Checks(_) | Self::Booking(_) | Self::Octo(_) => run.await,
+            Self::Checks(Checks::Check(_)) | Self::Booking(_) | Self::Octo(_) => run.await,
             _ => migration::locks::naming_holder(&settings.database.database_url, run).await,
         }
     }
@@ -210,7 +214,12 @@ impl Command {
                     .await?,
                 None,
             ),
-            Self::Checks(command) => {
+            Self::Checks(Checks::Moved(action)) => {
+                let db = config::open_existing(database, stop).await?;
+                let moved = booking_moved::run(&db, settings.booking, action);
+                (stop.unless("the database", moved).await?, None)
+            }
+            Self::Checks(Checks::Check(command)) => {
                 (booking::check(settings.booking, settings.keys, command, stop).await?, None)
             }
             Self::Booking(command) => {

@@ -313,7 +313,14 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 }
                 Err(error) => return Err(error.into()),
             };
-            Ok(format!("{}\n", found_there(&operator.look_up(&id).await?)))
+            match operator.look_up(&id).await? {
+                LookupResult::Unknown(_) if !operator.settings.capabilities.lookup => Ok(
+                    "the booking system gave no clear answer: it has no lookups (BOOKING_LOOKUP, \
+                        or no [find] in BOOKING_MAPPING)\n"
+                        .into(),
+                ),
+                found => Ok(format!("{}\n", found_there(&found))),
+            }
         }
         KeysCommand::LookAgain { which, action } => {
             let Some(name) = which.one() else {

@@ -3,6 +3,7 @@
 
 mod attention;
 pub mod booking;
+mod booking_moved;
 pub mod bookings;
 mod command;
 pub mod database;

@@ -57,9 +57,9 @@ pub(super) async fn run(
     )
     .with_timing(&operator.settings.timing);
     if !operator.settings.capabilities.lookup {
-        return Err(
-            "the booking system answers no lookups (BOOKING_LOOKUP), so it cannot be asked".into(),
-        );
+        return Err("the booking system answers no lookups (BOOKING_LOOKUP, or no [find] in \
+             BOOKING_MAPPING), so it cannot be asked"
+            .into());
     }
     let (name, would) = (operator_name(), if dry_run { "would be " } else { "" });
     let options =

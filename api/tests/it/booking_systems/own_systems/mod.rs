@@ -1,0 +1,241 @@
+//! In-house booking APIs, connected with the files of `docs/connect/rest.md`. The mock here has the
+//! routes of that page's practice system, and two rows per page.
+
+mod requests;
+mod searches;
+mod without_find;
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use crate::common::mock;
+use crate::common::wire::{Message, Unframed, Wire, response};
+use crate::support::prelude::*;
+use crate::support::real_systems::Edits;
+use crate::support::service::{Exit, Setup};
+
+const COMPLETE: &str = "body.results | length <= 1";
+pub(super) const LITERAL: (&str, &str) = ("\"= body.results | length <= 1\"", "true");
+pub(super) const LISTED: (&str, &str) = ("[items.\"*\"]", "[items.A]");
+pub(super) const BY_ROOM: (&str, &str) =
+    ("query.reference = \"= reference\"", "query.room = \"= item_code\"");
+
+/// The whole files of the page, in its order.
+#[derive(Clone, Copy)]
+pub(super) enum TutorialFile {
+    Search,
+    Deduplication,
+    CancelById,
+}
+
+impl TutorialFile {
+    pub(super) fn program(
+        self,
+        case: &Case,
+        name: &'static str,
+        port: u16,
+        edits: Edits<'_>,
+    ) -> Setup {
+        let blocks = include_str!("../../../../../docs/connect/rest.md").split("```");
+        let files = blocks.filter_map(|block| block.strip_prefix("toml\n"));
+        let mut text =
+            files.filter(|it| it.starts_with("format")).nth(self as usize).unwrap().to_owned();
+        for (old, new) in edits {
+            assert!(text.contains(old), "the file has no {old}");
+            text = text.replacen(old, new, 1);
+        }
+        let file = case.folder().join(format!("{}.toml", case.key()));
+        std::fs::write(&file, text).unwrap();
+        case.program(name)
+            .unset("ABSENT_AFTER")
+            .set("BOOKING_PROTOCOL", "rest")
+            .set("BOOKING_MAPPING", file.display())
+            .set("BOOKING_URL", format!("http://127.0.0.1:{port}"))
+            .set("BOOKING_TOKEN", "practice")
+            .set("BOOKING_TIMEOUT", "10s")
+            .set("BOOKING_CONNECT_TIMEOUT", "8s")
+            .set("ANSWER_WITHIN", "10s")
+    }
+}
+
+pub(super) fn request() -> Value {
+    json!({"item_code": "A", "quantity": 1, "reserved_by": "taro"})
+}
+
+#[track_caller]
+pub(super) fn expect_failure(exit: &Exit, says: &str) {
+    assert!(exit.status != Some(0) && exit.stderr.contains(says), "{says}: {exit:?}");
+}
+
+/// Moves the calls of all unknown keys before the in-flight window, and makes their rechecks due.
+async fn end_in_flight_window(case: &Case) {
+    let sql = "UPDATE idempotency_key SET maybe_sent_until_ms = 1, \
+         next_look_at_ms = next_look_at_ms * 0 + 1 WHERE state = 'outcome_unknown'";
+    case.database.execute(sql).await;
+}
+
+/// Sends a request whose response gets lost. Rechecks after the in-flight window and a retry must
+/// leave it unsettled.
+pub(super) async fn expect_unsettled(case: &Case, service: &Service, key: &str) {
+    assert!(!service.post(key, &request()).await.is_final());
+    eventually("the key was rechecked twice", async || {
+        end_in_flight_window(case).await;
+        let record = service.key_record(key).await?;
+        assert!(record["state"] != "released" && record["state"] != "completed", "{record}");
+        (record["attempt"].as_u64()? > 4).then_some(())
+    })
+    .await;
+    assert!(!service.post(key, &request()).await.is_final());
+}
+
+async fn expect_log(service: &Service, text: &str) {
+    eventually(text, async || service.log().contains(text).then_some(())).await;
+}
+
+/// What goes wrong with a write.
+enum Trouble {
+    /// It takes effect, and gets no response.
+    Hangs,
+    /// It takes effect, and gets this status.
+    StatusAfterEffect(u16),
+    /// It has no effect, and gets this status.
+    Status(u16),
+}
+
+#[derive(Default)]
+struct MockState {
+    rows: Vec<Value>,
+    last_id: usize,
+    reuses_ids: bool,
+    /// The list has only `results`, without `count`.
+    hides_count: bool,
+    troubles: VecDeque<Trouble>,
+    /// The method and the target of each call.
+    calls: Vec<String>,
+}
+
+impl MockState {
+    fn respond(&mut self, request: &Message) -> Option<(u16, Value)> {
+        let call = request.start_line.rsplit_once(' ').unwrap().0;
+        self.calls.push(call.to_owned());
+        if request.header("authorization") != Some("Token practice") {
+            return Some((401, json!({"detail": "Invalid token."})));
+        }
+        // The list ignores every filter.
+        if call.starts_with("GET") {
+            let page = json!({"results": Vec::from_iter(self.rows.iter().take(2))});
+            let count = (!self.hides_count).then_some(self.rows.len());
+            return Some((200, changed(&page, json!({"count": count}))));
+        }
+        let trouble = self.troubles.pop_front();
+        if let Some(Trouble::Status(status)) = trouble {
+            return Some((status, json!({})));
+        }
+        let reply = if call.starts_with("POST") { self.book(request) } else { self.cancel(call) };
+        match trouble {
+            Some(Trouble::Hangs) => None,
+            Some(Trouble::StatusAfterEffect(status)) => Some((status, json!({}))),
+            _ => Some(reply),
+        }
+    }
+
+    fn book(&mut self, request: &Message) -> (u16, Value) {
+        let key = request.header("idempotency-key");
+        if let Some(first) = self.rows.iter().find(|row| key.is_some_and(|key| row["key"] == key)) {
+            return (201, first.clone());
+        }
+        self.last_id = 1 + if self.reuses_ids { self.rows.len() } else { self.last_id };
+        let sent = serde_json::from_slice(&request.body).unwrap();
+        let row = changed(&sent, json!({"id": self.last_id, "key": key}));
+        self.rows.push(row.clone());
+        (201, row)
+    }
+
+    fn cancel(&mut self, call: &str) -> (u16, Value) {
+        match self.rows.iter().position(|row| call == format!("DELETE /bookings/{}/", row["id"])) {
+            Some(at) => (200, self.rows.remove(at)),
+            None => (404, json!({"detail": "No Booking matches the given query."})),
+        }
+    }
+}
+
+async fn serve(state: Arc<Mutex<MockState>>, mut wire: Wire) {
+    while let Ok(request) = wire.read(Unframed::Empty).await {
+        let Some((status, body)) = state.lock().unwrap().respond(&request) else { continue };
+        let count = state.lock().unwrap().rows.len();
+        let headers = [
+            ("X-Has-More", if count > 2 { "True" } else { "false" }),
+            ("X-More", if count > 2 { "yes" } else { "no" }),
+            ("X-Offset", "1"),
+            ("X-Limit", "2"),
+            ("X-Total", &count.to_string()),
+        ];
+        let reply = response(status, "application/json", &headers, body.to_string().as_bytes());
+        let _ = wire.write(&reply).await;
+    }
+}
+
+struct OwnSystem<'a> {
+    case: &'a Case,
+    file: TutorialFile,
+    state: Arc<Mutex<MockState>>,
+    port: u16,
+}
+
+impl<'a> OwnSystem<'a> {
+    async fn start(case: &'a Case, file: TutorialFile) -> Self {
+        let state = Arc::default();
+        Self { case, file, port: mock::serve(&state, serve).await, state }
+    }
+
+    /// The same system under a second URL.
+    async fn moved(&self) -> Self {
+        Self {
+            port: mock::serve(&self.state, serve).await,
+            state: Arc::clone(&self.state),
+            ..*self
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, MockState> {
+        self.state.lock().unwrap()
+    }
+
+    fn count(&self) -> usize {
+        self.state().rows.len()
+    }
+
+    fn calls(&self) -> Vec<String> {
+        self.state().calls.clone()
+    }
+
+    fn set_other_bookings(&self, count: usize) {
+        self.state().rows = vec![json!({"id": 99, "reference": "theirs"}); count];
+    }
+
+    fn program(&self, name: &'static str, edits: Edits<'_>) -> Setup {
+        self.file.program(self.case, name, self.port, edits)
+    }
+
+    async fn run(&self, command: &str, edits: Edits<'_>) -> Exit {
+        self.program("reservation-ctl", edits).arguments(command.split(' ')).run().await
+    }
+
+    /// Kills the server after its call has taken effect, and ends its lease.
+    async fn kill_during(&self, service: &Service, request: crate::support::client::Request) {
+        self.state().troubles.push_back(Trouble::Hangs);
+        let waiting = tokio::spawn(request.attempt());
+        eventually("the call arrives", async || self.state().troubles.is_empty().then_some(()))
+            .await;
+        service.kill_9();
+        let _ = waiting.await;
+        self.case.lapse_leases().await;
+    }
+
+    /// Runs the release job as cron does, and returns the states of all keys, oldest first.
+    async fn cron(&self, edits: Edits<'_>) -> Vec<String> {
+        self.program("jobs", edits).arguments(["--once", "--job", "release"]).run().await;
+        let states = "SELECT state AS name FROM idempotency_key ORDER BY created_at_ms";
+        self.case.database.texts(states).await
+    }
+}

@@ -1,0 +1,129 @@
+//! What a file sends: any item, its credentials, and slices of a request's fields.
+
+use super::TutorialFile::{CancelById, Search};
+use super::{BY_ROOM, LISTED, OwnSystem, Trouble, expect_failure, expect_log, request};
+use crate::support::prelude::*;
+
+tests!(sqlite [
+    the_wildcard_takes_plain_codes_that_are_not_listed,
+    an_unlisted_code_that_is_no_number_is_refused,
+    a_wrong_token_is_named,
+    only_a_401_without_a_rule_has_no_effect,
+    names_inside_a_slice_count,
+    a_new_objection_to_a_slice_warns_and_fails_the_check,
+]);
+
+async fn the_wildcard_takes_plain_codes_that_are_not_listed(case: &Case) {
+    let system = OwnSystem::start(case, Search).await;
+    let checked = system.run("booking check", &[BY_ROOM]).await;
+    assert!(checked.expect_success().stdout.contains("NOT PROVEN"), "{checked:?}");
+    let service = system.program("api", &[BY_ROOM]).start().await;
+    let has_example = async || service.output().contains("\"YOUR-ITEM\"").then_some(());
+    eventually("the example has a placeholder", has_example).await;
+    assert_eq!(system.calls(), [""; 0]);
+    let one_room = system.run("booking check", &[("= item_code", "A")]).await;
+    expect_failure(&one_room, "does not send `item_code`");
+
+    let service = system.program("api", &[("[create]", "[items.A]\n[create]")]).start().await;
+    let book = async |code: &str| {
+        let body = changed(&request(), json!({"item_code": code, "quantity": 2}));
+        service.post(&case.key(), &body).await
+    };
+    for code in ["EQ-1999", "会議室_2.b", "7"] {
+        book(code).await.expect_created();
+        assert_eq!(system.state().rows.pop().unwrap()["room"], code);
+    }
+    // The listed item does not inherit `max_quantity`.
+    for code in ["A", "*", "..", "-1", "a/b", "a,b", "a;b", "a'b", "a%"] {
+        assert_eq!(book(code).await.status, 422, "{code}");
+    }
+    assert_eq!(system.count(), 0);
+}
+
+async fn an_unlisted_code_that_is_no_number_is_refused(case: &Case) {
+    let system = OwnSystem::start(case, Search).await;
+    let edits = [("= item_code", "= item_code | int"), ("[create]", "[items.A]\n[create]")];
+    let service = system.program("api", &edits).start().await;
+    for (code, status) in [("17", 201), ("B", 422), ("A", 502)] {
+        let body = changed(&request(), json!({"item_code": code}));
+        assert_eq!(service.post(&case.key(), &body).await.status, status, "{code}");
+    }
+}
+
+async fn a_wrong_token_is_named(case: &Case) {
+    for file in [Search, CancelById] {
+        let system = OwnSystem::start(case, file).await;
+        let edits = [LISTED, ("'Token '", "'Bearer '")];
+        let service = system.program("api", &edits).start().await;
+        let reply = service.post(&case.key(), &request()).await;
+        reply.expect_problem(502, "booking-system-misconfigured");
+        expect_log(&service, "credentials").await;
+        expect_failure(
+            &system.run("booking check --book A", &edits).await,
+            "check the credentials",
+        );
+    }
+}
+
+async fn only_a_401_without_a_rule_has_no_effect(case: &Case) {
+    let system = OwnSystem::start(case, CancelById).await;
+    for (status, rule) in [
+        (403, ""),
+        (429, ""),
+        (401, "{ status = 401, is = 'unknown' }"),
+        (401, "{ status = 401, when = '= body.token is defined', is = 'misconfigured' }"),
+    ] {
+        let rules = format!("rules = [{rule}]\nformat");
+        let service = system.program("api", &[("format", &rules)]).start().await;
+        system.state().troubles.push_back(Trouble::StatusAfterEffect(status));
+        let key = case.key();
+        for _ in 0..2 {
+            assert!(!service.post(&key, &request()).await.is_final(), "{status} {rule}");
+        }
+    }
+    assert_eq!(system.count(), 4);
+}
+
+async fn names_inside_a_slice_count(case: &Case) {
+    let system = OwnSystem::start(case, Search).await;
+    let change = r#"note = "= row.note | default(none)"
+[change]
+members = ["note"]
+method = "PATCH"
+path = "/bookings/{booking_id}/"
+json = { note = "= (note or '')[:40]", guest = "= reserved_by[:30]" }
+rules = [{ status = 200, is = "done" }]
+[cancel]"#;
+    let edits = [
+        LISTED,
+        ("[cancel]", change),
+        ("json.room", "json.day = \"= starts_at[:10]\"\njson.room"),
+        ("secret.BOOKING_TOKEN", "secret.BOOKING_TOKEN[:8]"),
+    ];
+    let service = system.program("api", &edits).start().await;
+    let body = changed(&request(), json!({"starts_at": "2031-07-01T10:00:00Z"}));
+    let id = service.post(&case.key(), &body).await.expect_reserved().id();
+    assert_eq!(system.state().rows[0]["day"], "2031-07-01");
+    let erase = format!("person erase --reservation {id} --reason asked");
+    system.run(&erase, &edits).await.expect_success();
+    let reply = service.patch(&id, &case.key(), "*", &json!({"note": "late"})).await;
+    assert!(reply.expect_problem(422, "booking-rejected").text().contains("erased"), "{reply:?}");
+}
+
+async fn a_new_objection_to_a_slice_warns_and_fails_the_check(case: &Case) {
+    let system = OwnSystem::start(case, Search).await;
+    for (table, expression, says) in [
+        ("[find]", "reserved_by[:3]", "uses `reserved_by`"),
+        ("[find]", "window.start[:10]", "requires `starts_at`"),
+        ("[cancel]", "contact.fax[:3]", "uses `contact.fax`"),
+        ("[cancel]", "item.floor[:3]", "lacks `floor`"),
+        ("[cancel]", "secret.UNSET[:3]", "UNSET is not set"),
+    ] {
+        let edits = [LISTED, (table, &format!("{table}\nquery.x = \"= {expression}\""))];
+        expect_failure(&system.run("booking check", &edits).await, says);
+        let service = system.program("api", &edits).start().await;
+        service.post(&case.key(), &request()).await.expect_created();
+        expect_log(&service, says).await;
+        system.state().rows.clear();
+    }
+}

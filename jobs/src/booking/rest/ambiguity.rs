@@ -1,0 +1,76 @@
+//! Notices a condition of `[find]` that is valid, but does not compute what its author meant.
+//!
+//! Such a condition could call the first page the last one, and the service would book again. So it
+//! is evaluated a second time, as it was probably meant. If the results differ, it proves nothing.
+
+use minijinja::value::ValueKind;
+use minijinja::{Error, State, filters};
+use serde_json::{Value, json};
+
+use super::template::Scope;
+
+/// With this name in its scope, `length` counts the rows inside an object.
+const COUNTS_ROWS: &str = "length counts rows";
+
+#[derive(Debug, Clone, Copy)]
+pub(super) enum Ambiguity {
+    /// `+` joins the headers "1" and "10" to "110".
+    SumOfTexts,
+    /// The `length` of `{"results": [...]}` is 1, however many rows it has.
+    LengthOfObject,
+}
+
+impl Ambiguity {
+    /// The scope in which the condition has its other meaning.
+    pub(super) fn other_scope(self, scope: &Scope) -> Scope {
+        let names = match self {
+            Self::SumOfTexts => json!({
+                "headers": with_numbers(scope.json_of("headers")),
+                "body": with_numbers(scope.json_of("body")),
+            }),
+            Self::LengthOfObject => json!({COUNTS_ROWS: true}),
+        };
+        scope.and(&Scope::of(&names))
+    }
+
+    /// Continues a sentence about the condition.
+    pub(super) const fn advice(self) -> &'static str {
+        match self {
+            Self::SumOfTexts => "joins texts with `+`; to add them, give each one `| int`",
+            Self::LengthOfObject => {
+                "counts the fields of an object; give `length` the same list as `rows`"
+            }
+        }
+    }
+}
+
+/// Turns "20" into 20. An id such as "07" stays a text.
+fn with_numbers(value: Value) -> Value {
+    match value {
+        Value::String(text) => match text.parse::<i64>() {
+            Ok(number) if number.to_string() == text => number.into(),
+            _ => text.into(),
+        },
+        Value::Object(fields) => {
+            fields.into_iter().map(|(name, value)| (name, with_numbers(value))).collect()
+        }
+        other => other,
+    }
+}
+
+/// The filter `length`.
+pub(super) fn length(state: &State, value: &minijinja::Value) -> Result<usize, Error> {
+    let length = filters::length(value)?;
+    if value.kind() == ValueKind::Map && state.lookup(COUNTS_ROWS).is_some_and(|it| it.is_true()) {
+        return Ok(length.max(longest_list(&serde_json::to_value(value).unwrap_or_default())));
+    }
+    Ok(length)
+}
+
+fn longest_list(value: &Value) -> usize {
+    match value {
+        Value::Array(list) => list.len(),
+        Value::Object(fields) => fields.values().map(longest_list).max().unwrap_or(0),
+        _ => 0,
+    }
+}
