@@ -7,6 +7,7 @@ mod bookings;
 mod check;
 mod lookups;
 mod moves;
+mod ordinary_day;
 mod simulation;
 mod storm;
 mod withdrawals;

@@ -55,6 +55,11 @@ impl Setup {
         self
     }
 
+    /// Removes the settings that make tests fast.
+    pub fn with_default_settings(self) -> Self {
+        SETTINGS.iter().fold(self, |setup, (name, _)| setup.unset(name))
+    }
+
     pub fn arguments<'a>(mut self, arguments: impl IntoIterator<Item = &'a str>) -> Self {
         self.program.arguments = arguments.into_iter().map(str::to_owned).collect();
         self

@@ -178,6 +178,16 @@ impl<'a> Caller<'a> {
         let what = format!("{} has a final response", keyed.name());
         let ask = async || self.send(keyed, None).await.filter(Reply::is_final);
         let reply = self.until(&what, ask).await;
+        self.judge_final(keyed, &reply).await
+    }
+
+    /// Sends the request once, and returns its status if it is final and true.
+    pub async fn try_once(&self, keyed: &Keyed) -> Option<u16> {
+        let reply = self.send(keyed, None).await.filter(Reply::is_final)?;
+        Some(self.judge_final(keyed, &reply).await)
+    }
+
+    async fn judge_final(&self, keyed: &Keyed, reply: &Reply) -> u16 {
         // The response may be a replay. It had to be true when it was stored.
         let stored = self.record(keyed).await["completed_at"].as_str().map(|at| {
             let at = chrono::DateTime::parse_from_rfc3339(at).unwrap();
@@ -245,6 +255,13 @@ impl<'a> Caller<'a> {
             _ => {}
         }
         body["result"].as_str().map(str::to_owned)
+    }
+
+    /// Asks once for the booking, and returns it if the response is a 200.
+    pub async fn read_booking(&self) -> Option<Value> {
+        let request = self.server().get(&format!("/reservations/{}/booking", self.id()));
+        let reply = self.exchange("read the booking", request).await?;
+        (reply.status == 200).then(|| reply.json())
     }
 
     /// Whether the reservation is what the system holds now.

@@ -52,6 +52,18 @@ impl<'a> Simulation<'a> {
         self.system.lock().unwrap()
     }
 
+    /// The lines of the metrics that count calls which the alerts take for failures.
+    pub async fn failed_calls(&self) -> Vec<String> {
+        let reply = self.servers[0].get("/metrics").unchecked().await;
+        let metrics = reply.text();
+        let mut calls = Vec::from_iter(metrics.lines().map(str::to_owned));
+        calls.retain(|line| line.starts_with("reservation_api_booking_calls_total"));
+        assert!(!calls.is_empty(), "{metrics}");
+        let failures = ["unknown", "no connection", "busy", "not accepted"];
+        calls.retain(|line| !line.ends_with(" 0") && failures.iter().any(|it| line.contains(it)));
+        calls
+    }
+
     pub fn caller(&self, order: &str) -> Caller<'_> {
         Caller::new(self, order)
     }

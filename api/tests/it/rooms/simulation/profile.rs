@@ -55,6 +55,8 @@ pub struct Profile {
     pub timeout: Duration,
     pub absent_after: Duration,
     pub lease: Duration,
+    /// The service is told nothing but how to reach the system.
+    pub has_default_settings: bool,
 }
 
 impl Profile {
@@ -72,11 +74,22 @@ impl Profile {
             timeout: Duration::from_secs(4),
             absent_after: Duration::from_secs(2),
             lease: Duration::from_secs(5),
+            has_default_settings: false,
         }
     }
 
     pub fn with_approval(protocol: Protocol) -> Self {
         Self { decides_later: true, ..Self::of(protocol) }
+    }
+
+    pub fn with_default_settings(self) -> Self {
+        Self {
+            timeout: Duration::from_secs(10),
+            absent_after: Duration::from_secs(60),
+            lease: Duration::from_secs(30),
+            has_default_settings: true,
+            ..self
+        }
     }
 
     pub fn in_flight_window(&self) -> Duration {
@@ -98,8 +111,11 @@ impl Profile {
         })
     }
 
-    pub(super) fn configure(&self, setup: Setup, folder: &Path) -> Setup {
-        let setup = setup
+    fn set_timing(&self, setup: Setup) -> Setup {
+        if self.has_default_settings {
+            return setup.with_default_settings();
+        }
+        setup
             .set("BOOKING_TIMEOUT", in_ms(self.timeout))
             .set("ANSWER_WITHIN", in_ms(self.timeout + Duration::from_secs(1)))
             .set("ABSENT_AFTER", in_ms(self.absent_after))
@@ -107,7 +123,11 @@ impl Profile {
             .set("BOOKING_CONNECT_TIMEOUT", in_ms(self.timeout / 2))
             .set("BOOKING_CONCURRENCY", 64)
             .set("RECOVERY_CALLS", 32)
-            .unset("CLEANUP_SCHEDULE");
+            .unset("CLEANUP_SCHEDULE")
+    }
+
+    pub(super) fn configure(&self, setup: Setup, folder: &Path) -> Setup {
+        let setup = self.set_timing(setup);
         let file = |text: &str| {
             let path = folder.join("system.toml");
             std::fs::write(&path, text).unwrap();

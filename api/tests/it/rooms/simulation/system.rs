@@ -74,6 +74,8 @@ pub struct Order {
     pub judged_at: Duration,
     /// A write that the service must never send.
     pub violation: Option<&'static str>,
+    /// Tells a script to refuse the writes of this order.
+    pub is_locked: bool,
     bookings_made: usize,
 }
 
