@@ -10,8 +10,10 @@ use entity::timestamp::Timestamp;
 use jobs::booking::Context;
 use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
 use jobs::booking::age::stamped;
+use jobs::booking::freshness::TicketComparison;
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
+use jobs::process::boot_clock::millis;
 use poem::{IntoResponse, Request, Response};
 use poem_openapi::payload::Json;
 use poem_openapi::registry::{MetaResponses, Registry};
@@ -157,20 +159,12 @@ async fn ask(
     };
     let inspect = tokio::time::timeout(service.answer_within, system.inspect(&context));
     let (found, stamp) = stamped(history.now_ms, inspect).await;
-    let shows_last_change = |found: &Inspected| {
-        if reservation.status == Status::Cancelled && found.state == BookingState::Booked {
-            stamp.shows_write(history.stored_at_ms, 0)
-        } else if found.shown.differences(&reservation.details).is_empty() {
-            stamp.nearly_follows(history.changed_at_ms)
-        } else {
-            stamp.shows_write(history.changed_at_ms, 0)
-        }
-    };
+    let lag_ms = millis(system.habits().lags_for);
     match found.unwrap_or(Err(Fault::TimedOut))? {
-        _ if !system.habits().lags_for.is_zero() && !stamp.is_current(window_ms) => {
-            Err(Fault::Cached)
+        _ if stamp.is_too_old_for_ticket(window_ms, lag_ms) => Err(Fault::Cached),
+        Some(found) if !stamp.may_show_ticket(compare(&found, reservation), &history) => {
+            Err(Fault::Outdated)
         }
-        Some(found) if !shows_last_change(&found) => Err(Fault::Outdated),
         Some(found) => Ok(found.into()),
         // Many systems delete what is cancelled.
         None if reservation.status == Status::Cancelled => Ok(BookingBody {
@@ -181,9 +175,19 @@ async fn ask(
             ends_at: None,
             details: None,
         }),
-        None if !stamp.shows_write(history.stored_at_ms, 0) => Err(Fault::Outdated),
+        None if !stamp.may_report_difference(&history) => Err(Fault::Outdated),
         // A search that lags looks the same as a booking that staff have deleted.
         None => Err(Fault::Missing),
+    }
+}
+
+fn compare(found: &Inspected, reservation: &Reservation) -> TicketComparison {
+    if reservation.status == Status::Cancelled && found.state == BookingState::Booked {
+        TicketComparison::NotCancelled
+    } else if found.shown.differences(&reservation.details).is_empty() {
+        TicketComparison::SameValues
+    } else {
+        TicketComparison::OtherValues
     }
 }
 

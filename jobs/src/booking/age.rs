@@ -26,7 +26,7 @@ pub async fn stamped<R>(began_ms: i64, lookup: impl Future<Output = R>) -> (R, S
 /// Runs a lookup for a caller that gets no stamp, and so must get no absence from a cache.
 pub(super) async fn unstamped(lookup: impl Future<Output = Lookup>) -> Lookup {
     match stamped(0, lookup).await {
-        (Lookup::NotFound | Lookup::Spent, stamp) if !stamp.follows(0) => {
+        (Lookup::NotFound | Lookup::Spent, stamp) if !stamp.may_report_absence_unstamped() => {
             Lookup::Unknown(Fault::Outdated)
         }
         (found, _) => found,

@@ -5,7 +5,12 @@
 //! writes were visible by that time, or if it shows something that only our last write can have
 //! caused.** Otherwise the caller repeats the lookup.
 //!
+//! Each use of a lookup has its own function here, and a row in the table of tests. The comparisons
+//! that they share are private, so no caller has to choose among them.
+//!
 //! All times are milliseconds by the database's clock.
+
+use entity::tables::change_history::ChangeHistory;
 
 /// Proxies that cache nothing still report the duration of the request and the skew of their clock.
 const AGE_WITHOUT_CACHE_MS: i64 = 5_000;
@@ -37,50 +42,156 @@ impl Stamp {
     }
 
     /// Whether the response is no copy from before this time.
-    #[must_use]
-    pub fn follows(self, at_ms: i64) -> bool {
+    fn follows(self, at_ms: i64) -> bool {
         self.age_ms() == 0 || self.as_of_ms() >= at_ms
     }
 
     /// Whether the result cannot show the values from before a write. Where the search does not
     /// lag, nothing else allows for the copy of the last second, which has `Age: 0`.
-    #[must_use]
-    pub fn shows_write(self, at_ms: i64, lag_ms: i64) -> bool {
+    fn shows_write(self, at_ms: i64, lag_ms: i64) -> bool {
         match self.age_s {
             None => lag_ms == 0 || self.began_ms >= at_ms + lag_ms,
             Some(_) => self.began_ms - self.age_ms() - 1000 >= at_ms + lag_ms,
         }
     }
 
-    /// Whether the result can check a refusal. A copy with `Age: 0` may be from just before a change
-    /// or a cancellation. A new reference rarely has one, and "sold out" must stay quick.
-    pub(crate) fn follows_refusal(self, at_ms: i64, creates: bool) -> bool {
-        if creates { self.follows(at_ms) } else { self.shows_write(at_ms, 0) }
-    }
-
-    /// Whether a proxy without a cache can have sent this `Age`. Only then may a write name the id
-    /// of a row, because some systems give the id of a deleted booking to the next one.
-    pub(crate) fn is_uncached(self) -> bool {
+    /// Whether a proxy without a cache can have sent this `Age`.
+    fn is_uncached(self) -> bool {
         self.age_ms() <= self.took_ms + AGE_WITHOUT_CACHE_MS
     }
 
     /// Whether the result is recent enough to tell what staff have decided or changed.
-    #[must_use]
-    pub fn is_current(self, window_ms: i64) -> bool {
+    fn is_current(self, window_ms: i64) -> bool {
         self.age_ms() <= window_ms || self.is_uncached()
     }
 
     /// Whether no cache hides the effect of a call with an unknown outcome. A restored database may
     /// not know of the call, so without one no cached copy counts.
-    pub(crate) fn follows_window(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
+    fn follows_window(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
         called_at_ms.map_or(self.is_uncached(), |at_ms| self.follows(at_ms + window_ms))
     }
 
     /// As [`Stamp::follows`], for a caller that also compares the values with that write. Many
     /// proxies always send `Age: 1`, and that must not delay every request.
-    #[must_use]
-    pub fn nearly_follows(self, at_ms: i64) -> bool {
+    fn nearly_follows(self, at_ms: i64) -> bool {
         self.age_ms() <= 1000 || self.follows(at_ms)
+    }
+}
+
+/// The uses of workers and adapters.
+impl Stamp {
+    /// Whether the result can check a refusal. A copy with `Age: 0` may be from just before a change
+    /// or a cancellation. A new reference rarely has one, and "sold out" must stay quick.
+    pub(crate) fn may_check_refusal(self, at_ms: i64, creates: bool) -> bool {
+        if creates { self.follows(at_ms) } else { self.shows_write(at_ms, 0) }
+    }
+
+    /// Whether an outdated result is so young that a lookup in a few seconds may count.
+    pub(crate) fn may_catch_up_soon(self) -> bool {
+        self.is_uncached()
+    }
+
+    /// Whether an absence allows the first call of a key. A restored database may have forgotten an
+    /// earlier call.
+    pub(crate) fn may_allow_first_call(self) -> bool {
+        self.is_uncached()
+    }
+
+    /// Whether an absence may go to a caller that gets no stamp.
+    pub(super) fn may_report_absence_unstamped(self) -> bool {
+        self.follows(self.began_ms)
+    }
+
+    /// Whether the result shows what a call with an unknown outcome has finally left. The caller
+    /// itself waits for the end of the in-flight window.
+    pub(crate) fn may_settle_call(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
+        self.follows_window(called_at_ms, window_ms)
+    }
+
+    /// Whether a write may name the id of a row. Some systems give the id of a deleted booking to
+    /// the next one.
+    pub(crate) fn may_write_to_id(self) -> bool {
+        self.is_uncached()
+    }
+
+    /// Whether a mapping may build a change or a cancellation from the result.
+    pub(crate) fn may_prepare_mapped_write(self, writes: &Writes) -> bool {
+        self.nearly_follows(writes.last_ms())
+    }
+
+    /// Whether a change may leave out the values that the result shows already.
+    pub(crate) fn may_skip_write(self, writes: &Writes) -> bool {
+        self.shows_write(writes.last_ms(), 0)
+    }
+
+    /// Whether a result that lacks our change allows sending that change again.
+    pub(crate) fn may_repeat_change(self, writes: &Writes) -> bool {
+        self.follows(writes.last_ms())
+    }
+
+    /// Whether a worker may confirm the hold that its waiting request has become.
+    pub(crate) fn may_confirm_hold(self, writes: &Writes) -> bool {
+        self.follows(writes.last_ms())
+    }
+
+    /// Whether an approval is recent enough to complete its key.
+    pub(crate) fn may_confirm_approval(self, window_ms: i64) -> bool {
+        self.is_current(window_ms)
+    }
+}
+
+/// How a booking that a caller reads compares with its reservation.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TicketComparison {
+    SameValues,
+    OtherValues,
+    /// The booking is active, and the reservation is cancelled.
+    NotCancelled,
+}
+
+/// The uses of routes and operators. `lag_ms` is the adapter's `lags_for`.
+impl Stamp {
+    /// Whether the `Age` alone forbids showing the result to a caller.
+    #[must_use]
+    pub fn is_too_old_for_ticket(self, window_ms: i64, lag_ms: i64) -> bool {
+        lag_ms > 0 && !self.is_current(window_ms)
+    }
+
+    /// Whether the booking is no copy from before the last change or the cancellation.
+    #[must_use]
+    pub fn may_show_ticket(self, comparison: TicketComparison, history: &ChangeHistory) -> bool {
+        match comparison {
+            TicketComparison::SameValues => self.nearly_follows(history.changed_at_ms),
+            TicketComparison::OtherValues => self.shows_write(history.changed_at_ms, 0),
+            TicketComparison::NotCancelled => self.shows_write(history.stored_at_ms, 0),
+        }
+    }
+
+    /// Whether the service may say that the booking is missing, or differs from its reservation.
+    #[must_use]
+    pub fn may_report_difference(self, history: &ChangeHistory) -> bool {
+        self.shows_write(history.stored_at_ms, 0)
+    }
+
+    /// Whether a refresh may use the result at all.
+    pub(crate) fn may_refresh(self, window_ms: i64) -> bool {
+        self.is_current(window_ms)
+    }
+
+    /// Whether a refresh may store the result. A search may still show the values before our last
+    /// change, or the booking that the change has replaced.
+    pub(crate) fn may_follow_staff(self, history: &ChangeHistory, lag_ms: i64) -> bool {
+        self.shows_write(history.changed_at_ms, lag_ms)
+    }
+
+    /// Whether an operator may cancel only the reservation, because its booking seems to be gone.
+    pub(crate) fn may_cancel_here(self, history: &ChangeHistory, lag_ms: i64) -> bool {
+        self.may_follow_staff(history, lag_ms) && self.may_report_difference(history)
+    }
+
+    /// Whether an operator is shown the booking of a reservation while a call may be in flight.
+    pub(crate) fn may_show_to_operator(self) -> bool {
+        self.is_uncached()
     }
 }
 
@@ -166,19 +277,37 @@ mod tests {
         let back = Writes { goes_back: true, stored_at_ms: Some(0), ..answered };
         let second = Writes { changed_at_ms: Some(0), ..unknown };
         let had = |writes| Writes { had_values: true, ..writes };
+        let history = ChangeHistory::default();
+        let ticket = |stamp: Stamp, comparison| stamp.may_show_ticket(comparison, &history);
         const NEVER: i64 = -1;
+        const UNCACHED: [i64; 6] = [0, 0, 0, 0, NEVER, NEVER];
         type Use<'a> = (&'a str, &'a dyn Fn(Stamp) -> bool, [i64; 6]);
         // The first second that counts: without `Age`, and with an `Age` of 0, 1, 3, 8 and 90.
         #[rustfmt::skip]
-        let uses: [Use<'_>; 15] = [
-            ("a refused booking", &|it| it.follows_refusal(0, true), [0, 0, 2, 4, 9, 91]),
-            ("a refused change", &|it| it.follows_refusal(0, false), [0, 1, 2, 4, 9, 91]),
-            ("write by a mapping", &|it| it.nearly_follows(0), [0, 0, 0, 4, 9, 91]),
-            ("skip a write", &|it| it.shows_write(0, 0), [0, 1, 2, 4, 9, 91]),
-            ("write to an id", &|it| it.is_uncached(), [0, 0, 0, 0, NEVER, NEVER]),
-            ("follow staff", &|it| it.is_current(70_000), [0, 0, 0, 0, 0, NEVER]),
-            ("final check", &|it| it.follows_window(Some(0), 70_000), [0, 0, 72, 74, 79, 161]),
-            ("first call", &|it| it.follows_window(None, 70_000), [0, 0, 0, 0, NEVER, NEVER]),
+        let uses: &[Use<'_>] = &[
+            ("a refused booking", &|it| it.may_check_refusal(0, true), [0, 0, 2, 4, 9, 91]),
+            ("a refused change", &|it| it.may_check_refusal(0, false), [0, 1, 2, 4, 9, 91]),
+            ("look again soon", &|it| it.may_catch_up_soon(), UNCACHED),
+            ("write by a mapping", &|it| it.may_prepare_mapped_write(&unknown), [0, 0, 0, 4, 9, 91]),
+            ("skip a write", &|it| it.may_skip_write(&unknown), [0, 1, 2, 4, 9, 91]),
+            ("repeat a change", &|it| it.may_repeat_change(&unknown), [0, 0, 2, 4, 9, 91]),
+            ("confirm a hold", &|it| it.may_confirm_hold(&unknown), [0, 0, 2, 4, 9, 91]),
+            ("write to an id", &|it| it.may_write_to_id(), UNCACHED),
+            ("an approval", &|it| it.may_confirm_approval(70_000), [0, 0, 0, 0, 0, NEVER]),
+            ("final check", &|it| it.may_settle_call(Some(0), 70_000), [0, 0, 72, 74, 79, 161]),
+            ("the same, no call", &|it| it.may_settle_call(None, 70_000), UNCACHED),
+            ("first call", &|it| it.may_allow_first_call(), UNCACHED),
+            ("no stamp", &|it| it.may_report_absence_unstamped(), [0, 0, NEVER, NEVER, NEVER, NEVER]),
+            ("any ticket", &|it| !it.is_too_old_for_ticket(70_000, 1), [0, 0, 0, 0, 0, NEVER]),
+            ("the same, no lag", &|it| !it.is_too_old_for_ticket(70_000, 0), [0; 6]),
+            ("our ticket", &|it| ticket(it, TicketComparison::SameValues), [0, 0, 0, 4, 9, 91]),
+            ("an edited one", &|it| ticket(it, TicketComparison::OtherValues), [0, 1, 2, 4, 9, 91]),
+            ("a revived one", &|it| ticket(it, TicketComparison::NotCancelled), [0, 1, 2, 4, 9, 91]),
+            ("a difference", &|it| it.may_report_difference(&history), [0, 1, 2, 4, 9, 91]),
+            ("refresh", &|it| it.may_refresh(70_000), [0, 0, 0, 0, 0, NEVER]),
+            ("follow staff", &|it| it.may_follow_staff(&history, 60_000), [60, 61, 62, 64, 69, 151]),
+            ("cancel here", &|it| it.may_cancel_here(&history, 60_000), [60, 61, 62, 64, 69, 151]),
+            ("tell an operator", &|it| it.may_show_to_operator(), UNCACHED),
             ("end a key", &|it| unknown.have_arrived(it), [70, 70, 72, 74, 79, 161]),
             ("clear a withdrawal", &|it| withdrawn.are_visible(it), [70, 70, 72, 74, 79, 161]),
             ("confirm a move", &|it| answered.explain_values(it), [0, 0, 2, 4, 9, 91]),
@@ -192,7 +321,7 @@ mod tests {
                 let stamp = |s: &i64| Stamp { began_ms: s * 1000, took_ms: 2_100, age_s };
                 (0..300).find(|s| believes(stamp(s))).unwrap_or(NEVER)
             });
-            assert_eq!(first, expected, "{name}");
+            assert_eq!(first, *expected, "{name}");
         }
     }
 }

@@ -44,7 +44,7 @@ impl Settler {
         let window_ms = self.settings().timing.settles_after_ms();
         match found {
             Lookup::Found(_) | Lookup::Pending(_) | Lookup::Unknown(_) => found,
-            _ if !stamp.follows_window(record.maybe_sent_until_ms, window_ms) => {
+            _ if !stamp.may_settle_call(record.maybe_sent_until_ms, window_ms) => {
                 Lookup::Unknown(Fault::Outdated)
             }
             Lookup::Held => {

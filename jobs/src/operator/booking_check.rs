@@ -503,7 +503,7 @@ impl Check<'_> {
     /// The service could write nothing after a cached search, so the check names the cache.
     async fn look_up_uncached(&self, context: &Context<'_>) -> Lookup {
         let (found, stamp) = crate::booking::age::stamped(0, self.system.look_up(context)).await;
-        if stamp.is_uncached() { found } else { Lookup::Unknown(Fault::Cached) }
+        if stamp.may_write_to_id() { found } else { Lookup::Unknown(Fault::Cached) }
     }
 
     /// Looks up until the result is the `wanted` one, which shows `what`, or the time is over in

@@ -123,9 +123,7 @@ impl Operator {
                 let text = "the booking system still has this booking, so cancel it there too";
                 return Err(Cause::new("booking_stands", text).into());
             }
-            if !stamp.shows_write(history.changed_at_ms, millis(booking.habits().lags_for))
-                || !stamp.shows_write(history.stored_at_ms, 0)
-            {
+            if !stamp.may_cancel_here(&history, millis(booking.habits().lags_for)) {
                 return Err(NotDone::busy());
             }
         }

@@ -91,16 +91,15 @@ impl Refresher {
         }
         let history = change_history::of(self.keys.db(), &seen.id).await?;
         let ((mut found, there), stamp) = stamped(history.now_ms, self.ask(seen)).await;
-        if !stamp.is_current(self.window_ms) {
+        if !stamp.may_refresh(self.window_ms) {
             tracing::warn!(reservation = seen.id, why = %Fault::Cached, "cannot refresh");
             return Ok((Refreshed::Unanswered(Fault::Cached.into()), None));
         }
         // The search may show the values before our last change, or the booking that it has replaced.
-        let may_lag =
-            !stamp.shows_write(history.changed_at_ms, millis(self.booking.habits().lags_for));
+        let may_lag = !stamp.may_follow_staff(&history, millis(self.booking.habits().lags_for));
         // A change or a cancellation of ours may have caused the difference.
         if matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
-            && (!stamp.shows_write(history.stored_at_ms, 0) || self.was_touched(seen).await?)
+            && (!stamp.may_report_difference(&history) || self.was_touched(seen).await?)
         {
             return Ok((Refreshed::Busy, None));
         }

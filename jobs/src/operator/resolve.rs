@@ -48,13 +48,13 @@ impl Operator {
         let (now_ms, called_at_ms) =
             key.map_or((0, None), |key| (key.now_ms, key.last_possible_send_ms()));
         let (found, stamp) = stamped(now_ms, booking.look_up(&context)).await;
-        let is_late = stamp.follows_window(called_at_ms, self.settings.timing.settles_after_ms());
+        let is_late = stamp.may_settle_call(called_at_ms, self.settings.timing.settles_after_ms());
         let is_believed = match found {
             Lookup::Unknown(_) => true,
             _ if may_be_cancelled => is_late,
             // Only our request can have made it.
             Lookup::Found(_) | Lookup::Held if reservation.is_none() => true,
-            Lookup::Found(_) if stamp.is_uncached() => true,
+            Lookup::Found(_) if stamp.may_show_to_operator() => true,
             _ => is_late,
         };
         Ok(if is_believed { found } else { Lookup::Unknown(Fault::Outdated) }.into())

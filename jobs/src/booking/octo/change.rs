@@ -22,7 +22,7 @@ impl OctoBookingSystem {
         let Context { reference, extras, lease_lasts, .. } = *context;
         let (found, stamp) = stamped(context.now_ms, self.find(reference)).await;
         let before = match found {
-            Ok(_) if !stamp.shows_write(context.writes.last_ms(), 0) => {
+            Ok(_) if !stamp.may_skip_write(&context.writes) => {
                 return Sent::NoEffect(Fault::Outdated);
             }
             Ok(Some(booking)) => booking,

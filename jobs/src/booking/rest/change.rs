@@ -234,8 +234,8 @@ impl RestBookingSystem {
         let (found, stamp) = stamped(context.now_ms, self.find_all(context, needed)).await;
         let context = context.as_of(stamp);
         let why = match found {
-            Ok(_) if !stamp.is_uncached() => Fault::Cached,
-            Ok(_) if !stamp.nearly_follows(context.writes.last_ms()) => Fault::Outdated,
+            Ok(_) if !stamp.may_write_to_id() => Fault::Cached,
+            Ok(_) if !stamp.may_prepare_mapped_write(&context.writes) => Fault::Outdated,
             Ok(rows) if self.may_be_outdated(&rows, &context) => Fault::NotListedYet,
             Ok(rows) if rows.iter().any(|row| row.tells_of(context.booking_id)) => {
                 return Ok((rows, context));

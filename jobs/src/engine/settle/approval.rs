@@ -102,7 +102,7 @@ impl<'a, 'b> Approval<'a, 'b> {
             self.after_failed_lookup().await;
             return Continue(false);
         };
-        if !stamp.is_current(self.attempt.timing().settles_after_ms()) {
+        if !stamp.may_confirm_approval(self.attempt.timing().settles_after_ms()) {
             self.attempt.log_unknown("look up", &Fault::Cached);
         }
         let is_predecessor = self.facts(stamp, false).may_be_predecessor(seen);
@@ -117,14 +117,14 @@ impl<'a, 'b> Approval<'a, 'b> {
             return Break(ApprovalOutcome::Waits);
         };
         let facts = self.facts(stamp, requested_at_ms.is_some());
-        let (next, last_write_ms) = (facts.after(seen), facts.writes.last_ms());
+        let next = facts.after(seen);
         if facts.disproves_withdrawal(seen) {
             row.withdrawn_at_ms = None;
         }
         if is_held
             && requested_at_ms.is_none()
             && row.withdrawn_at_ms.is_none()
-            && stamp.follows(last_write_ms)
+            && stamp.may_confirm_hold(&facts.writes)
         {
             return Break(ApprovalOutcome::Held);
         }

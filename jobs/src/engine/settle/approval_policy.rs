@@ -95,7 +95,7 @@ impl Waiting {
     pub fn after(self, seen: Seen) -> Next {
         let may_be_withdrawn = self.writes.withdrawn_at_ms.is_some();
         let is_late = self.writes.have_arrived(self.stamp);
-        let is_current = self.stamp.is_current(self.writes.window_ms);
+        let is_current = self.stamp.may_confirm_approval(self.writes.window_ms);
         match seen {
             _ if may_be_withdrawn && !seen.is_active() => self.after_cancelled(),
             Seen::Pending if self.is_unwanted && self.writes.doubt_withdrawal() => Next::Withdraw,

@@ -170,7 +170,7 @@ impl Change<'_, '_> {
             }
             Some((Seen::Booked, Some(booking)))
                 if booking.shown.differences(update.details).is_empty()
-                    && stamp.is_current(writes.window_ms) =>
+                    && stamp.may_confirm_approval(writes.window_ms) =>
             {
                 Some(applied(booking))
             }
@@ -178,7 +178,7 @@ impl Change<'_, '_> {
             Some((Seen::Lost, _)) if writes.have_arrived(stamp) => {
                 Some(self.lose_slot(update, false).await)
             }
-            Some(_) if stamp.follows(writes.last_ms()) => None,
+            Some(_) if stamp.may_repeat_change(&writes) => None,
             Some(_) | None => Some(Round::Inconclusive),
         }
     }

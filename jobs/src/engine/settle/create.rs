@@ -124,7 +124,7 @@ impl Creation<'_, '_> {
         // A request may have arrived since the time that the result speaks for.
         let began = began.as_of(stamp);
         // A restored database may not know of the call.
-        if found == Lookup::NotFound && began.may_unclaim() && !stamp.is_uncached() {
+        if found == Lookup::NotFound && began.may_unclaim() && !stamp.may_allow_first_call() {
             found = Lookup::Unknown(Fault::Cached);
         }
         match found {
@@ -360,7 +360,7 @@ impl Creation<'_, '_> {
         let writes = self.attempt.writes(self.request);
         let why = match found {
             Lookup::Unknown(why) => why,
-            _ if !stamp.follows_window(writes.called_at_ms, writes.window_ms) => Fault::Outdated,
+            _ if !stamp.may_settle_call(writes.called_at_ms, writes.window_ms) => Fault::Outdated,
             Lookup::Held => return self.cancel_hold(refusal).await,
             // A copy of our confirmation has booked, or a worker of 0.7.0 has.
             Lookup::Found(_) | Lookup::Pending(_) => return Continue(Step::LookUp),

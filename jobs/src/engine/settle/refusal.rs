@@ -72,7 +72,7 @@ pub(super) async fn check(
             }
             // Only our request can have made it.
             Lookup::Found(_) | Lookup::Pending(_) | Lookup::Held if creates => return Some(found),
-            _ if !stamp.follows_refusal(write.ended_ms, creates) => Fault::Outdated,
+            _ if !stamp.may_check_refusal(write.ended_ms, creates) => Fault::Outdated,
             Lookup::Found(booking) | Lookup::Pending(booking)
                 if context.compare(&booking.shown) == Shows::Requested
                     && !context.writes.rule_out_earlier_version(stamp) =>
@@ -81,7 +81,7 @@ pub(super) async fn check(
             }
             _ => return Some(found),
         };
-        let is_soon_over = why == Fault::Outdated && stamp.is_uncached();
+        let is_soon_over = why == Fault::Outdated && stamp.may_catch_up_soon();
         let job_waits = attempt.trigger != Trigger::Request
             && (why.is_429() || is_soon_over)
             && began.elapsed() < attempt.settings().answer_within;

@@ -101,7 +101,7 @@ async fn an_absence_from_a_cache_proves_nothing() {
     for (status, body) in [(200, list(&[])), (404, "{}".into())] {
         for age in ["Age: 1\r\n", "Age: 0, 90\r\n", "Age: 99999999999999999999\r\n"] {
             let ((found, _), stamp) = stamped(0, ask(&mut mapped, status, age, &body)).await;
-            assert_eq!((found, stamp.follows(-1999)), (Lookup::NotFound, false), "{age}");
+            assert_eq!((found, stamp.as_of_ms() >= -1999), (Lookup::NotFound, false), "{age}");
         }
         assert_eq!(ask(&mut mapped, status, "Age: 0\r\n", &body).await.0, Lookup::NotFound);
     }
