@@ -7,10 +7,9 @@ use chrono::{DateTime, Utc};
 use entity::tables::change_history::{self, ChangeHistory};
 use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
-use jobs::booking::Context;
 use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
-use jobs::booking::age::stamped;
 use jobs::booking::freshness::TicketComparison;
+use jobs::booking::{Context, lookups};
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
 use jobs::process::boot_clock::millis;
@@ -157,10 +156,11 @@ async fn ask(
         Status::Cancelled => context,
         _ => context.with_history(&history, window_ms),
     };
-    let inspect = tokio::time::timeout(service.answer_within, system.inspect(&context));
-    let (found, stamp) = stamped(history.now_ms, inspect).await;
+    let inspect = lookups::inspect(&system, &context, history.now_ms);
+    let in_time = tokio::time::timeout(service.answer_within, inspect).await;
+    let (found, stamp) = in_time.map_err(|_elapsed| Fault::TimedOut)?;
     let lag_ms = millis(system.habits().lags_for);
-    match found.unwrap_or(Err(Fault::TimedOut))? {
+    match found? {
         _ if stamp.is_too_old_for_ticket(window_ms, lag_ms) => Err(Fault::Cached),
         Some(found) if !stamp.may_show_ticket(compare(&found, reservation), &history) => {
             Err(Fault::Outdated)

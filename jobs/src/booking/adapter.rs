@@ -49,7 +49,7 @@ pub trait Adapter: std::fmt::Debug + Send + Sync {
     async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent;
 
     /// Looks the booking up. This has no effect. The result may be old, so a caller that acts on it
-    /// needs its [stamp](super::age::stamped), as for the next two methods.
+    /// goes through [`super::lookups`], as for the next two methods.
     async fn look_up(&self, context: &Context<'_>) -> Lookup;
 
     /// Looks up the booking of a confirmed reservation. Unlike [`Lookup`], the result tells a

@@ -15,6 +15,8 @@ mod context;
 pub mod freshness;
 pub mod http;
 mod latest_bookings;
+#[doc(hidden)]
+pub mod lookups;
 pub mod octo;
 #[doc(hidden)]
 pub mod origin;

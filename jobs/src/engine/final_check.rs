@@ -10,7 +10,7 @@ use super::settle::policy::backoff_ms;
 use super::settle::{Settler, Slots, booked, counts};
 use crate::booking::Context;
 use crate::booking::adapter::{Adapter as _, Fault, Lookup, Sent};
-use crate::booking::age::stamped;
+use crate::booking::lookups;
 use crate::gate::{CallResult as _, Kind, Lane, Priority};
 use crate::process::boot_clock::millis;
 
@@ -39,8 +39,8 @@ impl Settler {
         let Some(turn) = turn else {
             return Lookup::Unknown(Fault::NoTurn { retry_after_s: self.gate().retry_after_s() });
         };
-        let (found, stamp) =
-            stamped(record.now_ms, turn.call(self.booking().look_up(&context))).await;
+        let lookup = lookups::look_up(self.booking().as_ref(), &context, record.now_ms);
+        let (found, stamp) = turn.call(lookup).await;
         let window_ms = self.settings().timing.settles_after_ms();
         match found {
             Lookup::Found(_) | Lookup::Pending(_) | Lookup::Unknown(_) => found,

@@ -5,6 +5,7 @@ use std::time::Duration;
 use entity::tables::reservation::Details;
 
 use crate::booking::adapter::{Fault, Lookup, Sent};
+use crate::booking::freshness::Stamp;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signal {
@@ -152,6 +153,18 @@ impl CallResult for Lookup {
 
     fn fault(&self) -> Option<&Fault> {
         if let Self::Unknown(why) = self { Some(why) } else { None }
+    }
+}
+
+impl CallResult for (Lookup, Stamp) {
+    const KIND: Kind = Kind::Lookup;
+
+    fn signal(&self, took: Duration) -> Signal {
+        self.0.signal(took)
+    }
+
+    fn fault(&self) -> Option<&Fault> {
+        self.0.fault()
     }
 }
 

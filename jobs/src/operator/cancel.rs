@@ -11,8 +11,8 @@ use entity::tables::reservation::{self, Reservation, Status};
 use super::story::id_of;
 use super::{Cause, Operator, OperatorError};
 use crate::booking::adapter::{self, Adapter, BookingState, Fault};
-use crate::booking::age::stamped;
-use crate::booking::{Context, Standing};
+use crate::booking::freshness::Stamp;
+use crate::booking::{Context, Standing, lookups};
 use crate::engine::cancel::Cancelled;
 use crate::engine::settle::Settler;
 use crate::process::boot_clock::millis;
@@ -118,7 +118,7 @@ impl Operator {
         if here_only && self.settings.capabilities.lookup {
             let (booking, history) =
                 (adapter::of(booking), change_history::of(self.keys.db(), &seen.id).await?);
-            let (is_active, stamp) = stamped(history.now_ms, stands(&*booking, &seen)).await;
+            let (is_active, stamp) = stands(&*booking, &seen, history.now_ms).await;
             if is_active {
                 let text = "the booking system still has this booking, so cancel it there too";
                 return Err(Cause::new("booking_stands", text).into());
@@ -147,16 +147,19 @@ impl Operator {
 
 /// The operator may know more than a system that does not answer, but not more than one that shows
 /// a booking.
-async fn stands(booking: &dyn Adapter, seen: &Reservation) -> bool {
+async fn stands(booking: &dyn Adapter, seen: &Reservation, now_ms: i64) -> (bool, Stamp) {
     let context = Context::of(seen.reference(), None, Some(seen));
-    match booking.standing(&context).await {
+    let (standing, mut stamp) = lookups::standing(booking, &context, now_ms).await;
+    let is_active = match standing {
         Ok(Standing::Other) => {
-            let shown = booking.inspect(&context).await.ok().flatten();
-            shown.is_some_and(|shown| shown.state == BookingState::Pending)
+            let (shown, second) = lookups::inspect(booking, &context, now_ms).await;
+            stamp.age_s = stamp.age_s.max(second.age_s);
+            shown.ok().flatten().is_some_and(|shown| shown.state == BookingState::Pending)
         }
         Ok(standing) => matches!(standing, Standing::Booked(_)),
         Err(why) => why == Fault::SEVERAL,
-    }
+    };
+    (is_active, stamp)
 }
 
 /// Cancels the booking and its reservation. Returns false if the outcome is not known yet: the

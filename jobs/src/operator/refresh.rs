@@ -11,8 +11,7 @@ use entity::tables::reservation::{self, Reservation};
 use serde_json::{Map, Value, json};
 
 use crate::booking::adapter::{self, Adapter, Fault};
-use crate::booking::age::stamped;
-use crate::booking::{BookingSystem, Context, Standing, Unknown, is_same_id};
+use crate::booking::{BookingSystem, Context, Standing, Unknown, is_same_id, lookups};
 use crate::engine::settle::policy::Timing;
 use crate::process::boot_clock::millis;
 
@@ -90,11 +89,14 @@ impl Refresher {
             return Ok((Refreshed::Busy, None));
         }
         let history = change_history::of(self.keys.db(), &seen.id).await?;
-        let ((mut found, there), stamp) = stamped(history.now_ms, self.ask(seen)).await;
+        let context = Context::of(seen.reference(), None, Some(seen));
+        let (standing, stamp) = lookups::standing(&*self.booking, &context, history.now_ms).await;
         if !stamp.may_refresh(self.window_ms) {
             tracing::warn!(reservation = seen.id, why = %Fault::Cached, "cannot refresh");
             return Ok((Refreshed::Unanswered(Fault::Cached.into()), None));
         }
+        let standing = standing.unwrap_or_else(|why| Standing::Unknown(why.into()));
+        let (mut found, there) = Self::read(standing, seen);
         // The search may show the values before our last change, or the booking that it has replaced.
         let may_lag = !stamp.may_follow_staff(&history, millis(self.booking.habits().lags_for));
         // A change or a cancellation of ours may have caused the difference.
@@ -127,15 +129,11 @@ impl Refresher {
         Ok(if is_outdated { (Refreshed::Busy, None) } else { (found, there) })
     }
 
-    async fn ask(&self, reservation: &Reservation) -> (Refreshed, Option<Reservation>) {
+    /// Compares the result of a lookup with the reservation.
+    fn read(standing: Standing, reservation: &Reservation) -> (Refreshed, Option<Reservation>) {
         let is_ours = |booking_id: &str| is_same_id(booking_id, &reservation.booking_id);
         let mut there = None;
-        let found = match self
-            .booking
-            .standing(&Context::of(reservation.reference(), None, Some(reservation)))
-            .await
-            .unwrap_or_else(|why| Standing::Unknown(why.into()))
-        {
+        let found = match standing {
             Standing::Ended { booking_id } if is_ours(&booking_id) => Refreshed::Cancelled,
             Standing::Ended { .. } => Refreshed::Differs(vec!["booking_id", "status"]),
             Standing::Booked(booking) => {

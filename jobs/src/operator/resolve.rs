@@ -14,9 +14,8 @@ use entity::tables::reservation::{self, Details, Reservation};
 use super::cause::{Cause, Contradiction, Declined};
 use super::{Finding, Operator, OperatorError};
 use crate::booking::adapter::{Fault, Lookup};
-use crate::booking::age::stamped;
 use crate::booking::shown::{Change, Shown};
-use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown};
+use crate::booking::{Booking, Context, LookupResult, Refusal, Unknown, lookups};
 use crate::engine::representation;
 use crate::engine::settle::counts::{BOOKINGS, CANCELLATIONS, CHANGES, SETTLED};
 use crate::engine::settle::policy::Situation;
@@ -47,7 +46,7 @@ impl Operator {
         };
         let (now_ms, called_at_ms) =
             key.map_or((0, None), |key| (key.now_ms, key.last_possible_send_ms()));
-        let (found, stamp) = stamped(now_ms, booking.look_up(&context)).await;
+        let (found, stamp) = lookups::look_up(&*booking, &context, now_ms).await;
         let is_late = stamp.may_settle_call(called_at_ms, self.settings.timing.settles_after_ms());
         let is_believed = match found {
             Lookup::Unknown(_) => true,

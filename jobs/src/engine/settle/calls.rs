@@ -11,9 +11,8 @@ use super::journal::{lookup_entry, send_entry};
 use super::policy::{Reading, Situation};
 use super::report;
 use crate::booking::adapter::{Fault, Lookup, Sent};
-use crate::booking::age::stamped;
 use crate::booking::freshness::{Stamp, Writes};
-use crate::booking::{Context, Refusal};
+use crate::booking::{Context, Refusal, lookups};
 use crate::gate::{CallResult as _, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
@@ -155,8 +154,8 @@ impl Attempt<'_> {
 
     pub(super) async fn look_up(&mut self, turn: Turn, request: Request<'_>) -> (Lookup, Stamp) {
         let (began, context) = (BootInstant::now(), self.context(request));
-        let lookup = turn.call(self.settler.booking().look_up(&context));
-        let (found, stamp) = stamped(context.now_ms, lookup).await;
+        let lookup = lookups::look_up(self.settler.booking().as_ref(), &context, context.now_ms);
+        let (found, stamp) = turn.call(lookup).await;
         report::call(self, "look up", lookup_entry(&found), began);
         self.store_obstacle_of(found.fault()).await;
         (found, stamp)

@@ -1,0 +1,36 @@
+//! The lookups of the engine, the operators and the routes. Each returns its [`Stamp`], so a caller
+//! cannot overlook that the result may be old. `freshness.rs` says what the stamp allows.
+//!
+//! `now_ms` is the database's clock at the start of the lookup, or earlier.
+
+use super::adapter::{Adapter, Fault, Inspected, Lookup};
+use super::age::stamped;
+use super::freshness::Stamp;
+use super::{Context, Standing};
+
+/// Calls [`Adapter::look_up`].
+pub(crate) async fn look_up(
+    system: &dyn Adapter,
+    context: &Context<'_>,
+    now_ms: i64,
+) -> (Lookup, Stamp) {
+    stamped(now_ms, system.look_up(context)).await
+}
+
+/// Calls [`Adapter::standing`].
+pub(crate) async fn standing(
+    system: &dyn Adapter,
+    context: &Context<'_>,
+    now_ms: i64,
+) -> (Result<Standing, Fault>, Stamp) {
+    stamped(now_ms, system.standing(context)).await
+}
+
+/// Calls [`Adapter::inspect`].
+pub async fn inspect(
+    system: &dyn Adapter,
+    context: &Context<'_>,
+    now_ms: i64,
+) -> (Result<Option<Inspected>, Fault>, Stamp) {
+    stamped(now_ms, system.inspect(context)).await
+}
