@@ -79,6 +79,24 @@ fn no_request_reaches_the_xml_parser() {
     }
 }
 
+/// Code that calls an adapter directly gets no stamp, and would believe an old copy.
+#[test]
+fn lookups_pass_the_file_that_stamps_them() {
+    let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
+    let folders = ["api/src", "jobs/src/engine", "jobs/src/scheduled", "jobs/src/operator"];
+    for path in folders.iter().flat_map(|folder| sources(&root.join(folder))) {
+        let name = path.to_string_lossy();
+        // `booking check` tests the adapter itself, and stores no reservation.
+        if name.contains("operator/booking_check") || name.ends_with("cli/booking.rs") {
+            continue;
+        }
+        let code = without_tests(&path).to_lowercase();
+        for call in [".look_up(&context", ".standing(&context", ".inspect(&", ".describe(&"] {
+            assert!(!code.contains(call), "{name} uses {call}: call `booking::lookups` instead");
+        }
+    }
+}
+
 /// A module of `jobs` may use only those before it.
 const LAYERS: [&str; 10] = [
     "process",

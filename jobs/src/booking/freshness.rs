@@ -189,6 +189,12 @@ impl Stamp {
         self.may_follow_staff(history, lag_ms) && self.may_report_difference(history)
     }
 
+    /// Whether an operator may make a reservation from the result. A restored database may have
+    /// forgotten a cancellation, so no cached copy counts. `cancelled_at_ms` is one that it knows of.
+    pub(crate) fn may_adopt(self, cancelled_at_ms: Option<i64>, window_ms: i64) -> bool {
+        self.is_uncached() && self.follows_window(cancelled_at_ms, window_ms)
+    }
+
     /// Whether an operator is shown the booking of a reservation while a call may be in flight.
     pub(crate) fn may_show_to_operator(self) -> bool {
         self.is_uncached()
@@ -308,6 +314,8 @@ mod tests {
             ("follow staff", &|it| it.may_follow_staff(&history, 60_000), [60, 61, 62, 64, 69, 151]),
             ("cancel here", &|it| it.may_cancel_here(&history, 60_000), [60, 61, 62, 64, 69, 151]),
             ("tell an operator", &|it| it.may_show_to_operator(), UNCACHED),
+            ("adopt", &|it| it.may_adopt(None, 70_000), UNCACHED),
+            ("the same, withdrawn", &|it| it.may_adopt(Some(0), 70_000), [0, 0, 72, 74, NEVER, NEVER]),
             ("end a key", &|it| unknown.have_arrived(it), [70, 70, 72, 74, 79, 161]),
             ("clear a withdrawal", &|it| withdrawn.are_visible(it), [70, 70, 72, 74, 79, 161]),
             ("confirm a move", &|it| answered.explain_values(it), [0, 0, 2, 4, 9, 91]),

@@ -3,6 +3,8 @@
 //!
 //! `now_ms` is the database's clock at the start of the lookup, or earlier.
 
+use entity::tables::reservation::Details;
+
 use super::adapter::{Adapter, Fault, Inspected, Lookup};
 use super::age::stamped;
 use super::freshness::Stamp;
@@ -33,4 +35,13 @@ pub async fn inspect(
     now_ms: i64,
 ) -> (Result<Option<Inspected>, Fault>, Stamp) {
     stamped(now_ms, system.inspect(context)).await
+}
+
+/// Calls [`Adapter::describe`].
+pub(crate) async fn describe(
+    system: &dyn Adapter,
+    reference: &str,
+    now_ms: i64,
+) -> (Option<Details>, Stamp) {
+    stamped(now_ms, system.describe(reference)).await
 }

@@ -9,8 +9,9 @@ use entity::tables::operator_action::OperatorAction;
 use entity::tables::reservation::{self, Details, Reservation, Status};
 
 use super::{Operator, OperatorError};
-use crate::booking::adapter::Lookup;
-use crate::booking::{Booking, Context};
+use crate::booking::adapter::{Fault, Lookup};
+use crate::booking::freshness::Stamp;
+use crate::booking::{Booking, Context, lookups};
 use crate::engine::representation;
 use crate::engine::settle::booked;
 use crate::process::boot_clock::millis;
@@ -165,20 +166,24 @@ impl Operator {
         };
         let key = self.released_key(&reference, &account, client_reference.as_deref()).await?;
         let requested = key.as_ref().map(|(_, (details, _))| details);
-        let shown = match booking
-            .look_up(&Context {
-                booking_id: Some(&booking_id),
-                ..Context::of(&known_as, given.as_ref().or(requested), None)
-            })
-            .await
-        {
+        let record = key.as_ref().map(|(record, _)| record);
+        let now_ms = record.map_or(0, |record| record.now_ms);
+        let context = Context {
+            booking_id: Some(&booking_id),
+            ..Context::of(&known_as, given.as_ref().or(requested), None)
+        };
+        let (found, stamp) = lookups::look_up(&*booking, &context, now_ms).await;
+        self.check_age(stamp, record).await?;
+        let shown = match found {
             Lookup::Found(found) if found.booking_id == booking_id => {
                 // Nobody has to type the note.
                 let mut others =
                     given.as_ref().map(|given| found.shown.differences(given)).unwrap_or_default();
                 others.retain(|member| *member != "note");
                 // An adapter that describes its bookings gets a better message below.
-                if !others.is_empty() && booking.describe(&known_as).await.is_none() {
+                if !others.is_empty()
+                    && lookups::describe(&*booking, &known_as, now_ms).await.0.is_none()
+                {
                     return Err(OperatorError::NoSuchBooking(format!(
                         "it shows another {}",
                         others.join(" and ")
@@ -189,11 +194,7 @@ impl Operator {
             Lookup::Found(found) => {
                 return Err(OperatorError::NoSuchBooking(format!("it has {}", found.booking_id)));
             }
-            Lookup::Unknown(why) => {
-                return Err(OperatorError::NoSuchBooking(format!(
-                    "it gave no clear answer ({why})"
-                )));
-            }
+            Lookup::Unknown(why) => return Err(no_clear_answer(&why)),
             _ => return Err(OperatorError::NoSuchBooking("it has none that is confirmed".into())),
         };
         if reservation::find_any(self.keys.db(), &reference).await?.is_some() {
@@ -208,7 +209,9 @@ impl Operator {
             shown.differences(requested).is_empty()
                 && given.as_ref().is_none_or(|given| size(given) == size(requested))
         });
-        let described = match (booking.describe(&known_as).await, given) {
+        let (described, stamp) = lookups::describe(&*booking, &known_as, now_ms).await;
+        self.check_age(stamp, record).await?;
+        let described = match (described, given) {
             (Some(shown), Some(given)) if shown != given => {
                 return Err(OperatorError::DescribedOtherwise);
             }
@@ -231,6 +234,18 @@ impl Operator {
         let key = ReleasedKey { seen: &seen, response: &response, retention_ms };
         let is_stored = self.keys.adopt_with_key(&new, booked_as, Some(key), action).await?;
         if is_stored { Ok(details) } else { Err(OperatorError::Changed) }
+    }
+
+    /// Refuses a lookup that may show a booking which has since been changed or cancelled.
+    async fn check_age(&self, stamp: Stamp, key: Option<&Record>) -> Result<(), OperatorError> {
+        let cancelled_at_ms = match key {
+            Some(key) if self.may_be_cancelled(key).await? => key.last_possible_send_ms(),
+            Some(_) | None => None,
+        };
+        if !stamp.may_adopt(cancelled_at_ms, self.settings.timing.settles_after_ms()) {
+            return Err(no_clear_answer(&Fault::Cached));
+        }
+        Ok(())
     }
 
     /// The released or parked key of this reservation, and its request. The operator must not contradict it:
@@ -286,6 +301,10 @@ impl Operator {
             State::Completed { .. } => false,
         })
     }
+}
+
+fn no_clear_answer(why: &Fault) -> OperatorError {
+    OperatorError::NoSuchBooking(format!("it gave no clear answer ({why})"))
 }
 
 /// A reference is a UUIDv7, which contains the time at which it was made.

@@ -60,7 +60,7 @@ impl Operator {
     }
 
     /// Whether a worker of this key may have cancelled its hold or its pending booking.
-    async fn may_be_cancelled(&self, key: &Record) -> Result<bool, StoreError> {
+    pub(super) async fn may_be_cancelled(&self, key: &Record) -> Result<bool, StoreError> {
         let row = self.keys.waiting(key).await?;
         Ok(row.is_some_and(|row| row.withdrawn_at_ms.is_some())
             || cancels_hold(&self.keys.marks(key).await?))

@@ -4,6 +4,7 @@
 mod approvals;
 mod caches;
 mod holds;
+mod operators;
 mod proxies;
 mod withdrawals;
 

@@ -1,0 +1,40 @@
+//! A command acts on no old copy, and names the cache.
+
+use crate::rooms::simulation::{Kind, Profile, Protocol, Search, Simulation};
+use crate::support::prelude::*;
+use crate::support::service::Exit;
+
+tests!(sqlite [
+    no_booking_is_adopted_from_an_old_copy,
+]);
+
+const A_DAY_OLD: Search = Search::ConstantAge(86_400);
+
+async fn run(simulation: &Simulation<'_>, words: &str) -> Exit {
+    simulation.program("reservation-ctl").arguments(words.split(' ')).run().await
+}
+
+async fn no_booking_is_adopted_from_an_old_copy(case: &Case) {
+    let simulation = Simulation::start(case, Profile::of(Protocol::Own)).await;
+    let caller = simulation.booked().await;
+    case.database.execute("DELETE FROM idempotency_key").await;
+    case.database.execute("DELETE FROM reservation").await;
+    let adopt = format!(
+        "keys adopt {} --booking-id 1 --account local --reason restored --item-code ROOM \
+         --quantity 2 --reserved-by order",
+        caller.id()
+    );
+    // One lookup finds the booking, and a second one reads its values.
+    let recent = Search::ConstantAge(1);
+    for (first, second) in [(A_DAY_OLD, recent), (recent, A_DAY_OLD)] {
+        simulation.system().profile.search = first;
+        simulation.system().on_next(Kind::Lookup, move |system, _| {
+            system.profile.search = second;
+            None
+        });
+        let exit = run(&simulation, &adopt).await;
+        assert!(exit.expect_refusal().stderr.contains("a cache"), "{exit:?}");
+    }
+    simulation.system().profile.search = recent;
+    run(&simulation, &adopt).await.expect_success();
+}
