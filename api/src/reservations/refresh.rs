@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use entity::tables::reservation::{Reservation, Status};
 use jobs::booking::Unknown;
+use jobs::booking::adapter::Fault;
 use jobs::engine::representation::{self, JSON, Representation, ReservationBody};
 use jobs::gate::Priority;
-use jobs::operator::refresh::{Options, Refreshed, Refresher};
+use jobs::operator::refresh::{Options, RefreshReport, Refreshed, Refresher};
 use poem::{IntoResponse, Request, Response};
 use poem_openapi::payload::Json;
 use poem_openapi::registry::{MetaResponses, Registry};
@@ -117,15 +118,15 @@ pub(crate) async fn refresh_seen(
     asked_by: String,
     follows_changes: bool,
 ) -> Result<(RefreshBody, Option<Reservation>), Problem> {
-    let (found, there) = if seen.status == Status::Cancelled {
-        (Refreshed::Cancelled, None)
+    let RefreshReport { result: found, there, fault } = if seen.status == Status::Cancelled {
+        RefreshReport::of(Refreshed::Cancelled)
     } else {
         ask(service, Arc::clone(&seen), asked_by, follows_changes).await?
     };
     let now = find(service, &seen.account, &seen.id).await?;
     let (result, members) = match found {
         _ if now.status == Status::Cancelled => (RefreshResult::Cancelled, Vec::new()),
-        Refreshed::Unanswered(why) => return Err(unanswered(&why)),
+        Refreshed::Unanswered(why) => return Err(unanswered(&why, fault.as_ref())),
         Refreshed::Changed(members) => (RefreshResult::Changed, members),
         // The booking system was asked about another version.
         _ if now.version != seen.version => return Err(reservation_busy(None)),
@@ -143,7 +144,7 @@ async fn ask(
     seen: Arc<Reservation>,
     asked_by: String,
     follows_changes: bool,
-) -> Result<(Refreshed, Option<Reservation>), Problem> {
+) -> Result<RefreshReport, Problem> {
     let settings = service.settler.settings();
     if !settings.capabilities.lookup {
         return Err(misconfigured(
@@ -160,17 +161,21 @@ async fn ask(
     match tokio::time::timeout(service.answer_within, refresh).await {
         Ok(Ok(refreshed)) => refreshed.map_err(|error| storage_problem(&error)),
         Ok(Err(_panicked)) => Err(Problem::internal()),
-        Err(_elapsed) => Ok((Refreshed::Unanswered(Unknown::TimedOut), None)),
+        Err(_elapsed) => Ok(RefreshReport::unanswered(Fault::TimedOut)),
     }
 }
 
-fn unanswered(why: &Unknown) -> Problem {
+fn unanswered(why: &Unknown, fault: Option<&Fault>) -> Problem {
     match why {
         Unknown::Status(401 | 403 | 404 | 405 | 407) => {
             misconfigured("The booking system does not accept this service's calls.")
         }
         Unknown::Status(429) => {
             Problem::new(Code::BookingSystemBusy, "The booking system is too busy.")
+                .retry_after_s(rand::random_range(5..=15))
+        }
+        _ if fault == Some(&Fault::Cached) => {
+            Problem::new(Code::BookingSystemUnavailable, Fault::Cached.for_caller())
                 .retry_after_s(rand::random_range(5..=15))
         }
         _ => Problem::new(

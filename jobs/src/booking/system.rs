@@ -394,6 +394,17 @@ impl From<Fault> for Unknown {
     }
 }
 
+impl Fault {
+    /// The cause as commands print it. They keep the released words of [`Unknown`], except where
+    /// that type can only call the response unreadable.
+    pub(crate) fn for_operator(&self) -> String {
+        match Unknown::from(self.clone()) {
+            Unknown::Unreadable => self.to_string(),
+            released => released.to_string(),
+        }
+    }
+}
+
 impl From<NoEffect> for Fault {
     fn from(why: NoEffect) -> Self {
         match why {

@@ -37,6 +37,29 @@ pub enum Refreshed {
     Changed(Vec<&'static str>),
 }
 
+/// The result of a refresh, with what the released [`Refreshed`] has no room for.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct RefreshReport {
+    pub result: Refreshed,
+    /// The reservation with the values that could be taken over, if there are any.
+    pub there: Option<Reservation>,
+    /// The exact cause of [`Refreshed::Unanswered`].
+    pub fault: Option<Fault>,
+}
+
+impl RefreshReport {
+    #[must_use]
+    pub const fn of(result: Refreshed) -> Self {
+        Self { result, there: None, fault: None }
+    }
+
+    #[must_use]
+    pub fn unanswered(why: Fault) -> Self {
+        Self { result: Refreshed::Unanswered(why.clone().into()), there: None, fault: Some(why) }
+    }
+}
+
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub struct Options<'a> {
@@ -74,43 +97,45 @@ impl Refresher {
     /// # Errors
     /// [`StoreError`]: nothing is known.
     pub async fn compare(&self, reservation: &Reservation) -> Result<Refreshed, StoreError> {
-        Ok(self.run(reservation, Options { follows_changes: false, asked_by: None }).await?.0)
+        Ok(self.run(reservation, Options { follows_changes: false, asked_by: None }).await?.result)
     }
 
-    /// Also returns the reservation with the values that could be taken over, if there are any.
+    /// Asks the booking system, and stores what the options allow.
     #[doc(hidden)]
     pub async fn run(
         &self,
         seen: &Reservation,
         Options { follows_changes, asked_by }: Options<'_>,
-    ) -> Result<(Refreshed, Option<Reservation>), StoreError> {
+    ) -> Result<RefreshReport, StoreError> {
         if seen.busy_for_ms.is_some() || self.keys.find_unsettled_change(&seen.id).await?.is_some()
         {
-            return Ok((Refreshed::Busy, None));
+            return Ok(RefreshReport::of(Refreshed::Busy));
         }
         let history = change_history::of(self.keys.db(), &seen.id).await?;
         let context = Context::of(seen.reference(), None, Some(seen));
         let (standing, stamp) = lookups::standing(&*self.booking, &context, history.now_ms).await;
         if !stamp.may_refresh(self.window_ms) {
             tracing::warn!(reservation = seen.id, why = %Fault::Cached, "cannot refresh");
-            return Ok((Refreshed::Unanswered(Fault::Cached.into()), None));
+            return Ok(RefreshReport::unanswered(Fault::Cached));
         }
-        let standing = standing.unwrap_or_else(|why| Standing::Unknown(why.into()));
-        let (mut found, there) = Self::read(standing, seen);
+        let (mut found, there) = match standing {
+            Ok(standing) => Self::read(standing, seen),
+            Err(why) => return Ok(RefreshReport::unanswered(why)),
+        };
         // The search may show the values before our last change, or the booking that it has replaced.
         let may_lag = !stamp.may_follow_staff(&history, millis(self.booking.habits().lags_for));
         // A change or a cancellation of ours may have caused the difference.
         if matches!(found, Refreshed::Differs(_) | Refreshed::NotFound)
             && (!stamp.may_report_difference(&history) || self.was_touched(seen).await?)
         {
-            return Ok((Refreshed::Busy, None));
+            return Ok(RefreshReport::of(Refreshed::Busy));
         }
         let action = |said: &str, reason: String| {
             asked_by.map(|name| OperatorAction { said: said.into(), reason, operator: name.into() })
         };
         let to_follow = there.as_ref().filter(|_| follows_changes);
         if (to_follow.is_some() || found == Refreshed::Cancelled) && may_lag {
-            return Ok((Refreshed::Busy, None));
+            return Ok(RefreshReport::of(Refreshed::Busy));
         }
         let mut is_outdated = false;
         if let Some(there) = to_follow {
@@ -126,7 +151,11 @@ impl Refresher {
         {
             is_outdated = !self.keys.follow_cancellation(seen, &action).await?;
         }
-        Ok(if is_outdated { (Refreshed::Busy, None) } else { (found, there) })
+        Ok(if is_outdated {
+            RefreshReport::of(Refreshed::Busy)
+        } else {
+            RefreshReport { result: found, there, fault: None }
+        })
     }
 
     /// Compares the result of a lookup with the reservation.
@@ -177,7 +206,7 @@ impl Refresher {
         asked: &str,
     ) -> Result<Refreshed, StoreError> {
         let options = Options { follows_changes: false, asked_by: Some(asked) };
-        Ok(self.run(reservation, options).await?.0)
+        Ok(self.run(reservation, options).await?.result)
     }
 }
 

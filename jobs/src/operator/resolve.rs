@@ -22,12 +22,25 @@ use crate::engine::settle::policy::Situation;
 use crate::engine::settle::{booked, cancels_hold};
 use crate::process::boot_clock::millis;
 
+/// Whether the lookup timed out, got no slot, or got 429.
+fn is_unheard(why: &Fault) -> bool {
+    matches!(Unknown::from(why.clone()), Unknown::TimedOut | Unknown::Status(429))
+}
+
 impl Operator {
     /// Asks the booking system for the booking of this reservation.
     ///
     /// # Errors
     /// [`OperatorError::NoBookingSystem`], or [`StoreError`].
     pub async fn look_up(&self, reservation_id: &str) -> Result<LookupResult, OperatorError> {
+        Ok(self.believed_lookup(reservation_id).await?.into())
+    }
+
+    /// As [`Operator::look_up`], but an inconclusive result keeps its cause.
+    pub(super) async fn believed_lookup(
+        &self,
+        reservation_id: &str,
+    ) -> Result<Lookup, OperatorError> {
         let booking = self.adapter()?;
         let reservation = reservation::find_any(self.keys.db(), reservation_id).await?;
         let key = match reservation {
@@ -56,7 +69,7 @@ impl Operator {
             Lookup::Found(_) if stamp.may_show_to_operator() => true,
             _ => is_late,
         };
-        Ok(if is_believed { found } else { Lookup::Unknown(Fault::Outdated) }.into())
+        Ok(if is_believed { found } else { Lookup::Unknown(Fault::Outdated) })
     }
 
     /// Whether a worker of this key may have cancelled its hold or its pending booking.
@@ -99,36 +112,36 @@ impl Operator {
         if self.booking.is_none() && !answers_lookups {
             return Ok(());
         }
-        let found = self.look_up(&key.reservation_id).await?;
+        let found = self.believed_lookup(&key.reservation_id).await?;
         match (&found, finding) {
             // The system was not heard, or not even asked because there was no turn. It may well
             // show a booking.
-            (LookupResult::Unknown(why @ (Unknown::TimedOut | Unknown::Status(429))), _) => {
-                return Err(Contradiction::NO_ANSWER.error(&why.to_string()));
+            (Lookup::Unknown(why), _) if is_unheard(why) => {
+                return Err(Contradiction::NO_ANSWER.error(&why.for_operator()));
             }
             // Without BOOKING_LOOKUP, only a booking that it shows means something.
-            _ if !answers_lookups && !matches!(found, LookupResult::Found(_)) => return Ok(()),
-            (LookupResult::Held, _) => return Err(Contradiction::HELD.error("")),
-            (LookupResult::Unknown(why), _) => {
-                return Err(Contradiction::NO_ANSWER.error(&why.to_string()));
+            _ if !answers_lookups && !matches!(found, Lookup::Found(_)) => return Ok(()),
+            (Lookup::Held, _) => return Err(Contradiction::HELD.error("")),
+            (Lookup::Unknown(why), _) => {
+                return Err(Contradiction::NO_ANSWER.error(&why.for_operator()));
             }
-            (LookupResult::Found(found), Finding::Booked(id))
+            (Lookup::Found(found), Finding::Booked(id))
                 if key.operation == Operation::Create && found.booking_id != *id =>
             {
                 return Err(Contradiction::BOOKED.error(&found.booking_id));
             }
             _ => {}
         }
-        match self.carried_out(key, &found).await? {
+        match self.carried_out(key, &found.clone().into()).await? {
             Some(carried_out) if carried_out != matches!(finding, Finding::Booked(_)) => {
                 Err(match &found {
-                    LookupResult::Found(_) if key.operation == Operation::Change && carried_out => {
+                    Lookup::Found(_) if key.operation == Operation::Change && carried_out => {
                         Contradiction::CHANGED.error("")
                     }
-                    LookupResult::Found(_) if key.operation == Operation::Change => {
+                    Lookup::Found(_) if key.operation == Operation::Change => {
                         Contradiction::NOT_CHANGED.error("")
                     }
-                    LookupResult::Found(found) => Contradiction::BOOKED.error(&found.booking_id),
+                    Lookup::Found(found) => Contradiction::BOOKED.error(&found.booking_id),
                     _ => Contradiction::NOT_BOOKED.error(""),
                 })
             }

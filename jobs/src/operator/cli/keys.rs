@@ -13,7 +13,7 @@ use program::terminal::{print_error, printable};
 
 use super::many::{self, OneOrAll, Settle};
 use super::{Action, booking_id};
-use crate::booking::LookupResult;
+use crate::booking::adapter::Lookup;
 use crate::config::{account, duration};
 use crate::operator::bookings::{self, Listed};
 use crate::operator::{Finding, History, KeyName, KeyTrace, Operator, OperatorError};
@@ -313,8 +313,8 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
                 }
                 Err(error) => return Err(error.into()),
             };
-            match operator.look_up(&id).await? {
-                LookupResult::Unknown(_) if !operator.settings.capabilities.lookup => Ok(
+            match operator.believed_lookup(&id).await? {
+                Lookup::Unknown(_) if !operator.settings.capabilities.lookup => Ok(
                     "the booking system gave no clear answer: it has no lookups (BOOKING_LOOKUP, \
                         or no [find] in BOOKING_MAPPING)\n"
                         .into(),
@@ -380,15 +380,18 @@ pub async fn run(operator: &Operator, command: &KeysCommand) -> Result<String, B
     }
 }
 
-fn found_there(result: &LookupResult) -> String {
+fn found_there(result: &Lookup) -> String {
     match result {
-        LookupResult::Found(booking) => format!("booked as {}", printable(&booking.booking_id)),
-        LookupResult::Held => "on hold, not confirmed".into(),
-        LookupResult::NotFound | LookupResult::Spent | LookupResult::HoldCancelled => {
-            "not booked".into()
+        Lookup::Found(booking) => format!("booked as {}", printable(&booking.booking_id)),
+        Lookup::Held => "on hold, not confirmed".into(),
+        Lookup::NotFound | Lookup::Spent | Lookup::HoldCancelled => "not booked".into(),
+        Lookup::Pending(_) => "waits for approval".into(),
+        Lookup::Refused(_) | Lookup::Declined | Lookup::Lost => {
+            "rejected or cancelled by the booking system".into()
         }
-        LookupResult::Refused(_) => "rejected or cancelled by the booking system".into(),
-        LookupResult::Unknown(why) => format!("the booking system gave no clear answer: {why}"),
+        Lookup::Unknown(why) => {
+            format!("the booking system gave no clear answer: {}", why.for_operator())
+        }
     }
 }
 

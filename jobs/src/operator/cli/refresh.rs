@@ -7,7 +7,7 @@ use program::terminal::{show, show_progress};
 
 use super::operator_name;
 use crate::booking::Unknown;
-use crate::operator::refresh::{Options, Refreshed, Refresher};
+use crate::operator::refresh::{Options, RefreshReport, Refreshed, Refresher};
 use crate::operator::{Operator, OperatorError};
 
 const PAGE: u64 = 100;
@@ -64,7 +64,7 @@ pub(super) async fn run(
     let (name, would) = (operator_name(), if dry_run { "would be " } else { "" });
     let options =
         Options { follows_changes: follow_changes, asked_by: (!dry_run).then_some(&*name) };
-    let ask = async |one: &Reservation| refresher.run(one, options).await.map(|(found, _)| found);
+    let ask = async |one: &Reservation| refresher.run(one, options).await;
     let mut counts = Counts { changed: follow_changes.then_some(0), ..Counts::default() };
     let mut after = String::new();
     while !counts.gives_up() {
@@ -74,7 +74,7 @@ pub(super) async fn run(
         for one in &page {
             let mut found = ask(one).await?;
             for _ in 1..TRIES {
-                if found == Refreshed::Unanswered(Unknown::Status(429)) {
+                if found.result == Refreshed::Unanswered(Unknown::Status(429)) {
                     found = ask(one).await?;
                 }
             }
@@ -103,11 +103,11 @@ pub(super) async fn run(
 
 impl Counts {
     /// Returns the words for a finding that a person should see.
-    fn add(&mut self, found: Refreshed, would: &str) -> Option<String> {
+    fn add(&mut self, found: RefreshReport, would: &str) -> Option<String> {
         // An unreadable answer or a 404 may concern these reservations alone, and must not keep
         // every run from reaching the others.
         let is_outage = matches!(
-            found,
+            found.result,
             Refreshed::Unanswered(
                 Unknown::TimedOut
                     | Unknown::Disconnected
@@ -115,7 +115,7 @@ impl Counts {
             )
         );
         self.unanswered_in_a_row = if is_outage { self.unanswered_in_a_row + 1 } else { 0 };
-        let (count, words) = match found {
+        let (count, words) = match found.result {
             Refreshed::Same => (&mut self.same, None),
             Refreshed::Cancelled => (&mut self.cancelled, Some(format!("{would}cancelled"))),
             Refreshed::Changed(members) => {
@@ -128,6 +128,7 @@ impl Counts {
             Refreshed::NotFound => (&mut self.not_found, Some("not found".into())),
             Refreshed::Busy => (&mut self.busy, Some("skipped: its caller is changing it".into())),
             Refreshed::Unanswered(why) => {
+                let why = found.fault.map_or_else(|| why.to_string(), |fault| fault.for_operator());
                 (&mut self.unanswered, Some(format!("no clear answer: {why}")))
             }
         };
@@ -163,7 +164,7 @@ mod tests {
         ] {
             let mut counts = Counts::default();
             for _ in 0..GIVE_UP_AFTER {
-                counts.add(Refreshed::Unanswered(why.clone()), "");
+                counts.add(RefreshReport::unanswered(why.clone().into()), "");
             }
             assert_eq!(counts.gives_up(), gives_up, "{why}");
         }

@@ -6,6 +6,7 @@ use crate::support::service::Exit;
 
 tests!(sqlite [
     no_booking_is_adopted_from_an_old_copy,
+    a_refresh_names_the_cache,
 ]);
 
 const A_DAY_OLD: Search = Search::ConstantAge(86_400);
@@ -37,4 +38,14 @@ async fn no_booking_is_adopted_from_an_old_copy(case: &Case) {
     }
     simulation.system().profile.search = recent;
     run(&simulation, &adopt).await.expect_success();
+}
+
+async fn a_refresh_names_the_cache(case: &Case) {
+    let simulation = Simulation::start(case, Profile::of(Protocol::Own)).await;
+    let id = simulation.booked().await.id();
+    simulation.system().profile.search = A_DAY_OLD;
+    let exit = run(&simulation, "bookings refresh").await;
+    assert!(exit.expect_refusal().stdout.contains("no clear answer: a cache"), "{exit:?}");
+    let reply = simulation.servers[0].request("POST", &format!("/reservations/{id}/refresh")).await;
+    assert!(reply.expect_problem(503, "booking-system-unavailable").text().contains("a cache"));
 }
