@@ -1,6 +1,6 @@
 //! A change is done when the room has accepted it.
 
-use super::{HOUR, Office, later};
+use super::{HOUR, Office, later, room};
 use crate::support::prelude::*;
 use crate::support::rooms::{MAPPING, Then};
 
@@ -32,6 +32,8 @@ tests!(
         a_replica_without_the_edit_of_staff_does_not_make_us_forget_it,
         a_booking_that_expires_before_a_move_is_repeated_cancels_the_reservation,
         a_note_does_not_repeat_a_declined_move_that_the_search_still_shows,
+        a_change_that_is_pending_for_fewer_people_is_listed_once_approved,
+        a_booking_that_is_pending_for_fewer_people_is_listed_once_approved,
     ]
 );
 
@@ -54,6 +56,22 @@ impl Office<'_> {
         self.rooms.state().search = Some(rows);
         self.look().await;
         self.change(id, change).await.expect_problem(409, "outcome-unknown");
+    }
+
+    /// Approves a booking for four, whose request asked for another quantity.
+    async fn approve_and_expect_listing(&self) {
+        self.rooms.decide(0, "booked");
+        self.let_the_wait_pass().await;
+        self.look().await;
+        assert_eq!(self.listed().await, ["approved_otherwise"]);
+
+        // 0.8.0 stores that quantity, and confirms any that it finds stored.
+        let database = &self.case.database;
+        assert_eq!(database.number("SELECT count(adjusted) AS n FROM waiting_key").await, 0);
+        let adjusted = json!([4, HOUR[0], HOUR[1]]);
+        database.execute(&format!("UPDATE waiting_key SET adjusted = '{adjusted}'")).await;
+        self.look().await;
+        assert_eq!(self.listed().await, ["approved_otherwise"]);
     }
 
     async fn starts_at(&self, id: &str) -> Value {
@@ -446,4 +464,21 @@ async fn a_booking_that_expires_before_a_move_is_repeated_cancels_the_reservatio
     office.look_despite_warnings().await;
     office.look_despite_warnings().await;
     assert_eq!(office.status(&id).await, "cancelled");
+}
+
+async fn a_change_that_is_pending_for_fewer_people_is_listed_once_approved(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.rooms.on("PATCH", Then::Set(json!({"people": 4})));
+    office.until_it_waits(|| office.change(&id, &json!({"quantity": 6}))).await;
+    office.approve_and_expect_listing().await;
+    assert_eq!(office.service.reservation(&id).await.json()["quantity"], 1);
+}
+
+async fn a_booking_that_is_pending_for_fewer_people_is_listed_once_approved(case: &Case) {
+    let office = Office::open(case).await;
+    let six = changed(&room(), json!({"quantity": 6}));
+    office.rooms.on("POST", Then::Set(json!({"people": 4})));
+    office.until_it_waits(|| office.service.post(&office.key, &six)).await;
+    office.approve_and_expect_listing().await;
 }

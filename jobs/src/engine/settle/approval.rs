@@ -65,7 +65,9 @@ impl<'a, 'b> Approval<'a, 'b> {
     ) -> ApprovalOutcome {
         if let (Some(booking), Some((write, is_shown))) = (&pending, response) {
             let is_answer = write.before.refusal_is_trusted(self.attempt.timing());
-            let adjusted = booking.shown.taken_over(self.details).filter(|it| it != self.details);
+            let shown = booking.shown.taken_over(self.details);
+            let adjusted =
+                shown.map(|it| self.allowed_adjustment(it)).filter(|it| it != self.details);
             let adjusted =
                 adjusted.map(|it| json!((it.quantity, it.starts_at, it.ends_at)).to_string());
             if let Break(outcome) =
@@ -224,13 +226,27 @@ impl<'a, 'b> Approval<'a, 'b> {
         })
     }
 
-    /// Compares a booking with the request. The values that the response showed count as requested.
+    /// Takes the values of a pending response, and returns those that an approval may confirm. A
+    /// system may round times, but four places never fulfil a request for six.
+    fn allowed_adjustment(&self, mut shown: Details) -> Details {
+        let is_creation = self.attempt.before.is_none();
+        let fields = self.attempt.context(self.request).members_to_set(self.details);
+        if is_creation || fields.contains(&"quantity") {
+            shown.quantity = self.details.quantity;
+        }
+        shown
+    }
+
+    /// Compares a booking with the request. The adjustments that the response showed count as
+    /// requested, as far as [`Self::allowed_adjustment`] allows.
     fn compare(&self, Booking { shown, .. }: &Booking) -> Shows {
         let stored = self.attempt.waiting.as_ref().and_then(|row| row.adjusted.as_deref());
         let mut adjusted = self.details.clone();
         if let Some(values) = stored.and_then(|json| serde_json::from_str(json).ok()) {
             (adjusted.quantity, adjusted.starts_at, adjusted.ends_at) = values;
         }
+        // A worker of 0.8.0 stores any quantity.
+        let adjusted = self.allowed_adjustment(adjusted);
         let (mut others, unadjusted) =
             (shown.differences(self.details), shown.differences(&adjusted));
         others.retain(|field| *field != "note");

@@ -23,6 +23,9 @@ pub struct Values {
 }
 
 impl Values {
+    /// The system offers this many places to a request for more.
+    pub const CAPACITY: u64 = 4;
+
     /// Every order begins with two places at 08:00.
     pub fn first() -> Self {
         Self { quantity: 2, start: Self::hour(8) }
@@ -53,7 +56,7 @@ pub struct Members {
 impl Members {
     fn over(&self, old: Values) -> Values {
         Values {
-            quantity: self.quantity.unwrap_or(old.quantity),
+            quantity: self.quantity.unwrap_or(old.quantity).min(Values::CAPACITY),
             start: self.start.map_or(old.start, Values::rounded),
         }
     }
@@ -129,7 +132,9 @@ impl Booking {
             true => new.start != old.values.start || asks_anew,
             false => new != old.values,
         };
-        if profile.decides_later && needs_approval && old.status == Status::Accepted {
+        let is_reduced = members.quantity > Some(Values::CAPACITY);
+        if profile.decides_later && (needs_approval || is_reduced) && old.status == Status::Accepted
+        {
             (self.status, self.approved) = (Status::Pending, Some(old.values));
         }
         (self.values, self.asked_start, self.note) = (new, new.start, members.note.clone());

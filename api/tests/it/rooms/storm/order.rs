@@ -29,7 +29,11 @@ pub async fn run(caller: Caller<'_>, seed: u64) -> usize {
     let is_ignored = dice("silence").percent(5);
     let series = draw_series(&caller, dice("series"));
     sleep_ms(dice("start").between(0, 4000)).await;
+    let decides_later = caller.simulation.system().profile.decides_later;
     let life = async {
+        if decides_later && series.is_none() && dice("capacity").percent(12) {
+            return exceed_capacity(&caller).await;
+        }
         if let Some(series) = series {
             if move_in_series(&caller, series, calm).await && series == Series::Rounded {
                 return move_rounded(&caller).await;
@@ -154,6 +158,21 @@ async fn move_rounded(caller: &Caller<'_>) {
         }
         sleep_ms(400).await;
     }
+}
+
+/// Asks for more places than the system has, so it offers fewer. The request must get a true final
+/// response, or be listed for an operator.
+async fn exceed_capacity(caller: &Caller<'_>) {
+    if caller.finish(&Keyed::creation()).await != 201 {
+        return;
+    }
+    let keyed = Keyed::change(Change::Resize(Values::CAPACITY + 2));
+    caller
+        .until("the change has a final response or is listed", async || {
+            let is_final = caller.try_once(&keyed).await.is_some();
+            (is_final || caller.listed().await.is_some()).then_some(())
+        })
+        .await;
 }
 
 /// Most changes go back to the first values, if the reservation has others.
