@@ -2,6 +2,7 @@
 
 use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
+use crate::lifecycle::Lease;
 use crate::tables::operator_action;
 
 /// The members that a `PATCH` can change. Each has the bit of its position in `changed_members`.
@@ -11,7 +12,8 @@ pub const CHANGEABLE: [&str; 4] = ["quantity", "starts_at", "ends_at", "note"];
 /// staff have changed.
 const RESTORED: i64 = 16;
 
-/// The bit that says that a change of ours has overwritten values that staff had set. It stays.
+/// The bit that says that a change of ours has overwritten values that staff had set. It stays until
+/// [`forget_overwritten_edit`].
 const OVERWROTE_EDIT: i64 = 32;
 
 /// Notes a change in the statement that stores it. The new values are `$2` to `$5`.
@@ -47,7 +49,7 @@ impl ChangeHistory {
         position.is_some_and(|position| self.changed_members & (1 << position) != 0)
     }
 
-    /// Whether the booking had values that no version of the reservation has.
+    /// Whether a search may still show values that no version of the reservation has.
     #[must_use]
     pub const fn overwrote_edit(&self) -> bool {
         self.changed_members & OVERWROTE_EDIT != 0
@@ -117,6 +119,25 @@ statement!(
 /// Call it before a change overwrites what staff have set.
 pub async fn store_overwritten_edit(db: &Database, reservation_id: &str) -> Result<(), StoreError> {
     db.execute(&STORE_EDIT, vec![reservation_id.into()]).await.map(drop)
+}
+
+statement!(
+    FORGET_EDIT = "forget overwritten edit",
+    "UPDATE reservation SET changed_members = changed_members & ~{OVERWROTE_EDIT} \
+     WHERE id{{by_bytes}} = $1 AND EXISTS (SELECT 1 FROM idempotency_key \
+     WHERE digest = $2 AND lease_token = $3 AND state <> 'completed')"
+);
+
+/// Call it under the lease of a change, once no search can show the overwritten values. It does
+/// nothing after that lease is lost, because a later change may have overwritten another edit.
+#[doc(hidden)]
+pub async fn forget_overwritten_edit(
+    db: &Database,
+    reservation_id: &str,
+    lease: &Lease,
+) -> Result<(), StoreError> {
+    let values = vec![reservation_id.into(), lease.digest.into(), lease.token.clone().into()];
+    db.execute(&FORGET_EDIT, values).await.map(drop)
 }
 
 statement!(

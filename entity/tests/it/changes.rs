@@ -1,12 +1,16 @@
 //! Changes of a reservation: one at a time, and only of the version that the caller saw.
 
-use crate::support::{Fresh, LONG_MS, change_of, claim, confirmed, lease, response, to_version};
+use crate::support::{
+    Fresh, LONG_MS, change_of, claim, confirmed, lease, response, stolen, to_version,
+};
 use entity::lifecycle::{ClaimResult, Effect, Precondition, Transition};
+use entity::tables::change_history;
 use entity::tables::reservation::{self, Reservation, Status};
 
 crate::on_both_databases![
     a_reservation_has_one_unsettled_change_and_only_of_its_version,
-    a_change_that_could_be_undone_keeps_the_reservation_busy
+    a_change_that_could_be_undone_keeps_the_reservation_busy,
+    only_the_worker_of_an_unsettled_change_forgets_an_overwritten_edit
 ];
 
 async fn a_reservation_has_one_unsettled_change_and_only_of_its_version(fresh: Fresh) {
@@ -73,4 +77,18 @@ async fn a_change_that_could_be_undone_keeps_the_reservation_busy(fresh: Fresh) 
     ));
     let busy = reservation::find(db, "local", &before.id).await.unwrap().unwrap();
     assert!((1..=LONG_MS).contains(&busy.busy_for_ms.unwrap()));
+}
+
+async fn only_the_worker_of_an_unsettled_change_forgets_an_overwritten_edit(fresh: Fresh) {
+    let before = confirmed(&fresh).await;
+    let ours = lease(&fresh.keys, &change_of(&before, "c1", to_version(1))).await.lease;
+    let forgets = async |lease| {
+        change_history::store_overwritten_edit(&fresh.db, &before.id).await.unwrap();
+        change_history::forget_overwritten_edit(&fresh.db, &before.id, &lease).await.unwrap();
+        !change_history::of(&fresh.db, &before.id).await.unwrap().overwrote_edit()
+    };
+    assert!(forgets(ours.clone()).await);
+    assert!(!forgets(stolen(&ours)).await);
+    fresh.keys.finalize(&ours, &response("y"), &Effect::Refused, LONG_MS).await.unwrap();
+    assert!(!forgets(ours).await);
 }

@@ -947,6 +947,15 @@ UPDATE reservation
   WHERE id COLLATE "C" = $1
   AND version = $2;
 
+-- entity::tables::change_history::FORGET_EDIT
+UPDATE reservation
+  SET changed_members = changed_members & ~32
+  WHERE id COLLATE "C" = $1
+  AND EXISTS (SELECT 1 FROM idempotency_key
+  WHERE digest = $2
+  AND lease_token = $3
+  AND state <> 'completed');
+
 -- entity::tables::change_history::READ
 SELECT coalesce(noted_changes, 0), coalesce(changed_members, 0), (extract(epoch FROM statement_timestamp()) * 1000)::bigint, updated_at_ms, coalesce(changed_at_ms, 0), coalesce((SELECT completed_at_ms FROM idempotency_key
   WHERE reference COLLATE "C" = $1), 0) FROM reservation

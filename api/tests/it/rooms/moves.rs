@@ -6,6 +6,7 @@ use crate::support::rooms::{MAPPING, Then};
 
 tests!(
     both [
+        an_edit_that_was_overwritten_long_ago_delays_no_move,
         a_move_waits_for_the_room_and_does_not_delay_the_next,
         a_declined_move_ends_the_reservation,
         a_reservation_is_cancelled_while_its_move_waits,
@@ -34,8 +35,14 @@ tests!(
         a_note_does_not_repeat_a_declined_move_that_the_search_still_shows,
         a_change_that_is_pending_for_fewer_people_is_listed_once_approved,
         a_booking_that_is_pending_for_fewer_people_is_listed_once_approved,
+        a_move_within_the_window_does_not_forget_an_overwritten_edit,
+        a_late_move_that_overwrites_another_edit_does_not_forget_it,
     ]
 );
+
+fn from(hour: u8) -> Value {
+    json!({"starts_at": format!("2099-01-05T{hour:02}:00:00Z")})
+}
 
 impl Office<'_> {
     async fn moving(&self) -> String {
@@ -48,6 +55,22 @@ impl Office<'_> {
         self.rooms.on("PATCH", Then::Set(json!({"state": "booked"})));
         let moved = self.service.patch(id, &self.case.key(), "*", &later()).until_final().await;
         assert_eq!(moved.status, 200);
+    }
+
+    /// Lets the booking start at this hour. The room accepts that immediately.
+    async fn start_at(&self, id: &str, hour: u8) {
+        self.rooms.on("PATCH", Then::Set(json!({"state": "booked"})));
+        let moved = self.service.patch(id, &self.case.key(), "*", &from(hour)).until_final().await;
+        assert_eq!(moved.status, 200);
+    }
+
+    /// Staff let the booking start at this hour, and a move to the next hour overwrites that. Returns
+    /// the rows with the edit.
+    async fn overwrite_edit(&self, id: &str, hour: u8) -> Vec<Value> {
+        self.rooms.set(0, json!({"from": from(hour)["starts_at"]}));
+        let edited = self.rooms.state().rows.clone();
+        self.start_at(id, hour + 1).await;
+        edited
     }
 
     /// Expects that the move waits, although the search shows these rows.
@@ -481,4 +504,33 @@ async fn a_booking_that_is_pending_for_fewer_people_is_listed_once_approved(case
     office.rooms.on("POST", Then::Set(json!({"people": 4})));
     office.until_it_waits(|| office.service.post(&office.key, &six)).await;
     office.approve_and_expect_listing().await;
+}
+
+async fn an_edit_that_was_overwritten_long_ago_delays_no_move(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.overwrite_edit(&id, 1).await;
+    case.age_reservations().await;
+    office.start_at(&id, 3).await;
+    office.until_it_waits(|| office.change(&id, &from(4))).await;
+    office.rooms.decide(0, "booked");
+    office.look().await;
+    assert_eq!(office.change(&id, &from(4)).await.status, 200);
+}
+
+async fn a_move_within_the_window_does_not_forget_an_overwritten_edit(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    let edited = office.overwrite_edit(&id, 1).await;
+    office.start_at(&id, 3).await;
+    office.waits_behind(&id, &from(1), edited).await;
+}
+
+async fn a_late_move_that_overwrites_another_edit_does_not_forget_it(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    office.overwrite_edit(&id, 1).await;
+    case.age_reservations().await;
+    let edited = office.overwrite_edit(&id, 3).await;
+    office.waits_behind(&id, &from(3), edited).await;
 }

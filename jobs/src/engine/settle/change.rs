@@ -347,7 +347,27 @@ impl Change<'_, '_> {
         attempt.finalize(representation::cancelled(), Effect::Cancel { id, at_ms }).await
     }
 
+    /// Clears the mark of an overwritten edit once no search can show that edit. Otherwise every later
+    /// change of the reservation would wait like a change back.
+    async fn forget_old_edit(&self) {
+        let Attempt { settler, record, lease, marks, .. } = &*self.attempt;
+        let Some(history) = self.request.history.filter(|it| it.overwrote_edit()) else { return };
+        let quiet_for_ms = record.created_at_ms - history.stored_at_ms;
+        let may_still_show = quiet_for_ms < self.attempt.timing().settles_after_ms();
+        let may_overwrite_another = marks.before_change != BeforeChange::Booked;
+        if may_still_show || may_overwrite_another {
+            return;
+        }
+        let db = settler.keys().db();
+        let cleared =
+            change_history::forget_overwritten_edit(db, &record.reservation_id, lease).await;
+        if let Err(error) = cleared {
+            tracing::warn!(%error, "cannot clear the mark of an old edit; the next change may wait");
+        }
+    }
+
     async fn store_change(&mut self, update: Update<'_>, applied: Applied) -> Outcome {
+        self.forget_old_edit().await;
         let (attempt, Update { before, details }) = (&mut *self.attempt, update);
         let repeats_changes = attempt.settler.booking().habits().repeats_changes;
         let delay = attempt.situation().delays_next_change_ms(attempt.timing(), repeats_changes);
