@@ -96,6 +96,9 @@ pub struct Habits {
     pub sets_end: bool,
     /// A mapping describes the system, so the credentials and the states come from its file.
     pub is_mapping: bool,
+    /// The system has sent `Age`, so a cache may keep a lookup that follows a write too closely. A
+    /// mapping does not set this, because its lookup before the write has filled that cache already.
+    pub(crate) delays_lookups: bool,
 }
 
 /// Result of a request that creates, changes or cancels a booking.

@@ -3,6 +3,8 @@
 //! The header travels in the task, as the count in `traffic.rs` does, and for the same reason.
 
 use std::cell::Cell;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use reqwest::header::{AGE, HeaderMap};
 
@@ -12,6 +14,22 @@ use crate::process::boot_clock::BootInstant;
 
 tokio::task_local! {
     static OLDEST: Cell<Option<u32>>;
+}
+
+/// Remembers whether any response of a booking system has had an `Age`. Clones share that.
+#[derive(Debug, Clone, Default)]
+pub(super) struct AgeDetector(Arc<AtomicBool>);
+
+impl AgeDetector {
+    pub(super) fn observe(&self, headers: &HeaderMap) {
+        if headers.contains_key(AGE) {
+            self.0.store(true, Ordering::Relaxed);
+        }
+    }
+
+    pub(super) fn has_seen_age(&self) -> bool {
+        self.0.load(Ordering::Relaxed)
+    }
 }
 
 /// Runs a lookup that begins at `began_ms`, or later.

@@ -12,6 +12,7 @@ use reqwest::{Identity, Method, RequestBuilder, Response, Url, redirect};
 use tracing::Instrument as _;
 
 use crate::booking::adapter::{Fault, Sent};
+use crate::booking::age::AgeDetector;
 use crate::booking::certificate_refusal::{self, Reuse};
 use crate::booking::{certificate, charset, content_coding, proxy, traffic, transcript};
 use crate::process::boot_clock::BootInstant;
@@ -49,6 +50,7 @@ pub(super) struct Client {
     base: Url,
     token: Option<String>,
     reuse: Arc<Reuse>,
+    pub(super) age_detector: AgeDetector,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -98,7 +100,13 @@ impl Client {
             SetUpError::Tls(tls_advice::for_ssl_cert_file().unwrap_or_else(cause))
         })?;
         let reuse = settings.keep_connections.then(|| settings.timeout.saturating_add(POOL_IDLE));
-        Ok(Self { client, base, token: settings.token.clone(), reuse: Reuse::new(reuse).into() })
+        Ok(Self {
+            client,
+            base,
+            token: settings.token.clone(),
+            reuse: Reuse::new(reuse).into(),
+            age_detector: AgeDetector::default(),
+        })
     }
 
     /// A request to the address below the base that these `segments` name. `trace` is a UUID:
@@ -186,6 +194,7 @@ impl Client {
             traffic::count_busy(retry_after_s);
         }
         let headers = response.headers().clone();
+        self.age_detector.observe(&headers);
         let body = read_limited(response, limit_bytes).await.map_err(Failed::Unknown)?;
         let body = content_coding::decode(&headers, body, limit_bytes).map_err(Failed::Unknown)?;
         let body = charset::to_utf8(&headers, body);

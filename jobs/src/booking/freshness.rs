@@ -10,10 +10,15 @@
 //!
 //! All times are milliseconds by the database's clock.
 
+use std::time::Duration;
+
 use entity::tables::change_history::ChangeHistory;
 
 /// Proxies that cache nothing still report the duration of the request and the skew of their clock.
 const AGE_WITHOUT_CACHE_MS: i64 = 5_000;
+
+/// Makes a wait a little longer, because clocks and timers round to milliseconds.
+const MARGIN_MS: i64 = 20;
 
 /// When a lookup was made, and how old its response was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -39,6 +44,18 @@ impl Stamp {
     #[must_use]
     pub fn as_of_ms(self) -> i64 {
         self.began_ms - if self.age_ms() > 0 { self.age_ms() + 1000 } else { 0 }
+    }
+
+    /// How much later a lookup with the same `Age` must begin to show a write. `None`: this one shows
+    /// it, or its `Age` is too high for a short wait.
+    #[must_use]
+    pub fn delay_to_show(self, written_at_ms: i64) -> Option<Duration> {
+        if self.shows_write(written_at_ms, 0) || !self.is_uncached() {
+            return None;
+        }
+        let passed_ms = (self.began_ms - written_at_ms).max(0);
+        let delay_ms = self.age_ms() + 1000 + MARGIN_MS - passed_ms;
+        Some(Duration::from_millis(delay_ms.unsigned_abs()))
     }
 
     /// Whether the response is no copy from before this time.
@@ -272,6 +289,21 @@ impl Writes {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_lookup_is_delayed_only_if_a_short_wait_helps() {
+        for (began_ms, age_s, expected_ms) in [
+            (0, None, None),
+            (300, Some(0), Some(720)),
+            (1_000, Some(0), None),
+            (300, Some(2), Some(2_720)),
+            (300, Some(90), None),
+            (-60_000, Some(0), Some(1_020)),
+        ] {
+            let stamp = Stamp { age_s, ..Stamp::at(began_ms) };
+            assert_eq!(stamp.delay_to_show(0), expected_ms.map(Duration::from_millis), "{stamp:?}");
+        }
+    }
 
     /// Every write is at time 0.
     #[test]

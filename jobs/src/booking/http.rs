@@ -8,7 +8,9 @@ use reqwest::{Method, RequestBuilder};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::booking::adapter::{Adapter, Applied, BookingState, Fault, Inspected, Lookup, Sent};
+use crate::booking::adapter::{
+    Adapter, Applied, BookingState, Fault, Habits, Inspected, Lookup, Sent,
+};
 use crate::booking::client::{Client, HttpSettings, LOOK_UP, Reply, SetUpError};
 use crate::booking::shown::Shown;
 use crate::booking::{
@@ -62,6 +64,10 @@ impl HttpBookingSystem {
 
 #[async_trait]
 impl Adapter for HttpBookingSystem {
+    fn habits(&self) -> Habits {
+        Habits { delays_lookups: self.0.age_detector.has_seen_age(), ..Habits::default() }
+    }
+
     /// The reference is also the idempotency key of the request.
     async fn create(&self, new: &NewBooking<'_>, context: &Context<'_>) -> Sent<Created> {
         let request = self.request(Method::POST, &["bookings"], new.reference).json(&body(

@@ -370,7 +370,8 @@ impl Adapter for OctoBookingSystem {
 
     fn habits(&self) -> Habits {
         let habits = Habits { holds: true, asks_first: true, ..Habits::default() };
-        Habits { repeats_changes: true, decides_later: true, ..habits }
+        let delays_lookups = self.client.age_detector.has_seen_age();
+        Habits { delays_lookups, repeats_changes: true, decides_later: true, ..habits }
     }
 }
 

@@ -533,6 +533,7 @@ impl Adapter for RestBookingSystem {
     fn habits(&self) -> Habits {
         Habits {
             is_mapping: true,
+            delays_lookups: false,
             holds: false,
             asks_first: true,
             repeats_changes: true,

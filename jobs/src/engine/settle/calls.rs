@@ -152,6 +152,20 @@ impl Attempt<'_> {
         }
     }
 
+    /// Waits until a second has passed since a write, if the system sends `Age`. A cache would keep
+    /// an earlier lookup, perhaps for minutes, and nothing would prove that its copy follows the write.
+    pub(super) async fn delay_lookup_after(&mut self, written_at_ms: i64) {
+        if !self.settler.booking().habits().delays_lookups {
+            return;
+        }
+        let new_copy = Stamp { age_s: Some(0), ..Stamp::at(self.now_ms()) };
+        if let Some(delay) = new_copy.delay_to_show(written_at_ms) {
+            // Other calls can use the slot meanwhile.
+            self.place.take_if(|place| place.has_turn());
+            tokio::time::sleep(delay).await;
+        }
+    }
+
     pub(super) async fn look_up(&mut self, turn: Turn, request: Request<'_>) -> (Lookup, Stamp) {
         let (began, context) = (BootInstant::now(), self.context(request));
         let lookup = lookups::look_up(self.settler.booking().as_ref(), &context, context.now_ms);

@@ -152,8 +152,14 @@ impl Change<'_, '_> {
         if attempt.waiting.is_some() {
             return Some(self.wait(update, None, None).await);
         }
-        let decides_later = attempt.settler.booking().habits().decides_later;
-        if !decides_later || !attempt.awaits_decisions() || attempt.situation().may_unclaim() {
+        let habits = attempt.settler.booking().habits();
+        if habits.asks_first {
+            // The next call is a lookup, either below or in the adapter.
+            let written_at_ms = attempt.writes(self.request).last_ms();
+            attempt.delay_lookup_after(written_at_ms).await;
+        }
+        if !habits.decides_later || !attempt.awaits_decisions() || attempt.situation().may_unclaim()
+        {
             return None;
         }
         let Some(turn) = attempt.turn(Kind::Lookup).await else { return Some(Round::Stop) };

@@ -56,6 +56,10 @@ pub(super) async fn check(
         return None;
     }
     attempt.accepted.keeps_slot = true;
+    let creates = attempt.record.operation == Operation::Create;
+    if !creates {
+        attempt.delay_lookup_after(write.ended_ms).await;
+    }
     let began = BootInstant::now();
     loop {
         let Some(turn) = attempt.turn(Kind::Lookup).await else {
@@ -63,8 +67,7 @@ pub(super) async fn check(
             return Some(Lookup::Unknown(Fault::NoTurn { retry_after_s }));
         };
         let (found, stamp) = attempt.look_up(turn, request).await;
-        let (context, creates) =
-            (attempt.context(request), attempt.record.operation == Operation::Create);
+        let context = attempt.context(request);
         let why = match &found {
             Lookup::Unknown(why) => {
                 attempt.log_unknown("look up", why);

@@ -3,6 +3,7 @@
 
 mod approvals;
 mod caches;
+mod first_try;
 mod holds;
 mod operators;
 mod proxies;

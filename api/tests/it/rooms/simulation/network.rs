@@ -33,6 +33,8 @@ pub async fn serve(system: Arc<Mutex<System>>, mut wire: Wire) {
         };
         if let Search::ConstantAge(constant) = profile.search {
             age = Some(constant);
+        } else if profile.always_sends_age {
+            age = age.or(Some(0));
         }
         let age = age.map(|age| age.to_string());
         let headers = Vec::from_iter(age.as_deref().map(|age| ("Age", age)));

@@ -44,6 +44,8 @@ pub enum Search {
 pub struct Profile {
     pub protocol: Protocol,
     pub search: Search,
+    /// A response that no cache has kept has `Age: 0`, as behind Varnish.
+    pub always_sends_age: bool,
     pub ids: Ids,
     pub deletes_cancelled: bool,
     pub decides_later: bool,
@@ -65,6 +67,7 @@ impl Profile {
         Self {
             protocol,
             search: Search::Current,
+            always_sends_age: false,
             ids: Ids::Kept,
             deletes_cancelled: false,
             decides_later: false,

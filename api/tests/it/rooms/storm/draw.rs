@@ -39,6 +39,7 @@ pub fn profile(seed: u64) -> Profile {
         deletes_cancelled: dice.percent(40) || ids == Ids::Reused,
         decides_later: dice.percent(70) && protocol != Own,
         deduplicates: dice.percent(35) || protocol == Octo,
+        always_sends_age: dice.percent(50) && matches!(search, Search::Cache(_)),
         timeout: Duration::from_secs(1),
         absent_after: Duration::from_secs(3),
         lease: Duration::from_secs(3),

@@ -1,0 +1,45 @@
+//! Where a short wait makes a lookup believable, the caller needs no retry.
+
+use std::time::Duration;
+
+use super::MOVE;
+use crate::rooms::simulation::Protocol::{self, Octo, Own};
+use crate::rooms::simulation::{Cancel, Fault, Keyed, Kind, Profile, Search, Simulation};
+use crate::support::prelude::*;
+
+tests!("slow": sqlite [
+    a_refused_change_needs_one_lookup_behind_an_empty_cache,
+    a_refused_cancellation_needs_one_lookup_behind_an_empty_cache,
+    the_first_change_with_octo_needs_one_lookup_behind_an_empty_cache,
+]);
+
+/// Varnish keeps a response for two minutes by default.
+const VARNISH: Search = Search::Cache(Duration::from_secs(120));
+
+async fn start(case: &Case, protocol: Protocol, search: Search) -> Simulation<'_> {
+    let profile = Profile::of(protocol).with_default_settings();
+    Simulation::start(case, Profile { search, always_sends_age: true, ..profile }).await
+}
+
+async fn a_refused_change_needs_one_lookup_behind_an_empty_cache(case: &Case) {
+    let simulation = start(case, Own, VARNISH).await;
+    simulation.system().on_each(Kind::Change, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    let caller = simulation.booked().await;
+    assert_eq!(caller.try_once(&Keyed::change(MOVE)).await, Some(422));
+    assert_eq!(caller.calls(Kind::Lookup), 1);
+}
+
+async fn a_refused_cancellation_needs_one_lookup_behind_an_empty_cache(case: &Case) {
+    let simulation = start(case, Own, VARNISH).await;
+    simulation.system().on_each(Kind::Cancel, |_, _| Some(Fault::Refused(Duration::ZERO)));
+    let caller = simulation.booked().await;
+    assert_eq!(caller.try_cancel(Cancel::ById).await, Some(422));
+    assert_eq!(caller.calls(Kind::Lookup), 1);
+}
+
+async fn the_first_change_with_octo_needs_one_lookup_behind_an_empty_cache(case: &Case) {
+    let simulation = start(case, Octo, VARNISH).await;
+    let caller = simulation.booked().await;
+    assert_eq!(caller.try_once(&Keyed::change(MOVE)).await, Some(200));
+    assert_eq!(caller.calls(Kind::Lookup), 1);
+}
