@@ -151,6 +151,8 @@ fn without_plain_calls(entries: Vec<Entry>) -> Vec<Entry> {
 
 /// The result of a call that had its effect.
 const DONE: &str = "done";
+/// The adapter made only a lookup, and the worker will call it again. That is no failure.
+const ASKED_FIRST: &str = "asked first";
 const WAITS: &str = "waits for approval";
 
 /// The result of a call, as the journal and the metrics show it.
@@ -182,6 +184,8 @@ impl CallEntry {
 
     fn no_effect(why: &Fault) -> Self {
         let class = match why.class() {
+            // The system has answered the lookup, which only came too soon after a write.
+            _ if *why == Fault::Outdated => ASKED_FIRST,
             FaultClass::Unavailable => "no connection",
             FaultClass::Misconfigured => "not accepted",
             FaultClass::Busy { .. } => "busy",
@@ -190,7 +194,7 @@ impl CallEntry {
             Fault::NoConnection(_) => Self::new(class, None),
             Fault::NotAccepted { status } => Self::new(class, Some(*status)),
             Fault::Busy { .. } => Self::new(class, Some(429)),
-            Fault::StoreFirst(_) => Self::new("asked first", None),
+            Fault::StoreFirst(_) => Self::new(ASKED_FIRST, None),
             _ => Self { class, result: format!("not sent: {why}"), status: None },
         }
     }

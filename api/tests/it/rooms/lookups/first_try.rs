@@ -4,13 +4,14 @@ use std::time::Duration;
 
 use super::MOVE;
 use crate::rooms::simulation::Protocol::{self, Octo, Own};
-use crate::rooms::simulation::{Cancel, Fault, Keyed, Kind, Profile, Search, Simulation};
+use crate::rooms::simulation::{Cancel, Change, Fault, Keyed, Kind, Profile, Search, Simulation};
 use crate::support::prelude::*;
 
 tests!("slow": sqlite [
     a_refused_change_needs_one_lookup_behind_an_empty_cache,
     a_refused_cancellation_needs_one_lookup_behind_an_empty_cache,
     the_first_change_with_octo_needs_one_lookup_behind_an_empty_cache,
+    a_lookup_that_comes_too_soon_is_no_failed_call,
 ]);
 
 /// Varnish keeps a response for two minutes by default.
@@ -42,4 +43,14 @@ async fn the_first_change_with_octo_needs_one_lookup_behind_an_empty_cache(case:
     let caller = simulation.booked().await;
     assert_eq!(caller.try_once(&Keyed::change(MOVE)).await, Some(200));
     assert_eq!(caller.calls(Kind::Lookup), 1);
+}
+
+async fn a_lookup_that_comes_too_soon_is_no_failed_call(case: &Case) {
+    let simulation = start(case, Octo, Search::ConstantAge(0)).await;
+    let caller = simulation.booked().await;
+    assert_eq!(caller.try_once(&Keyed::change(MOVE)).await, Some(200));
+    // The delay of a second is too short for this `Age`.
+    simulation.system().profile.search = Search::ConstantAge(2);
+    assert_eq!(caller.try_once(&Keyed::change(Change::Move(12))).await, Some(200));
+    assert_eq!(simulation.failed_calls().await, [""; 0]);
 }
