@@ -16,7 +16,7 @@ use super::response::KeyedResponse;
 use super::stored::{self, Stored};
 use super::turn::{self, Waited};
 use super::wait_policy::WaitPolicy;
-use super::{approval_detail, order, outcome, problems};
+use super::{approval_detail, order, outcome, problems, unheard_refusal};
 pub use crate::compat::respond;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
@@ -45,6 +45,9 @@ pub(crate) async fn answer(
             }
         },
     };
+    if unheard_refusal::is_in(&response.content, request) {
+        response = Box::pin(unheard_refusal::deliver(service, request, response)).await?;
+    }
     if response.preference_applied.is_none() {
         response.preference_applied = policy.applied(false);
     }

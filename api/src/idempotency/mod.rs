@@ -22,6 +22,7 @@ pub mod response;
 mod stored;
 mod take;
 mod turn;
+mod unheard_refusal;
 mod wait_policy;
 pub mod waiters;
 pub(crate) mod waiting_room;

@@ -9,7 +9,7 @@ use tokio::time::{Instant, timeout_at};
 use super::keyed::KeyedRequest;
 use super::response::{Content, KeyedResponse};
 use super::wait_policy::WaitPolicy;
-use super::{accepted, order, problems};
+use super::{accepted, order, problems, unheard_refusal};
 use crate::problem::Problem;
 use crate::state::Service;
 use crate::storage::{self, storage_problem, storage_unavailable};
@@ -104,7 +104,7 @@ async fn response_to(
     }
 }
 
-/// Replays a stored response, and keeps it in memory for the next replay.
+/// Replays a stored response, and keeps it in memory for the next replay, if it can have one.
 pub(super) fn replay(
     service: &Service,
     request: &KeyedRequest,
@@ -114,7 +114,9 @@ pub(super) fn replay(
 ) -> KeyedResponse {
     let (content, fingerprint) =
         (Content::new(response, &service.public_base), request.fingerprints[0]);
-    service.remember(request.digest, fingerprint, content.clone(), read_at, expires_in_ms);
+    if !unheard_refusal::is_in(&content, request) {
+        service.remember(request.digest, fingerprint, content.clone(), read_at, expires_in_ms);
+    }
     KeyedResponse::replay(content)
 }
 

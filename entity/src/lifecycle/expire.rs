@@ -4,7 +4,7 @@
 use super::Keys;
 use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
-use crate::key::{Event, KeyDigest};
+use crate::key::{Event, KeyDigest, StoredResponse};
 
 // The rows are deleted by their physical address: looking each one up by its digest takes three
 // times as long. On PostgreSQL the lock keeps a row at its address.
@@ -38,7 +38,23 @@ statement!(
     Event::Expire.state_filter()
 );
 
+statement!(
+    END_REFUSAL = "end refused cancellation",
+    "UPDATE idempotency_key SET expires_at_ms = completed_at_ms WHERE digest = $1 \
+     AND state = 'completed' AND answer_status = {}",
+    StoredResponse::REFUSED
+);
+
 impl Keys {
+    /// Lets the stored refusal of a cancellation expire, so the next cancellation is a new request.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the refusal may be replayed again.
+    #[doc(hidden)]
+    pub async fn end_refused_cancellation(&self, digest: &KeyDigest) -> Result<(), StoreError> {
+        self.db.execute(&END_REFUSAL, vec![(*digest).into()]).await.map(drop)
+    }
+
     /// Deletes at most `limit` expired keys, oldest first, and returns their number. The delete
     /// compares the expiry again.
     ///

@@ -240,6 +240,13 @@ SELECT reservation_id FROM idempotency_key
   WHERE state = 'released'
   AND next_look_at_ms IS NOT NULL;
 
+-- entity::lifecycle::expire::END_REFUSAL
+UPDATE idempotency_key
+  SET expires_at_ms = completed_at_ms
+  WHERE digest = $1
+  AND state = 'completed'
+  AND answer_status = 422;
+
 -- entity::lifecycle::expire::EXPIRE
 DELETE FROM idempotency_key
   WHERE ctid = ANY (ARRAY(SELECT ctid FROM idempotency_key

@@ -41,8 +41,8 @@ impl CancelKey {
     }
 }
 
-/// What the stored response to a cancellation says, unless it is the 204. A refusal expires at
-/// once, but is replayed if the database's clock steps back.
+/// What the stored response to a cancellation says, unless it is the 204. A refusal is replayed
+/// only if nobody has heard it, or if the database's clock steps back.
 #[must_use]
 pub fn refusal_in(status: u16, body: &[u8]) -> Option<Refusal> {
     #[derive(Default, Deserialize)]

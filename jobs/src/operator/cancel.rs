@@ -13,7 +13,7 @@ use super::{Cause, Operator, OperatorError};
 use crate::booking::adapter::{self, Adapter, BookingState, Fault};
 use crate::booking::freshness::Stamp;
 use crate::booking::{Context, Standing, lookups};
-use crate::engine::cancel::Cancelled;
+use crate::engine::cancel::{CancelKey, Cancelled};
 use crate::engine::settle::Settler;
 use crate::process::boot_clock::millis;
 
@@ -179,7 +179,13 @@ pub async fn cancel(
     let end = match seen {
         Cancellable::Booked(reservation) => {
             announce(&reservation.account).await?;
-            settler.cancel(reservation).await?
+            let end = settler.cancel(reservation).await?;
+            if matches!(end, Cancelled::Refused(_)) {
+                // The refusal may be a stored one. The operator's next try must reach the booking system.
+                let key = CancelKey::of(&reservation.account, &reservation.id);
+                settler.keys().end_refused_cancellation(&key.digest).await?;
+            }
+            end
         }
         Cancellable::Waiting(key) => {
             announce(&key.account).await?;

@@ -10,6 +10,7 @@ mod moves;
 mod ordinary_day;
 mod simulation;
 mod storm;
+mod unheard_refusals;
 mod withdrawals;
 
 use crate::support::client::Request;

@@ -31,9 +31,9 @@ use crate::engine::representation;
 use crate::gate::{CallResult as _, Kind};
 use crate::process::boot_clock::{BootInstant, millis};
 
-/// How long the refusal of a cancellation is replayed if the release job has checked it. Otherwise
-/// its caller would only ever begin another one.
-const UNHEARD_REFUSAL_MS: i64 = 30_000;
+/// How long the refusal of a cancellation waits for a `DELETE` to hear it, if the release job has
+/// checked it. Otherwise its caller would only ever begin another cancellation.
+const UNHEARD_REFUSAL_MS: i64 = 300_000;
 
 struct Change<'a, 'b> {
     attempt: &'b mut Attempt<'a>,

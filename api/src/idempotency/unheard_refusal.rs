@@ -1,0 +1,38 @@
+//! The refusal of a cancellation that the release job has stored after its caller got a 503. One
+//! `DELETE` hears it, and the next one asks the booking system again.
+
+use entity::key::{Operation, StoredResponse};
+use entity::tables::reservation::{self, Status};
+use jobs::engine::representation;
+
+use super::keyed::KeyedRequest;
+use super::response::{Content, KeyedResponse};
+use crate::problem::Problem;
+use crate::state::Service;
+
+/// Whether this stored response refuses a cancellation.
+pub(super) fn is_in(content: &Content, request: &KeyedRequest) -> bool {
+    request.intent.operation() == Operation::Cancel
+        && content.status_and_body().0 == StoredResponse::REFUSED
+}
+
+/// Ends the retention of the refusal, and returns it. It can be minutes old, so the caller gets 204
+/// instead if a refresh or an operator has cancelled the reservation since.
+pub(super) async fn deliver(
+    service: &Service,
+    request: &KeyedRequest,
+    refusal: KeyedResponse,
+) -> Result<KeyedResponse, Problem> {
+    let Some(id) = request.intent.path_id().map(str::to_owned) else { return Ok(refusal) };
+    let keys = service.keys.clone();
+    let digest = request.digest;
+    let current = service.storage(async move {
+        let current = reservation::find_any(keys.db(), &id).await?;
+        keys.end_refused_cancellation(&digest).await?;
+        Ok(current)
+    });
+    if current.await?.is_some_and(|current| current.status == Status::Cancelled) {
+        return Ok(Content::new(&representation::cancelled(), &service.public_base).into());
+    }
+    Ok(refusal)
+}
