@@ -8,7 +8,7 @@ use entity::tables::change_history::{self, ChangeHistory};
 use entity::tables::reservation::{Reservation, Status};
 use entity::timestamp::Timestamp;
 use jobs::booking::adapter::{Adapter as _, BookingState, Fault, Inspected};
-use jobs::booking::freshness::TicketComparison;
+use jobs::booking::freshness::{Stamp, TicketComparison};
 use jobs::booking::{Context, lookups};
 use jobs::engine::representation::{self, JSON, Representation};
 use jobs::gate::Priority;
@@ -19,6 +19,7 @@ use poem_openapi::registry::{MetaResponses, Registry};
 use poem_openapi::{ApiResponse, Enum, Object};
 use serde::Serialize;
 use serde_json::Value;
+use tokio::time::{Instant, sleep_until, timeout_at};
 
 use crate::auth::Caller;
 use crate::found::Found;
@@ -31,6 +32,10 @@ use crate::state::Service;
 
 /// The most bytes of `details`, as JSON.
 const DETAILS_LIMIT: usize = 256 << 10;
+
+/// The most lookups of one request. The `Age` of a proxy can vary by a second, so the second lookup
+/// may still be too early. If the third is too, a cache keeps its copy.
+const MOST_LOOKUPS: u32 = 3;
 
 /// State of a booking in the booking system.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Enum)]
@@ -143,26 +148,55 @@ pub(crate) async fn of(
     Ok(body)
 }
 
+/// Looks the booking up. If a small `Age` makes the result older than our last write, this waits for
+/// those seconds and looks again.
 async fn ask(
     service: &Service,
     reservation: &Reservation,
-    history: ChangeHistory,
+    mut history: ChangeHistory,
 ) -> Result<BookingBody, Fault> {
     // A guest waits for the ticket, so the call does not go last as a refresh does.
     let system = service.settler.gated(Priority::New);
     let context = Context::of(reservation.reference(), None, Some(reservation));
     let window_ms = service.settler.settings().timing.settles_after_ms();
-    let context = match reservation.status {
-        Status::Cancelled => context,
-        _ => context.with_history(&history, window_ms),
-    };
-    let inspect = lookups::inspect(&system, &context, history.now_ms);
-    let in_time = tokio::time::timeout(service.answer_within, inspect).await;
-    let (found, stamp) = in_time.map_err(|_elapsed| Fault::TimedOut)?;
     let lag_ms = millis(system.habits().lags_for);
-    match found? {
-        _ if stamp.is_too_old_for_ticket(window_ms, lag_ms) => Err(Fault::Cached),
-        Some(found) if !stamp.may_show_ticket(compare(&found, reservation), &history) => {
+    let began = Instant::now();
+    let deadline = began + service.answer_within;
+    let read_at_ms = history.now_ms;
+    let mut lookups_left = MOST_LOOKUPS;
+    loop {
+        let lookup_began = Instant::now();
+        history.now_ms = read_at_ms + millis(lookup_began - began);
+        let context = match reservation.status {
+            Status::Cancelled => context,
+            _ => context.with_history(&history, window_ms),
+        };
+        let inspect = lookups::inspect(&system, &context, history.now_ms);
+        let (found, stamp) =
+            timeout_at(deadline, inspect).await.map_err(|_elapsed| Fault::TimedOut)?;
+        lookups_left -= 1;
+        if found.is_ok() && stamp.is_too_old_for_ticket(window_ms, lag_ms) {
+            return Err(Fault::Cached);
+        }
+        let result = found.and_then(|found| believed_body(found, stamp, reservation, &history));
+        let is_too_early = matches!(result, Err(Fault::Outdated | Fault::NotListedYet));
+        let retry_at = stamp.delay_to_show(history.stored_at_ms).map(|delay| lookup_began + delay);
+        match retry_at {
+            Some(at) if is_too_early && lookups_left > 0 && at < deadline => sleep_until(at).await,
+            Some(_) | None => return result,
+        }
+    }
+}
+
+/// Turns a lookup into the response, unless it may be from before our last write.
+fn believed_body(
+    found: Option<Inspected>,
+    stamp: Stamp,
+    reservation: &Reservation,
+    history: &ChangeHistory,
+) -> Result<BookingBody, Fault> {
+    match found {
+        Some(found) if !stamp.may_show_ticket(compare(&found, reservation), history) => {
             Err(Fault::Outdated)
         }
         Some(found) => Ok(found.into()),
@@ -175,7 +209,7 @@ async fn ask(
             ends_at: None,
             details: None,
         }),
-        None if !stamp.may_report_difference(&history) => Err(Fault::Outdated),
+        None if !stamp.may_report_difference(history) => Err(Fault::Outdated),
         // A search that lags looks the same as a booking that staff have deleted.
         None => Err(Fault::Missing),
     }

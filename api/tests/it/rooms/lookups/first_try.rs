@@ -3,8 +3,10 @@
 use std::time::Duration;
 
 use super::MOVE;
-use crate::rooms::simulation::Protocol::{self, Octo, Own};
-use crate::rooms::simulation::{Cancel, Change, Fault, Keyed, Kind, Profile, Search, Simulation};
+use crate::rooms::simulation::Protocol::{self, Mapping, Octo, Own};
+use crate::rooms::simulation::{
+    Cancel, Change, Fault, Keyed, Kind, Profile, Search, Simulation, Staff,
+};
 use crate::support::prelude::*;
 
 tests!("slow": sqlite [
@@ -12,6 +14,9 @@ tests!("slow": sqlite [
     a_refused_cancellation_needs_one_lookup_behind_an_empty_cache,
     the_first_change_with_octo_needs_one_lookup_behind_an_empty_cache,
     a_lookup_that_comes_too_soon_is_no_failed_call,
+    a_booking_is_read_right_after_its_change_despite_a_small_age,
+    a_booking_is_read_right_after_its_change_despite_a_young_copy,
+    a_booking_that_staff_have_edited_is_read_right_after_its_change,
 ]);
 
 /// Varnish keeps a response for two minutes by default.
@@ -53,4 +58,28 @@ async fn a_lookup_that_comes_too_soon_is_no_failed_call(case: &Case) {
     simulation.system().profile.search = Search::ConstantAge(2);
     assert_eq!(caller.try_once(&Keyed::change(Change::Move(12))).await, Some(200));
     assert_eq!(simulation.failed_calls().await, [""; 0]);
+}
+
+async fn read_after_a_change(case: &Case, protocol: Protocol, search: Search) {
+    let simulation = start(case, protocol, Search::Current).await;
+    let caller = simulation.booked().await;
+    caller.expect(&Keyed::change(Change::Resize(3)), 200).await;
+    simulation.system().profile.search = search;
+    assert_eq!(caller.read_booking().await.expect("a 200")["quantity"], 3);
+}
+
+async fn a_booking_is_read_right_after_its_change_despite_a_small_age(case: &Case) {
+    read_after_a_change(case, Own, Search::ConstantAge(2)).await;
+}
+
+async fn a_booking_is_read_right_after_its_change_despite_a_young_copy(case: &Case) {
+    read_after_a_change(case, Mapping, Search::OldCopy(2)).await;
+}
+
+async fn a_booking_that_staff_have_edited_is_read_right_after_its_change(case: &Case) {
+    let simulation = start(case, Own, Search::ConstantAge(0)).await;
+    let caller = simulation.booked().await;
+    caller.expect(&Keyed::change(MOVE), 200).await;
+    caller.staff(Staff::Resize(1));
+    assert_eq!(caller.read_booking().await.expect("a 200")["quantity"], 1);
 }
