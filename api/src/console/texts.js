@@ -63,6 +63,7 @@ export const TEXTS = {
   no_connection: ["no connection", "接続できない"], not_accepted: ["not accepted", "受け付けない"], busy: ["busy", "混雑"], found: ["found", "予約あり"], not_found: ["not found", "予約なし"], on_hold: ["on hold", "仮予約"],
   hold_expired: ["hold expired", "仮予約の期限切れ"], hold_cancelled: ["hold cancelled", "仮予約を取り消し"], unclaimed: ["unclaimed", "キーを解除"],
   lease_lost: ["lease lost", "リースを失った"], waits_for_approval: ["waits for approval", "承認待ち"], asked_first: ["asked first", "送信前に照会"],
+  not_confirmed_yet: ["not confirmed yet", "反映を確認中"],
   interrupted: ["interrupted; it may have called the booking system", "中断（予約システムを呼び出した可能性あり）"],
   unfinished: ["running or interrupted; it may have called the booking system", "実行中または中断（予約システムを呼び出した可能性あり）"],
   createReservation: ["createReservation", "予約の作成"],

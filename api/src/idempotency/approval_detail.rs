@@ -1,10 +1,30 @@
-//! Lets a problem say that its request waits for approval.
+//! Lets a problem say that its request waits for approval, or for a lookup that confirms it.
+
+use entity::database::StoreError;
+use entity::key::{Operation, Record};
+use entity::lifecycle::Keys;
+use entity::tables::attempt_journal;
 
 use super::keyed::KeyedRequest;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-const WAITS: &str = "The booking system has the request, and it waits for approval there.";
+/// What a waiting key is known to wait for.
+enum WaitReason {
+    Approval,
+    /// No call has shown the change as pending, so it may need no approval.
+    Confirmation,
+}
+
+impl WaitReason {
+    /// A creation waits only after a call has shown it as pending. For a change, the call log tells.
+    /// That log can lack an entry, so the words for `Confirmation` must be true of an approval too.
+    async fn of(keys: &Keys, key: &Record) -> Result<Self, StoreError> {
+        let was_pending = key.operation == Operation::Create
+            || attempt_journal::has_shown_pending(keys.db(), &key.reference).await?;
+        Ok(if was_pending { Self::Approval } else { Self::Confirmation })
+    }
+}
 
 /// Lets the problem say that the request waits, if it does. Its code stays.
 pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Problem) -> Problem {
@@ -12,16 +32,24 @@ pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Pro
         _ if !service.settler.may_wait() => problem,
         (Code::OutcomeUnknown | Code::OutcomePending | Code::KeyInProgress, _) => {
             let (keys, digest) = (service.keys.clone(), request.digest);
-            let is_waiting = service.storage(async move {
-                let Some(key) = keys.find(&digest).await? else { return Ok(false) };
-                keys.is_waiting(&key).await
+            let reason = service.storage(async move {
+                match keys.find(&digest).await? {
+                    Some(key) if keys.is_waiting(&key).await? => {
+                        WaitReason::of(&keys, &key).await.map(Some)
+                    }
+                    Some(_) | None => Ok(None),
+                }
             });
-            match is_waiting.await {
-                Ok(true) => problem.detail_is(format!(
-                    "{WAITS} Send the same request again to learn the decision; another one could \
-                     book twice."
-                )),
-                Ok(false) | Err(_) => problem,
+            match reason.await {
+                Ok(Some(WaitReason::Approval)) => problem.detail_is(
+                    "The booking system has the request, and it waits for approval there. Send the \
+                     same request again to learn the decision; another one could book twice.",
+                ),
+                Ok(Some(WaitReason::Confirmation)) => problem.detail_is(
+                    "The booking system has the change, but no lookup has confirmed it yet. Send \
+                     the same request again to learn the result.",
+                ),
+                Ok(None) | Err(_) => problem,
             }
         }
         (Code::ReservationBusy, Some(id)) => tell_busy(service, id, problem).await,
@@ -32,11 +60,15 @@ pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Pro
 /// As [`tell`], for `reservation-busy` about a reservation of the caller.
 pub(crate) async fn tell_busy(service: &Service, id: &str, busy: Problem) -> Problem {
     let (keys, id) = (service.keys.clone(), id.to_owned());
-    match service.storage(async move { keys.find_waiting(&id).await }).await {
-        Ok(Some(_)) => busy.detail_is(
+    let reason = service.storage(async move {
+        let Some(key) = keys.find_waiting(&id).await? else { return Ok(None) };
+        WaitReason::of(&keys, &key).await.map(Some)
+    });
+    match reason.await {
+        Ok(Some(WaitReason::Approval)) => busy.detail_is(
             "This reservation, or another change of it, waits for approval in the booking system. \
              Nothing was done.",
         ),
-        Ok(None) | Err(_) => busy,
+        Ok(Some(WaitReason::Confirmation) | None) | Err(_) => busy,
     }
 }

@@ -57,6 +57,13 @@ pub struct Entry {
     pub unclaimed: Option<KeyDigest>,
 }
 
+/// The result of a call that has shown the request as pending.
+#[doc(hidden)]
+pub const SHOWN_PENDING: &str = "waits for approval";
+/// The result of a change that the booking system has taken, without showing what became of it.
+#[doc(hidden)]
+pub const UNCONFIRMED: &str = "not confirmed yet";
+
 /// Entries in one statement at most: SQLite takes 32766 parameters.
 pub const BATCH: usize = 500;
 
@@ -128,6 +135,17 @@ pub async fn of_reference(
     // Entries are written in batches, so a later id may have ended earlier.
     entries.sort_by_key(|entry| (entry.at_ms, entry.id));
     Ok(entries)
+}
+
+/// Whether a logged call has shown the request with this reference as pending.
+#[doc(hidden)]
+pub async fn has_shown_pending(db: &Database, reference: &str) -> Result<bool, StoreError> {
+    let query = Entity::find()
+        .filter(Column::Reference.eq(reference))
+        .filter(Column::Result.eq(SHOWN_PENDING))
+        .limit(1)
+        .into_query();
+    Ok(!db.all::<Model>("find pending call", &query).await?.is_empty())
 }
 
 /// Finds the reference of the latest request that a caller knows by this `Request-Id`, or that had

@@ -4,7 +4,7 @@
 //! operator could conclude that nothing was sent. But the key counts every attempt.
 
 use entity::key::{Marks, Record, State};
-use entity::tables::attempt_journal::Model;
+use entity::tables::attempt_journal::{Model, SHOWN_PENDING, UNCONFIRMED};
 
 use super::{Finding, History, PARKED};
 
@@ -36,7 +36,7 @@ impl History {
             let said = |words: &str| {
                 self.actions.iter().any(|action| action.attempt == attempt && action.said == words)
             };
-            waits |= entries().any(|entry| entry.result == "waits for approval");
+            waits |= entries().any(|entry| [SHOWN_PENDING, UNCONFIRMED].contains(&&*entry.result));
             // Parking counts as an attempt, but has no worker.
             let is_explained = waits || said(PARKED) || entries().any(|it| it.what == "attempt");
             waits &= !said(&Finding::NotBooked.said(key.operation));

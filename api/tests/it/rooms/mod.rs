@@ -56,10 +56,19 @@ impl<'a> Office<'a> {
 
     /// Repeats the request until it is told that it waits, and returns its reservation's id.
     async fn until_it_waits(&self, request: impl Fn() -> Request) -> String {
+        self.until_told("waits for approval", request).await
+    }
+
+    /// As [`Office::until_it_waits`], for a change that no call shows as pending.
+    async fn until_unconfirmed(&self, request: impl Fn() -> Request) -> String {
+        self.until_told("no lookup has confirmed it yet", request).await
+    }
+
+    async fn until_told(&self, words: &str, request: impl Fn() -> Request) -> String {
         eventually("the request waits", async || {
             let reply = request().await;
             assert!(!reply.is_final(), "{reply:?}");
-            reply.json()["detail"].as_str()?.contains("waits for approval").then_some(())
+            reply.json()["detail"].as_str()?.contains(words).then_some(())
         })
         .await;
         self.until_idle().await;

@@ -37,6 +37,7 @@ tests!(
         a_booking_that_is_pending_for_fewer_people_is_listed_once_approved,
         a_move_within_the_window_does_not_forget_an_overwritten_edit,
         a_late_move_that_overwrites_another_edit_does_not_forget_it,
+        a_move_back_that_nothing_shows_as_pending_is_not_said_to_wait_for_approval,
     ]
 );
 
@@ -245,7 +246,7 @@ async fn a_search_that_lags_behind_a_move_decides_nothing(case: &Case) {
     let id = office.confirmed().await;
     office.rooms.lag();
     office.rooms.on("PATCH", Then::Empty(204));
-    office.until_it_waits(|| office.change(&id, &later())).await;
+    office.until_unconfirmed(|| office.change(&id, &later())).await;
     office.look().await;
     office.change(&id, &later()).await.expect_problem(409, "outcome-unknown");
     // The room has put the old hour back.
@@ -334,7 +335,7 @@ async fn a_move_whose_response_shows_an_ended_booking_is_not_done(case: &Case) {
     let office = Office::open(case).await;
     let id = office.confirmed().await;
     office.rooms.on("PATCH", Then::Set(json!({"state": "expired"})));
-    office.until_it_waits(|| office.change(&id, &later())).await;
+    office.until_unconfirmed(|| office.change(&id, &later())).await;
     office.let_the_wait_pass().await;
     office.look().await;
     assert_eq!(office.change(&id, &later()).await.status, 422);
@@ -349,7 +350,7 @@ async fn a_cancelled_predecessor_gives_no_204(case: &Case) {
         office.rooms.set(row, json!({"until": until}));
         office.rooms.lag();
         office.rooms.on("PATCH", Then::Empty(204));
-        office.until_it_waits(|| office.change(&id, &later())).await;
+        office.until_unconfirmed(|| office.change(&id, &later())).await;
         let successor = changed(&office.rooms.state().rows[row], json!({"id": row + 1}));
         office.rooms.state().rows.push(successor);
         office.rooms.decide(row, "cancelled");
@@ -378,7 +379,7 @@ async fn a_move_without_a_body_does_not_delay_the_next_change(case: &Case) {
     let id = office.confirmed().await;
     office.rooms.lag();
     office.rooms.on("PATCH", Then::Empty(204));
-    office.until_it_waits(|| office.change(&id, &later())).await;
+    office.until_unconfirmed(|| office.change(&id, &later())).await;
     office.rooms.decide(0, "booked");
     office.rooms.state().search = None;
     office.look().await;
@@ -533,4 +534,21 @@ async fn a_late_move_that_overwrites_another_edit_does_not_forget_it(case: &Case
     case.age_reservations().await;
     let edited = office.overwrite_edit(&id, 3).await;
     office.waits_behind(&id, &from(3), edited).await;
+}
+
+async fn a_move_back_that_nothing_shows_as_pending_is_not_said_to_wait_for_approval(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.confirmed().await;
+    let first = office.rooms.state().rows.clone();
+    office.start_at(&id, 9).await;
+    let moved = office.rooms.state().rows.clone();
+    office.rooms.on("GET", Then::Show(moved));
+    office.rooms.state().search = Some(first);
+    office.rooms.on("PATCH", Then::Empty(204));
+    office.until_unconfirmed(|| office.change(&id, &from(10))).await;
+    office.look().await;
+    let retry = office.change(&id, &from(10)).await;
+    assert!(!retry.expect_problem(409, "outcome-unknown").text().contains("approval"));
+    let other = office.service.patch(&id, &case.key(), "*", &from(8)).await;
+    assert!(!other.expect_problem(409, "reservation-busy").text().contains("approval"));
 }

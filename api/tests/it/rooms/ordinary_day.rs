@@ -54,7 +54,7 @@ const EXCEPTIONS: [DocumentedWait; 1] = [DocumentedWait {
     system: |profile| profile.decides_later,
     action: Action::ChangeBack,
     after: Action::Change,
-    page: "docs/api/approvals.md",
+    page: "docs/api/approvals.md#waits-after-a-decision",
 }];
 
 /// Every pair, and the triples that begin with a change.

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use entity::database::Database;
 use entity::key::KeyDigest;
-use entity::tables::attempt_journal::{self, BATCH, Entry};
+use entity::tables::attempt_journal::{self, BATCH, Entry, SHOWN_PENDING, UNCONFIRMED};
 use entity::tables::reservation::Details;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
@@ -153,7 +153,6 @@ fn without_plain_calls(entries: Vec<Entry>) -> Vec<Entry> {
 const DONE: &str = "done";
 /// The adapter made only a lookup, and the worker will call it again. That is no failure.
 const ASKED_FIRST: &str = "asked first";
-const WAITS: &str = "waits for approval";
 
 /// The result of a call, as the journal and the metrics show it.
 #[derive(Debug)]
@@ -204,7 +203,10 @@ pub(super) fn send_entry<T>(result: &Sent<T>) -> CallEntry {
     match result {
         Sent::Done { status, .. } => CallEntry::new(DONE, Some(*status)),
         Sent::Refused(refusal) => CallEntry::new("refused", refusal.status),
-        Sent::Pending { status, .. } => CallEntry::new(WAITS, Some(*status)),
+        Sent::Pending { status, is_shown: false, .. } => {
+            CallEntry { class: SHOWN_PENDING, result: UNCONFIRMED.into(), status: Some(*status) }
+        }
+        Sent::Pending { status, .. } => CallEntry::new(SHOWN_PENDING, Some(*status)),
         Sent::Declined => CallEntry::new("refused", None),
         Sent::Spent => CallEntry::new("hold expired", None),
         Sent::NoEffect(why) => CallEntry::no_effect(why),
@@ -218,7 +220,7 @@ pub(super) fn lookup_entry(result: &Lookup) -> CallEntry {
         Lookup::Held => CallEntry::new("on hold", None),
         Lookup::HoldCancelled => CallEntry::new("hold cancelled", None),
         Lookup::Spent => CallEntry::new("hold expired", None),
-        Lookup::Pending(_) => CallEntry::new(WAITS, None),
+        Lookup::Pending(_) => CallEntry::new(SHOWN_PENDING, None),
         Lookup::Refused(_) | Lookup::Declined | Lookup::Lost => CallEntry::new("refused", None),
         Lookup::NotFound => CallEntry::new("not found", Some(404)),
         Lookup::Unknown(why) => CallEntry::unknown(why),
