@@ -46,7 +46,9 @@ fn ca_file_advice(url: &str, reason: &str) -> Option<String> {
 fn advice(url: &str, reason: &str) -> Option<&'static str> {
     let mode = ssl_mode(url)?;
     let has_plus = |name: &&str| parameter(url, &[name]).is_some_and(|value| value.contains('+'));
-    if let Some(advice) = tls_advice::for_error(reason) {
+    if reason.contains("not valid for name") && parameter(url, &["hostaddr"]).is_some() {
+        Some("hostaddr replaces the host name that the certificate must have, so remove hostaddr")
+    } else if let Some(advice) = tls_advice::for_error(reason) {
         Some(advice)
     } else if ["user", "password", "dbname"].iter().any(has_plus) {
         Some("a + in a parameter of DATABASE_URL means a space, so write a plus sign as %2B")

@@ -84,15 +84,20 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     }
     // As in libpq, an empty host is the default socket.
     parameters.retain(|parameter| *parameter != ("host", ""));
+    replace_host_by_address(&mut parameters);
+    // Our programs rename `PGHOSTADDR` at their start, but one that uses this library may not.
+    let default_address = environment("PGHOSTADDR");
+    if let Some(address) = &default_address
+        && value(&parameters, &["hostaddr"]).is_none()
+    {
+        if has_host || value(&parameters, &["host"]).is_some() {
+            return Err("PGHOSTADDR could override its host, so unset PGHOSTADDR".into());
+        }
+        parameters.extend([("host", address.as_str()), ("hostaddr", address.as_str())]);
+    }
 
     let setting = |names: &[&str], variable| {
         value(&parameters, names).map(str::to_owned).or_else(|| environment(variable))
-    };
-    let hostaddr = setting(&["hostaddr"], "PGHOSTADDR");
-    let host = match value(&parameters, &["host"]) {
-        Some(host) => decode(host),
-        None if has_host => decode(server),
-        None => environment("PGHOST").unwrap_or_default(),
     };
     let roots = match setting(&ROOT_CERTIFICATE, "PGSSLROOTCERT").as_deref() {
         Some("system") if setting(&SSL_MODE, "PGSSLMODE").as_deref() != Some("disable") => {
@@ -119,13 +124,6 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
         parameters.retain(|(name, _)| !ROOT_CERTIFICATE.contains(name));
         parameters.push(("sslrootcert", file));
     }
-    // Without a host name, sqlx would ignore `hostaddr` and use a local socket, which may lead to
-    // another database.
-    if let Some(address) = &hostaddr
-        && (host.is_empty() || is_socket(&host))
-    {
-        parameters.push(("host", address));
-    }
     // The parser of sqlx takes no user and no port without a host, so they become parameters.
     let (user, password) = login.split_once(':').unwrap_or((login, ""));
     let moved = [("user", user), ("password", password), ("port", server.trim_start_matches(':'))]
@@ -139,6 +137,18 @@ pub(crate) fn for_sqlx(url: &str) -> Result<String, String> {
     });
     let query = Vec::from_iter(moved.chain(kept)).join("&");
     Ok(if has_host { format!("{base}?{query}") } else { format!("{scheme}:///{path}?{query}") })
+}
+
+/// Makes `hostaddr` replace the host name, unless a `host` follows it. Deployments rely on this for
+/// their certificates and password files, for which sqlx would use the name.
+fn replace_host_by_address(parameters: &mut Vec<(&str, &str)>) {
+    let last = parameters.iter().copied().rfind(|(name, value)| {
+        *name == "hostaddr" || (*name == "host" && !decode(value).starts_with('/'))
+    });
+    parameters.retain(|(name, _)| *name != "hostaddr");
+    if let Some(("hostaddr", address)) = last {
+        parameters.extend([("host", address), ("hostaddr", address)]);
+    }
 }
 
 /// Whether this encoded host or port lists several servers. A socket's folder may contain a comma.

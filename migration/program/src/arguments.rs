@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::error::Error as _;
 use std::ffi::{OsStr, OsString};
 use std::io::Write as _;
+use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::ExitCode;
 
@@ -14,6 +15,7 @@ use clap_complete::Shell;
 use crate::terminal::print_error;
 
 /// Reads flags and environment. No message contains a secret.
+/// Call it first in `main`, because it restarts the program if `PGHOSTADDR` is set.
 ///
 /// # Errors
 /// The exit status: 0 after `--help`, `--version` and `--write-manual`, otherwise 2.
@@ -30,6 +32,10 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
         && flag == "--write-manual"
     {
         return Err(write_manual(command, folder.as_ref()));
+    }
+    if let Err(error) = rename_pghostaddr() {
+        print_error(format_args!("cannot restart ({error}); rename PGHOSTADDR to PGHOST"));
+        return Err(ExitCode::from(2));
     }
     // This is only a warning, because some settings ignore white space and work all the same.
     if let Some(name) = find_setting(&command, std::env::vars_os(), |value| value.ends_with('\r')) {
@@ -60,6 +66,17 @@ pub fn parse_as<T: FromArgMatches>(mut command: Command) -> Result<T, ExitCode> 
         ));
     }
     Ok(arguments)
+}
+
+/// If `PGHOSTADDR` is set, restarts the program in this process with that value in `PGHOST` instead.
+/// Otherwise sqlx would prefer it to the host in `DATABASE_URL`, and open a database without our
+/// keys. sqlx cannot be told to ignore the variable, and only unsafe code can remove one.
+fn rename_pghostaddr() -> std::io::Result<()> {
+    let Some(address) = std::env::var_os("PGHOSTADDR") else { return Ok(()) };
+    let mut arguments = std::env::args_os();
+    let mut program = std::process::Command::new(std::env::current_exe()?);
+    program.arg0(arguments.next().unwrap_or_default()).args(arguments);
+    Err(program.env_remove("PGHOSTADDR").env("PGHOST", address).exec())
 }
 
 /// Prints the help that was asked for, the commands of a group that was named alone, or the

@@ -20,8 +20,8 @@ tests!(both [the_database_of_another_application_is_explained] postgres [
     the_migrations_of_another_application_are_not_ours,
     our_tables_in_a_later_schema_are_neither_used_nor_replaced,
     a_server_that_is_too_old_is_named,
-    hostaddr_is_the_address_and_the_host_is_the_name_in_the_certificate,
-    the_password_file_has_an_ipv6_address_without_brackets,
+    hostaddr_replaces_the_host_but_pghostaddr_is_only_a_default,
+    the_password_file_is_searched_for_the_plain_address,
     the_default_user_is_that_of_the_process,
     no_timeout_of_the_database_ends_the_build_of_an_index,
 ]);
@@ -210,7 +210,8 @@ async fn the_database_of_another_application_is_explained(case: &Case) {
 
 /// A server that demands TLS and the password `pl+um` of `app`. `root.crt` is its certificate.
 async fn server_with_tls(case: &Case, is_version_1: bool) -> (Server, TempDir) {
-    let (server, programs, folder) = private_server().await;
+    let (mut server, programs, folder) = private_server().await;
+    server.sockets = folder.path().display().to_string();
     let key = "genpkey -algorithm ec -pkeyopt ec_paramgen_curve:P-256 -out server.key";
     let mut as_owner = programs.command_at("openssl".as_ref());
     assert!(as_owner.args(key.split(' ')).current_dir(server.data()).status().unwrap().success());
@@ -219,7 +220,8 @@ async fn server_with_tls(case: &Case, is_version_1: bool) -> (Server, TempDir) {
          -addext basicConstraints=CA:FALSE";
     let certificate =
         if is_version_1 { version_1(&data, "server.key") } else { openssl(&data, sign) };
-    let rules = "host all postgres 127.0.0.1/32 trust\nhostssl all app 127.0.0.1/32 scram-sha-256";
+    let rules = "host all postgres 127.0.0.1/32 trust\nlocal all app scram-sha-256\n\
+         hostssl all app 127.0.0.1/32 scram-sha-256";
     for (name, text) in [
         ("server.crt", &*certificate),
         ("pg_hba.conf", rules),
@@ -250,6 +252,7 @@ async fn what_only_psql_accepts_is_explained(case: &Case) {
     for (server, parameters, says) in [
         (&server, "password=pl+um", "%2B"),
         (&server, "sslmode=allow", "sslmode=allow never uses TLS"),
+        (&server, "sslmode=verify-full&sslrootcert=root.crt&hostaddr=127.0.0.1", "remove hostaddr"),
         (&old, "sslmode=require", "version 3"),
     ] {
         let ended = status(url_of(server, parameters)).run().await;
@@ -274,11 +277,13 @@ async fn a_ca_that_nothing_uses_is_warned_about(case: &Case) {
     }
 }
 
-async fn hostaddr_is_the_address_and_the_host_is_the_name_in_the_certificate(case: &Case) {
+async fn hostaddr_replaces_the_host_but_pghostaddr_is_only_a_default(case: &Case) {
     let (server, _folder) = server_with_tls(case, false).await;
     let status = |url| case.program("migration").set("DATABASE_URL", url).arguments(["status"]);
-    let named = url_of(&server, "sslmode=verify-full&sslrootcert=root.crt&hostaddr=127.0.0.1");
-    status(named).run().await.expect_success();
+    // Nothing listens at ::1.
+    let verified = url_of(&server, "sslmode=verify-full&sslrootcert=root.crt");
+    status(verified).set("PGHOSTADDR", "::1").run().await.expect_success();
+    status(url_of(&server, "hostaddr=::1&host=localhost")).run().await.expect_success();
     // Without a host name, the address also wins over the default socket.
     let nameless = |parameters| {
         let url = url_of(&server, parameters).replace("localhost", "");
@@ -288,15 +293,20 @@ async fn hostaddr_is_the_address_and_the_host_is_the_name_in_the_certificate(cas
     nameless("").set("PGHOSTADDR", "127.0.0.1").run().await.expect_success();
 }
 
-/// `hostaddr` lets this test run on a machine without IPv6.
-async fn the_password_file_has_an_ipv6_address_without_brackets(case: &Case) {
+async fn the_password_file_is_searched_for_the_plain_address(case: &Case) {
     let (server, _folder) = server_with_tls(case, false).await;
     let file = case.folder().join("pgpass");
-    std::fs::write(&file, "\\:\\:1:*:*:app:pl+um\n").unwrap();
-    std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).unwrap();
-    let url = url_of(&server, "hostaddr=127.0.0.1").replace(":pl+um@localhost", "@[::1]");
-    let setup = case.program("migration").set("DATABASE_URL", url).set("PGPASSFILE", "pgpass");
-    setup.arguments(["status"]).run().await.expect_success();
+    // The socket lets this test run on a machine without IPv6.
+    let socket = format!("host={}", server.sockets);
+    for (host, parameters, entry) in
+        [("@[::1]", socket.as_str(), "\\:\\:1"), ("@localhost", "hostaddr=127.0.0.1", "127.0.0.1")]
+    {
+        std::fs::write(&file, format!("{entry}:*:*:app:pl+um\n")).unwrap();
+        std::fs::set_permissions(&file, std::fs::Permissions::from_mode(0o600)).unwrap();
+        let url = url_of(&server, parameters).replace(":pl+um@localhost", host);
+        let setup = case.program("migration").set("DATABASE_URL", url).set("PGPASSFILE", "pgpass");
+        setup.arguments(["status"]).run().await.expect_success();
+    }
 }
 
 async fn the_default_user_is_that_of_the_process(case: &Case) {
@@ -335,4 +345,21 @@ async fn no_timeout_of_the_database_ends_the_build_of_an_index(case: &Case) {
     .await;
     dump.release().await;
     assert_eq!(build.wait_for_exit().await, Some(0));
+}
+
+/// Runs itself again with the variable, like a program that uses only our library.
+#[test]
+fn the_library_lets_pghostaddr_override_no_host() {
+    let Ok(address) = std::env::var("PGHOSTADDR") else {
+        let mut again = std::process::Command::new(std::env::current_exe().unwrap());
+        again.arg("the_library_lets_pghostaddr_override_no_host").env("PGHOSTADDR", "127.0.0.2");
+        let report = String::from_utf8(again.output().unwrap().stdout).unwrap();
+        assert!(report.contains("ok. 1 passed"), "{report}");
+        return;
+    };
+    let options = migration::connect::postgres_options;
+    assert_eq!(options("postgres:///x").unwrap().get_host(), address);
+    for url in ["postgres://localhost/x", "postgres:///x?host=localhost"] {
+        assert!(options(url).unwrap_err().to_string().contains("unset PGHOSTADDR"), "{url}");
+    }
 }
