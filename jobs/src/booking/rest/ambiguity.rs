@@ -14,8 +14,8 @@ const COUNTS_ROWS: &str = "length counts rows";
 
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Ambiguity {
-    /// `+` joins the headers "1" and "10" to "110".
-    SumOfTexts,
+    /// `+` joins the headers "1" and "10" to "110", and `* 2` repeats "1" to "11".
+    ArithmeticOnTexts,
     /// The `length` of `{"results": [...]}` is 1, however many rows it has.
     LengthOfObject,
 }
@@ -24,7 +24,7 @@ impl Ambiguity {
     /// The scope in which the condition has its other meaning.
     pub(super) fn other_scope(self, scope: &Scope) -> Scope {
         let names = match self {
-            Self::SumOfTexts => json!({
+            Self::ArithmeticOnTexts => json!({
                 "headers": with_numbers(scope.json_of("headers")),
                 "body": with_numbers(scope.json_of("body")),
             }),
@@ -36,7 +36,9 @@ impl Ambiguity {
     /// Continues a sentence about the condition.
     pub(super) const fn advice(self) -> &'static str {
         match self {
-            Self::SumOfTexts => "joins texts with `+`; to add them, give each one `| int`",
+            Self::ArithmeticOnTexts => {
+                "joins texts with `+` or repeats one with `*`; to calculate, give each one `| int`"
+            }
             Self::LengthOfObject => {
                 "counts the fields of an object; give `length` the same list as `rows`"
             }

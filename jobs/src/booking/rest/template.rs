@@ -138,8 +138,8 @@ impl Template {
         let mut template = Self::read_computed(node, names, uses)?;
         if let Form::Expression { compiled, ambiguities, .. } = &mut template.form {
             let code = language::without_texts(&source);
-            if code.contains('+') {
-                ambiguities.push(Ambiguity::SumOfTexts);
+            if code.contains(['+', '*']) {
+                ambiguities.push(Ambiguity::ArithmeticOnTexts);
             }
             if is_strict && code.contains("length") {
                 ambiguities.push(Ambiguity::LengthOfObject);

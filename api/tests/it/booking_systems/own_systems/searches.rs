@@ -77,6 +77,7 @@ async fn no_condition_overlooks_the_second_page(case: &Case) {
         ("headers['x-has-more'] != true", "more pages"),
         ("not headers['x-more'] == true", "another word"),
         ("headers['x-offset'] + headers['x-limit'] >= headers['x-total']", "joins texts"),
+        ("headers['x-offset'] * 2 >= headers['x-total']", "repeats one"),
         ("body | length <= 1", "the same list as `rows`"),
     ] {
         if !system.objection_to(complete, 5).await.is_some_and(|said| said.contains(says)) {
@@ -91,6 +92,7 @@ async fn conditions_that_were_right_keep_their_results(case: &Case) {
     for complete in [
         "headers['x-has-more'] != true and headers['x-has-more'] == 'false'",
         "headers['x-offset'] + headers['x-limit'] >= headers['x-total']",
+        "headers['x-offset'] | int * 2 >= headers['x-total']",
         "headers['x-offset'] + '/' + headers['x-total'] == '1/2'",
         "headers['x-total'] is string and headers['x-total'] | length == 1",
         "body | length == 0 or body.results[0] | length == 2",
