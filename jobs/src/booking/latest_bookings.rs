@@ -17,6 +17,8 @@ pub(super) struct LatestBookings(Vec<Reservation>);
 pub(super) enum BookingsLookup {
     /// It shows one of them as active or ended.
     Found,
+    /// The same, but it denies a newer one. Staff have deleted that, or another system has made it.
+    FoundOnlyOlder,
     /// It shows one of them only in another state, as when a change waits for approval.
     FoundInOtherState,
     /// It denies each of them.
@@ -40,15 +42,17 @@ impl LatestBookings {
 
     pub(super) async fn look_up(&self, system: &dyn BookingSystem) -> BookingsLookup {
         let mut result = BookingsLookup::Denied;
+        let mut if_found = BookingsLookup::Found;
         for reservation in &self.0 {
             let context = Context::of(reservation.reference(), None, Some(reservation));
             match system.standing(&context).await {
-                Standing::Booked(_) | Standing::Ended { .. } => return BookingsLookup::Found,
+                Standing::Booked(_) | Standing::Ended { .. } => return if_found,
+                Standing::NotFound => if_found = BookingsLookup::FoundOnlyOlder,
                 Standing::Other => result = BookingsLookup::FoundInOtherState,
                 Standing::Unknown(why) if result != BookingsLookup::FoundInOtherState => {
                     result = BookingsLookup::Failed(why);
                 }
-                Standing::Unknown(_) | Standing::NotFound => {}
+                Standing::Unknown(_) => {}
             }
         }
         result

@@ -111,6 +111,12 @@ impl OriginCheck {
                 *self.verified_ids.lock().await = ids;
                 Ok(())
             }
+            // A refusal would stop one system under two names whenever staff delete a booking.
+            BookingsLookup::FoundOnlyOlder => {
+                self.warn_once(origins).await;
+                *self.verified_ids.lock().await = ids;
+                Ok(())
+            }
             BookingsLookup::Denied => Err(OriginError::OtherSystem(origins)),
             BookingsLookup::Failed(why) => Err(OriginError::LookupFailed(origins, why)),
         }

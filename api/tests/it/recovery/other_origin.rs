@@ -168,7 +168,10 @@ async fn a_scheduler_notices_that_the_server_has_moved(case: &Case) {
     assert_eq!(old.requests("GET").len(), 1, "an idle scheduler asks once");
     wait_for_log(&second, WARNING).await;
     assert!(!first.log().contains(WARNING));
-    for _ in 0..5 {
+    second.settle(&case.key(), &case.body()).await.expect_reserved();
+    let doubted = run(case.jobs(&old), RELEASE).await;
+    assert!(doubted.expect_success().stderr.contains(WARNING), "{doubted:?}");
+    for _ in 0..4 {
         second.settle(&case.key(), &case.body()).await.expect_reserved();
     }
     wait_for_log(&scheduler, DENIED).await;

@@ -19,8 +19,10 @@ use crate::booking::{BookingSystem, Unknown};
 const SAMPLE: &str = "00000000-0000-7000-8000-000000000000";
 /// Separates the sample from the hash of `BOOKING_URL`, in the note of a file without `[find]`.
 const AT_URL: &str = "-at-";
-/// Ends that note if the file claims deduplication.
+/// Follows the hash if the file claims deduplication.
 const DEDUPLICATES: &str = "-deduplicates";
+/// Ends that note if the file has no `[cancel]`.
+const NEVER_CANCELS: &str = "-never-cancels";
 const OTHER_URL: &str = "this database was used with another BOOKING_URL, and without [find] nothing \
      shows whether this is the same booking system. Give all processes the same BOOKING_URL. If the \
      system has moved and kept its ids, run `reservation-ctl booking moved --reason ...` with the \
@@ -41,7 +43,8 @@ impl Mapping {
             return sample;
         }
         let claim = if self.deduplicates.is_some() { DEDUPLICATES } else { "" };
-        format!("{sample}{AT_URL}{}{claim}", self.url_hash)
+        let cancellation = if self.has_cancel() { "" } else { NEVER_CANCELS };
+        format!("{sample}{AT_URL}{}{claim}{cancellation}", self.url_hash)
     }
 
     /// Adds `BOOKING_URL` for [`Mapping::sample_reference`]. It is hashed, because its path may hold
@@ -64,12 +67,36 @@ impl Mapping {
     /// Whether this file has no `[find]`, and the `noted` sample differs at most in its URL.
     pub(crate) fn differs_at_most_in_url(&self, noted: &str) -> bool {
         match (noted.split_once(AT_URL), self.sample_reference().split_once(AT_URL)) {
-            (Some((noted, rest)), Some((ours, _))) => {
-                noted == ours && rest.ends_with(DEDUPLICATES) == self.deduplicates.is_some()
+            (Some((noted, noted_rest)), Some((ours, our_rest))) => {
+                noted == ours && split_claims(noted_rest).1 == split_claims(our_rest).1
             }
             _ => false,
         }
     }
+}
+
+/// Splits a note before [`DEDUPLICATES`] and [`NEVER_CANCELS`].
+fn split_claims(note: &str) -> (&str, &str) {
+    note.split_at(note.trim_end_matches(NEVER_CANCELS).trim_end_matches(DEDUPLICATES).len())
+}
+
+/// Refuses a claim that may be untrue for the calls of keys that are still unsettled.
+fn refuse_new_claims(noted: &str, ours: &str) -> Result<(), &'static str> {
+    let is_new = |claim| ours.contains(claim) && !noted.contains(claim);
+    // An earlier call may have had no key, so the system would not recognise its repetition.
+    if is_new(DEDUPLICATES) {
+        return Err(
+            "this database was used with `deduplicates = false` in BOOKING_MAPPING, and has \
+                    unsettled keys, which could book twice now. Settle them with the earlier file \
+                    first",
+        );
+    }
+    if is_new(NEVER_CANCELS) {
+        return Err("this database was used with [cancel] in BOOKING_MAPPING, and has unsettled \
+                    keys, which may have cancelled a booking. Settle them with the earlier file \
+                    first");
+    }
+    Ok(())
 }
 
 /// Compares the `mapping` of this process, or its lack of one, with that of the latest server. They
@@ -98,16 +125,10 @@ pub async fn check_continuity(
         return Ok(());
     }
     if let (Some(noted), Some(ours)) = (&noted, &ours)
-        && noted.trim_end_matches(DEDUPLICATES) == ours.trim_end_matches(DEDUPLICATES)
+        && split_claims(noted).0 == split_claims(ours).0
     {
-        // An earlier call may have had no key, so the system would not recognise its repetition.
-        if has_unsettled_keys && ours.ends_with(DEDUPLICATES) {
-            return Err(
-                "this database was used with `deduplicates = false` in BOOKING_MAPPING, and \
-                        has unsettled keys, which could book twice now. Settle them with the \
-                        earlier file first"
-                    .into(),
-            );
+        if has_unsettled_keys {
+            refuse_new_claims(noted, ours)?;
         }
         return Ok(());
     }
@@ -123,7 +144,7 @@ pub async fn check_continuity(
             (true, true) => "without [find] in BOOKING_MAPPING",
             (false, false) => "with [find] in BOOKING_MAPPING",
             (false, true) => "with another [reference] in BOOKING_MAPPING",
-            (true, false) => "with another [reference], or another BOOKING_URL and `deduplicates`",
+            (true, false) => "with another [reference], or another BOOKING_URL and BOOKING_MAPPING",
         },
     };
     if has_unsettled_keys {
@@ -218,7 +239,7 @@ async fn finds_bookings(
 ) -> Result<Result<bool, Unknown>, Box<dyn Error>> {
     let latest = LatestBookings::read(keys.db()).await?;
     Ok(match latest.look_up(booking).await {
-        BookingsLookup::Found => Ok(true),
+        BookingsLookup::Found | BookingsLookup::FoundOnlyOlder => Ok(true),
         BookingsLookup::FoundInOtherState | BookingsLookup::Denied => Ok(latest.is_empty()),
         BookingsLookup::Failed(why) => Err(why),
     })

@@ -461,6 +461,11 @@ impl Adapter for RestBookingSystem {
 
     async fn cancel(&self, context: &Context<'_>, key: &str) -> Sent {
         let sent = self.send_cancellation(context, key).await.unwrap_or_else(Into::into);
+        // No earlier attempt has sent anything either: `continuity.rs` keeps a file without `[find]`
+        // from losing its `[cancel]` while a key is unsettled.
+        if !self.mapping.has_cancel() {
+            return sent;
+        }
         self.distrust_late_refusal(sent, context)
     }
 

@@ -209,6 +209,10 @@ pub(super) fn send_entry<T>(result: &Sent<T>) -> CallEntry {
         Sent::Pending { status, .. } => CallEntry::new(SHOWN_PENDING, Some(*status)),
         Sent::Declined => CallEntry::new("refused", None),
         Sent::Spent => CallEntry::new("hold expired", None),
+        // The call was answered, but "refused" would tell an operator that there is no booking.
+        Sent::NoEffect(why @ Fault::RefusedRepetition) => {
+            CallEntry { class: "refused", result: format!("unknown: {why}"), status: None }
+        }
         Sent::NoEffect(why) => CallEntry::no_effect(why),
         Sent::Unknown(why) => CallEntry::unknown(why),
     }

@@ -13,6 +13,8 @@ tests!(both [
 ] sqlite [
     a_lost_response_is_repeated_and_a_cancellation_is_refused,
     a_refused_repetition_settles_nothing,
+    without_cancel_a_cancellation_is_refused_after_a_crash,
+    cancel_cannot_be_removed_while_a_key_is_unsettled,
     only_the_file_calls_a_repeated_cancellation_done,
     a_response_with_another_reference_or_pending_is_unknown,
     a_file_that_needs_a_lookup_is_refused,
@@ -91,6 +93,39 @@ async fn a_refused_repetition_settles_nothing(case: &Case) {
     }
     assert_eq!(system.cron(&[]).await, ["completed"; 2]);
     assert_eq!(case.database.texts("SELECT booking_id AS name FROM reservation").await, ["1"]);
+    let logged =
+        "SELECT count(*) AS n FROM attempt_journal WHERE result LIKE 'unknown: a refusal%'";
+    assert_eq!(case.database.number(logged).await, 3);
+}
+
+async fn without_cancel_a_cancellation_is_refused_after_a_crash(case: &Case) {
+    let system = OwnSystem::start(case, Deduplication).await;
+    let server = || system.program("api", &[]).set("SCHEDULER", "off");
+    let service = server().start().await;
+    let id = service.post(&case.key(), &request()).await.expect_reserved().id();
+    let crashing = server().set("CRASH_AT", "read past:before").start().await;
+    let _ = crashing.delete(&id).attempt().await;
+    crashing.wait_for_exit().await;
+    case.lapse_leases().await;
+    assert_eq!(system.cron(&[]).await, ["completed", "outcome_unknown"]);
+    end_in_flight_window(case).await;
+    assert_eq!(system.cron(&[]).await, ["completed"; 2]);
+    service.delete(&id).await.expect_problem(422, "booking-rejected");
+    assert_eq!(system.calls(), ["POST /bookings/"]);
+}
+
+/// The refusal would say that the booking is still active.
+async fn cancel_cannot_be_removed_while_a_key_is_unsettled(case: &Case) {
+    let system = OwnSystem::start(case, CancelById).await;
+    let service = system.program("api", &[]).start().await;
+    let id = service.post(&case.key(), &request()).await.expect_reserved().id();
+    system.kill_during(&service, service.delete(&id)).await;
+    let without_cancel =
+        |name| Deduplication.program(case, name, system.port, &[("\"24h\"", "false")]);
+    let refused = without_cancel("jobs").arguments(["--once"]).run().await;
+    expect_failure(&refused, "used with [cancel]");
+    assert_eq!(system.cron(&[]).await, ["completed"; 2]);
+    without_cancel("api").start().await;
 }
 
 async fn only_the_file_calls_a_repeated_cancellation_done(case: &Case) {
