@@ -36,7 +36,7 @@ pub(crate) async fn answer(
     let mut response = match replay_from_memory(service, request) {
         Some(response) => response,
         // On the heap, because every layer around this future copies it, also for a replay.
-        None => match Box::pin(answer_from_storage(service, request, &policy)).await {
+        None => match Box::pin(current_answer(service, request, &policy)).await {
             Ok(response) => response,
             Err(problem) => {
                 count_conflict(service, &problem);
@@ -53,6 +53,21 @@ pub(crate) async fn answer(
     }
     // The caller of a cancellation sent no key, so each gets the same response.
     response.replayed &= operation != Operation::Cancel;
+    Ok(response)
+}
+
+/// As [`answer_from_storage`], but a cancellation is sent anew if its stored refusal is outdated.
+async fn current_answer(
+    service: &Arc<Service>,
+    request: &KeyedRequest,
+    policy: &WaitPolicy,
+) -> Result<KeyedResponse, Problem> {
+    let response = answer_from_storage(service, request, policy).await?;
+    if unheard_refusal::is_in(&response.content, request)
+        && unheard_refusal::end_if_outdated(service, request).await?
+    {
+        return Box::pin(answer_from_storage(service, request, policy)).await;
+    }
     Ok(response)
 }
 

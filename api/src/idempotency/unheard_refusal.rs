@@ -16,6 +16,16 @@ pub(super) fn is_in(content: &Content, request: &KeyedRequest) -> bool {
         && content.status_and_body().0 == StoredResponse::REFUSED
 }
 
+/// Ends the retention of the refusal if the reservation has changed since. Returns whether it has.
+pub(super) async fn end_if_outdated(
+    service: &Service,
+    request: &KeyedRequest,
+) -> Result<bool, Problem> {
+    let settler = service.settler.clone();
+    let digest = request.digest;
+    service.storage(async move { settler.end_outdated_refusal(&digest).await }).await
+}
+
 /// Ends the retention of the refusal, and returns it. It can be minutes old, so the caller gets 204
 /// instead if a refresh or an operator has cancelled the reservation since.
 pub(super) async fn deliver(

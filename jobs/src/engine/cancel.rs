@@ -8,6 +8,7 @@ use entity::key::{Fingerprint, KeyDigest, Operation, Record, State, StoredRespon
 use entity::lifecycle::{
     ClaimMode, ClaimResult, CommitDecision, Effect, NewKey, Precondition, Transition,
 };
+use entity::tables::change_history;
 use entity::tables::reservation::{self, Reservation};
 use serde::Deserialize;
 use tokio::time::timeout;
@@ -118,6 +119,24 @@ impl Settler {
         self.cancel_confirmed(reservation).await
     }
 
+    /// Lets the stored refusal of a cancellation expire if the reservation has changed since. A
+    /// booking that was too late to cancel may have moved to next month. Returns whether it has.
+    ///
+    /// # Errors
+    /// [`StoreError`]: the refusal may still be stored.
+    #[doc(hidden)]
+    pub async fn end_outdated_refusal(&self, digest: &KeyDigest) -> Result<bool, StoreError> {
+        let Some(key) = self.keys().find(digest).await? else { return Ok(false) };
+        let State::Completed { response, .. } = &key.state else { return Ok(false) };
+        let history = change_history::of(self.keys().db(), &key.reservation_id).await?;
+        let is_outdated =
+            response.status == StoredResponse::REFUSED && history.changed_at_ms > key.created_at_ms;
+        if is_outdated {
+            self.keys().end_refused_cancellation(digest).await?;
+        }
+        Ok(is_outdated)
+    }
+
     pub(super) async fn cancel_confirmed(
         &self,
         reservation: &Reservation,
@@ -141,6 +160,7 @@ impl Settler {
                 .await);
         }
         let CancelKey { digest, body, fingerprints } = CancelKey::of(account, id);
+        self.end_outdated_refusal(&digest).await?;
         let key = Arc::new(NewKey {
             digest,
             account: account.clone(),

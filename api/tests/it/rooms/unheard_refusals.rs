@@ -1,7 +1,7 @@
 //! Behind a cache, the release job may finish the check of a refused cancellation. Its caller must
 //! still hear the refusal.
 
-use super::Office;
+use super::{Office, later};
 use crate::support::prelude::*;
 use crate::support::rooms::Then;
 
@@ -11,6 +11,8 @@ tests!(
         a_refusal_is_kept_for_five_minutes_at_most,
         a_reservation_that_was_cancelled_since_gets_204,
         the_second_try_of_an_operator_is_sent,
+        a_cancellation_after_a_move_is_sent,
+        the_cancellation_of_an_operator_after_a_move_is_sent,
     ]
 );
 
@@ -35,6 +37,14 @@ impl Office<'_> {
              WHERE answer_status = 422"
         );
         self.case.database.execute(&time_passes).await;
+        id
+    }
+
+    /// Returns a reservation that was moved while the refusal of its cancellation was kept.
+    async fn moved_after_unheard_refusal(&self) -> String {
+        let id = self.with_unheard_refusal(50).await;
+        self.rooms.on("PATCH", Then::Set(json!({"state": "booked"})));
+        assert_eq!(self.change(&id, &later()).until_final().await.status, 200);
         id
     }
 }
@@ -70,5 +80,19 @@ async fn the_second_try_of_an_operator_is_sent(case: &Case) {
     let first = office.rooms.program(case, "reservation-ctl").arguments(cancel.split(' '));
     first.run().await.expect_refusal();
     office.ctl(&cancel).await;
+    assert_eq!(office.rooms.states(), ["cancelled"]);
+}
+
+async fn a_cancellation_after_a_move_is_sent(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.moved_after_unheard_refusal().await;
+    office.service.delete(&id).until_final().await.expect_no_content();
+    assert_eq!(office.rooms.states(), ["cancelled"]);
+}
+
+async fn the_cancellation_of_an_operator_after_a_move_is_sent(case: &Case) {
+    let office = Office::open(case).await;
+    let id = office.moved_after_unheard_refusal().await;
+    office.ctl(&format!("reservations cancel {id} --reason asked")).await;
     assert_eq!(office.rooms.states(), ["cancelled"]);
 }
