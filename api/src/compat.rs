@@ -113,7 +113,15 @@ pub async fn respond(
         (Action::Change { id, change, if_match }, _) => Intent::Change { id, change, if_match },
         (Action::Cancel { id, if_match }, _) => Intent::Cancel { id, if_match },
     };
-    let request = KeyedRequest { account, intent, digest, body, fingerprints, is_admitted: false };
+    let request = KeyedRequest {
+        account,
+        intent,
+        digest,
+        body,
+        fingerprints,
+        is_admitted: false,
+        keeps_refusal: false,
+    };
     flow::answer(service, &request, preference).await
 }
 

@@ -8,14 +8,14 @@ use std::sync::Arc;
 use entity::lifecycle::OrderId;
 use entity::tables::reservation::Reservation;
 use futures_util::future::join_all;
-use jobs::engine::cancel::refusal_in;
+use jobs::engine::cancel::{CancelKey, refusal_in};
 use jobs::engine::closed_order::Progress;
 use jobs::engine::representation;
 
-use super::approval;
 use super::keyed::KeyedRequest;
 use super::problems::{outcome_pending_soon, refused};
 use super::response::{Content, KeyedResponse};
+use super::{approval, unheard_refusal};
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
@@ -47,6 +47,8 @@ pub(crate) async fn close_and_cancel(
     let ends = join_all(left.confirmed.iter().map(|booked| cancel(service, booked))).await;
     let bookings: Vec<_> = ends.iter().map(progress).collect();
     let order = Progress::of_order(&bookings, left.may_book);
+    let cancellations: Vec<_> =
+        left.confirmed.iter().map(|booked| CancelKey::of(&booked.account, &booked.id)).collect();
     let settler = service.settler.clone();
     // If this fails, the release job checks the order once more.
     let stored = async move { settler.end_order_check(&check, &left, &bookings).await };
@@ -54,6 +56,13 @@ pub(crate) async fn close_and_cancel(
 
     let (refusals, others): (Vec<_>, Vec<_>) =
         ends.into_iter().filter_map(Result::err).partition(is_refusal);
+    // Stored refusals stay while another problem hides them. Otherwise two refused bookings could
+    // begin new cancellations alternately, and the caller would never get its 422.
+    if others.is_empty() && !refusals.is_empty() {
+        for key in cancellations {
+            unheard_refusal::end(service, key.digest).await.map_err(goes_on)?;
+        }
+    }
     match others.into_iter().map(goes_on).chain(refusals).next() {
         Some(problem) => Err(problem),
         None if order == Progress::Cancelled => {
@@ -66,7 +75,7 @@ pub(crate) async fn close_and_cancel(
 /// Cancels one booking as its `DELETE` would.
 async fn cancel(service: &Arc<Service>, booked: &Reservation) -> Result<(), Problem> {
     let request = KeyedRequest::cancel(booked.account.clone(), booked.id.clone(), Ok(None));
-    let request = KeyedRequest { is_admitted: true, ..request };
+    let request = KeyedRequest { is_admitted: true, keeps_refusal: true, ..request };
     let response = approval::cancel(service, &request).await?;
     let (status, body) = response.content.status_and_body();
     refusal_in(status, body).map_or(Ok(()), |refusal| Err(refused(service, &booked.id, refusal)))

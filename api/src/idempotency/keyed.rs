@@ -66,6 +66,8 @@ pub(crate) struct KeyedRequest {
     pub(crate) fingerprints: Vec<Fingerprint>,
     /// It is part of a request that `RATE_LIMIT` has counted already.
     pub(crate) is_admitted: bool,
+    /// The caller may get another response than this one, so a stored refusal to cancel stays.
+    pub(crate) keeps_refusal: bool,
 }
 
 impl KeyedRequest {
@@ -103,11 +105,20 @@ impl KeyedRequest {
             body,
             fingerprints,
             is_admitted: false,
+            keeps_refusal: false,
         }
     }
 
     fn new(account: String, intent: Intent, digest: KeyDigest, body: Vec<u8>) -> Self {
         let fingerprints = fingerprint::fingerprints(intent.operation(), intent.path_id(), &body);
-        Self { account, intent, digest, body, fingerprints, is_admitted: false }
+        Self {
+            account,
+            intent,
+            digest,
+            body,
+            fingerprints,
+            is_admitted: false,
+            keeps_refusal: false,
+        }
     }
 }

@@ -1,7 +1,7 @@
 //! The refusal of a cancellation that the release job has stored after its caller got a 503. One
 //! `DELETE` hears it, and the next one asks the booking system again.
 
-use entity::key::{Operation, StoredResponse};
+use entity::key::{KeyDigest, Operation, StoredResponse};
 use entity::tables::reservation::{self, Status};
 use jobs::engine::representation;
 
@@ -26,23 +26,27 @@ pub(super) async fn end_if_outdated(
     service.storage(async move { settler.end_outdated_refusal(&digest).await }).await
 }
 
-/// Ends the retention of the refusal, and returns it. It can be minutes old, so the caller gets 204
-/// instead if a refresh or an operator has cancelled the reservation since.
+/// Returns the refusal, and ends its retention unless the request keeps it. It can be minutes old, so
+/// the caller gets 204 instead if a refresh or an operator has cancelled the reservation since.
 pub(super) async fn deliver(
     service: &Service,
     request: &KeyedRequest,
     refusal: KeyedResponse,
 ) -> Result<KeyedResponse, Problem> {
     let Some(id) = request.intent.path_id().map(str::to_owned) else { return Ok(refusal) };
-    let keys = service.keys.clone();
-    let digest = request.digest;
-    let current = service.storage(async move {
-        let current = reservation::find_any(keys.db(), &id).await?;
-        keys.end_refused_cancellation(&digest).await?;
-        Ok(current)
-    });
-    if current.await?.is_some_and(|current| current.status == Status::Cancelled) {
+    let db = service.db().clone();
+    let current = service.storage(async move { reservation::find_any(&db, &id).await }).await?;
+    if !request.keeps_refusal {
+        end(service, request.digest).await?;
+    }
+    if current.is_some_and(|current| current.status == Status::Cancelled) {
         return Ok(Content::new(&representation::cancelled(), &service.public_base).into());
     }
     Ok(refusal)
+}
+
+/// Ends the retention of a refusal that its caller is about to get.
+pub(super) async fn end(service: &Service, digest: KeyDigest) -> Result<(), Problem> {
+    let keys = service.keys.clone();
+    service.storage(async move { keys.end_refused_cancellation(&digest).await }).await
 }

@@ -11,6 +11,8 @@ tests!(
         a_refusal_is_kept_for_five_minutes_at_most,
         a_reservation_that_was_cancelled_since_gets_204,
         the_second_try_of_an_operator_is_sent,
+        an_order_that_hears_the_refusal_ends_it,
+        an_order_that_gets_503_keeps_the_refusal,
         a_cancellation_after_a_move_is_sent,
         the_cancellation_of_an_operator_after_a_move_is_sent,
     ]
@@ -95,4 +97,21 @@ async fn the_cancellation_of_an_operator_after_a_move_is_sent(case: &Case) {
     let id = office.moved_after_unheard_refusal().await;
     office.ctl(&format!("reservations cancel {id} --reason asked")).await;
     assert_eq!(office.rooms.states(), ["cancelled"]);
+}
+
+async fn an_order_that_hears_the_refusal_ends_it(case: &Case) {
+    let office = Office::open(case).await;
+    office.with_unheard_refusal(0).await;
+    office.cancel_order().await.expect_problem(422, "booking-rejected");
+    office.cancel_order().until_final().await.expect_no_content();
+}
+
+async fn an_order_that_gets_503_keeps_the_refusal(case: &Case) {
+    let office = Office::open(case).await;
+    let refused = office.with_unheard_refusal(0).await;
+    // The order has a second booking, whose cancellation stays unknown.
+    office.confirmed().await;
+    (0..20).for_each(|_| office.rooms.on("DELETE", Then::Fail(504)));
+    assert_eq!(office.cancel_order().await.status, 503);
+    office.service.delete(&refused).await.expect_problem(422, "booking-rejected");
 }

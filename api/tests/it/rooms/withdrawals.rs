@@ -28,7 +28,7 @@ tests!(
 );
 
 impl Office<'_> {
-    fn cancel_order(&self) -> Request {
+    pub(super) fn cancel_order(&self) -> Request {
         let order = json!({"client_reference": "17"});
         self.service.request("POST", "/reservations/cancel").json(&order)
     }
