@@ -3,7 +3,7 @@
 use super::runner::{bytes, fuzz};
 use api::body::parse_strict;
 use api::problem::FieldError;
-use api::reservations::fields::{change, create};
+use api::reservations::fields::{change, creation};
 use proptest::prelude::*;
 use serde_json::{Value, json};
 
@@ -38,6 +38,12 @@ const WORDS: &[&str] = &[
     "\"quantity\":",
     "\"item_code\":",
     "\"starts_at\":",
+    "\"contact\":",
+    "\"email\":",
+    "\"phone\":",
+    "\"metadata\":",
+    "\"client_reference\":",
+    "@",
     "\"2031-05-06T10:00:00Z\"",
     "+09:00",
     "Z",
@@ -118,9 +124,12 @@ fn any_bytes_are_a_request_or_a_list_of_errors() {
             "wrongly accepted: {}",
             value
         );
-        match create(&value) {
+        match creation(&value) {
             // The canonical form parses to the same request.
-            Ok(details) => prop_assert_eq!(create(&json!(details)), Ok(details)),
+            Ok(request) => {
+                let stored = parse_strict(&request.canonical()).unwrap();
+                prop_assert_eq!(creation(&stored), Ok(request));
+            }
             Err(errors) => are_bounded(&errors)?,
         }
         match change(&value) {

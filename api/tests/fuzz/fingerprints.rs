@@ -4,8 +4,9 @@
 use super::runner::fuzz;
 use api::body::parse_strict;
 use api::idempotency::fingerprint::{canonical, fingerprints};
-use api::reservations::fields::{Change, change, create};
+use api::reservations::fields::{Change, Creation, change, creation};
 use chrono::{DateTime, FixedOffset, SecondsFormat};
+use entity::extras::{Contact, Extras};
 use entity::key::{Fingerprint, Operation};
 use entity::tables::reservation::Details;
 use entity::timestamp::Timestamp;
@@ -61,6 +62,22 @@ fn details() -> impl Strategy<Value = Details> {
                 }
             },
         )
+}
+
+fn extras() -> impl Strategy<Value = Extras> {
+    let email = prop::option::of("[abé]@[ab]");
+    let phone = prop::option::of("[+0-1 ]{1,3}");
+    // UTF-8 and UTF-16 sort the last two characters differently.
+    let metadata = prop::collection::btree_map("[aA/\u{ff21}\u{1f600}]{1,2}", text(), 0..4);
+    let some = (email, phone, metadata).prop_map(|(email, phone, metadata)| {
+        let has_contact = email.is_some() || phone.is_some();
+        Extras { contact: has_contact.then_some(Contact { email, phone }), metadata }
+    });
+    prop_oneof![1 => Just(Extras::NONE), 2 => some]
+}
+
+fn creations() -> impl Strategy<Value = Creation> {
+    (details(), extras()).prop_map(|(details, extras)| Creation { details, extras })
 }
 
 /// A way to write a request. None of it may affect the fingerprint.
@@ -124,9 +141,30 @@ impl Spelling {
         format!("{space}{{{}}}{space}", members.join(","))
     }
 
-    fn create(&self, details: &Details) -> String {
+    fn contact(&self, Contact { email, phone }: &Contact) -> String {
+        let mut fields = Vec::new();
+        for (name, value) in [("email", email), ("phone", phone)] {
+            match value {
+                Some(value) => fields.push((name, self.text(value))),
+                None if self.nulls => fields.push((name, "null".to_owned())),
+                None => {}
+            }
+        }
+        self.write(fields)
+    }
+
+    fn create(&self, Creation { details, extras }: &Creation) -> String {
         let null = || self.nulls.then(|| "null".to_owned());
+        let metadata = if extras.metadata.is_empty() {
+            null()
+        } else {
+            let pairs =
+                extras.metadata.iter().map(|(name, value)| (name.as_str(), self.text(value)));
+            Some(self.write(pairs.collect()))
+        };
         let members = [
+            ("contact", extras.contact.as_ref().map(|contact| self.contact(contact)).or_else(null)),
+            ("metadata", metadata),
             ("item_code", Some(self.text(&details.item_code))),
             ("quantity", Some(details.quantity.to_string())),
             ("reserved_by", Some(self.text(&details.reserved_by))),
@@ -160,11 +198,11 @@ impl Spelling {
     }
 }
 
-fn of_create(text: &str) -> (Details, Fingerprint) {
-    let details = create(&parse_strict(text.as_bytes()).unwrap())
+fn of_create(text: &str) -> (Creation, Fingerprint) {
+    let request = creation(&parse_strict(text.as_bytes()).unwrap())
         .unwrap_or_else(|faults| panic!("{faults:?}: {text}"));
-    let fingerprint = fingerprints(Operation::Create, None, &canonical(&details))[0];
-    (details, fingerprint)
+    let fingerprint = fingerprints(Operation::Create, None, &request.canonical())[0];
+    (request, fingerprint)
 }
 
 fn of_change(id: &str, text: &str) -> (Change, Fingerprint) {
@@ -194,7 +232,7 @@ fn changes() -> impl Strategy<Value = Change> {
 fn only_equal_requests_have_equal_fingerprints() {
     fuzz(
         "fingerprints-create",
-        (details(), details(), 0..8_usize, spelling(), spelling()),
+        (creations(), creations(), 0..10_usize, spelling(), spelling()),
         |(one, other, member, spelling, other_spelling)| {
             let (read, fingerprint) = of_create(&spelling.create(&one));
             prop_assert_eq!(&read, &one);
@@ -202,15 +240,19 @@ fn only_equal_requests_have_equal_fingerprints() {
             // The second request differs completely or only in some members.
             let mut near = one.clone();
             match member {
-                0 => near.item_code = other.item_code,
-                1 => near.quantity = other.quantity,
-                2 => near.reserved_by = other.reserved_by,
-                3 => near.note = other.note,
-                4 => (near.starts_at, near.ends_at) = (other.starts_at, None),
-                5 => {
-                    (near.item_code, near.reserved_by) =
-                        (one.reserved_by.clone(), one.item_code.clone())
+                0 => near.details.item_code = other.details.item_code,
+                1 => near.details.quantity = other.details.quantity,
+                2 => near.details.reserved_by = other.details.reserved_by,
+                3 => near.details.note = other.details.note,
+                4 => {
+                    (near.details.starts_at, near.details.ends_at) = (other.details.starts_at, None)
                 }
+                5 => {
+                    (near.details.item_code, near.details.reserved_by) =
+                        (one.details.reserved_by.clone(), one.details.item_code.clone())
+                }
+                6 => near.extras.contact = other.extras.contact,
+                7 => near.extras.metadata = other.extras.metadata,
                 _ => near = other,
             }
             let (_, near_fingerprint) = of_create(&other_spelling.create(&near));
