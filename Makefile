@@ -3,8 +3,8 @@
 SHELL := bash
 .SHELLFLAGS := -euo pipefail -c
 
-# The commit of the last version, 0.7.0.
-RELEASED := 7cecb9c
+# The commit of the last version, 0.8.0.
+RELEASED := b460490
 
 CARGO_DENY_VERSION := 0.19.0
 

@@ -35,6 +35,7 @@ tests!(both [
     a_database_of_release_0_5_opens_whole,
     a_database_of_release_0_6_opens_whole,
     a_database_of_release_0_7_opens_whole,
+    a_database_of_release_0_8_opens_whole,
 ]);
 
 /// The token of the account `acme` in each of these databases.
@@ -82,6 +83,10 @@ async fn a_database_of_release_0_6_opens_whole(case: &Case) {
 
 async fn a_database_of_release_0_7_opens_whole(case: &Case) {
     opens_with_closed_orders_and_a_202(case, "0.7.0").await;
+}
+
+async fn a_database_of_release_0_8_opens_whole(case: &Case) {
+    opens_with_closed_orders_and_a_202(case, "0.8.0").await;
 }
 
 async fn opens_with_closed_orders_and_a_202(case: &Case, release: &str) {
