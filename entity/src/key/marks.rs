@@ -1,4 +1,4 @@
-//! What a key stores beside its state. `ARCHITECTURE.md` says who sets and clears each mark.
+//! What a key stores beside its state. `marks.md` says who sets and clears each mark.
 //!
 //! [`Record`](super::Record) is released and cannot grow, so the marks are read beside it.
 
