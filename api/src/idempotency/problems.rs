@@ -70,12 +70,14 @@ pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
 
 /// The booking system refused a cancellation, which is not stored.
 pub(super) fn refused(service: &Service, id: &str, refusal: Refusal) -> Problem {
-    Problem::new(
-        Code::BookingRejected,
-        "The booking system refused this request. Nothing was changed.",
-    )
-    .instance(location(&service.public_base, id))
-    .reason(refusal.reason, refusal.reason_text)
+    let why = match (refusal.status, refusal.detail.as_deref()) {
+        // The adapter has refused without a call.
+        (None, Some(detail)) => detail,
+        _ => "The booking system refused this request.",
+    };
+    Problem::new(Code::BookingRejected, format!("{why} Nothing was changed."))
+        .instance(location(&service.public_base, id))
+        .reason(refusal.reason, refusal.reason_text)
 }
 
 /// Before the claim nothing was sent to the booking system, and the problem may say so.

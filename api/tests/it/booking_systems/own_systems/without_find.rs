@@ -295,7 +295,9 @@ async fn without_cancel_the_check_leaves_one_booking(case: &Case) {
     let service = system.program("api", &edits).start().await;
     let id = service.post(&case.key(), &request()).await.expect_reserved().id();
     system.state().calls.clear();
-    service.delete(&id).await.expect_problem(422, "booking-rejected");
+    let refused = service.delete(&id).await;
+    let text = refused.expect_problem(422, "booking-rejected").text();
+    assert!(text.contains("Only staff can cancel"), "{text}");
     assert_eq!(system.calls(), [""; 0]);
 }
 
