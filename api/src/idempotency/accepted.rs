@@ -1,4 +1,4 @@
-//! The response 202.
+//! Stores that a request was accepted, and builds its 202 response.
 
 use entity::key::{Record, StoredResponse};
 use entity::lifecycle::{Lease, Transition};
@@ -20,8 +20,8 @@ pub(super) async fn store(service: &Service, claimed: &Record) -> bool {
     matches!(stored, Ok(Ok(Transition::Applied)))
 }
 
-/// As [`store`], for a duplicate. The request that has the claim may have no 202.
-/// Mostly the 202 is stored already, so a caller who polls costs no commit.
+/// Like [`store`], for a duplicate, whose original request may not have asked for a 202. It reads
+/// first, so that a client that polls causes no further commits.
 pub(super) async fn store_for_duplicate(service: &Service, found: &Record) -> bool {
     let read = timeout(service.storage_timeout, service.keys.marks(found)).await;
     match read {
@@ -34,7 +34,7 @@ fn lease_of(record: &Record) -> Lease {
     Lease { digest: record.digest, token: record.lease_token.clone().unwrap_or_default() }
 }
 
-/// Shows the reservation as it is now.
+/// Builds the 202 response, which shows the reservation as it is now.
 pub(super) async fn respond(
     service: &Service,
     request: &KeyedRequest,

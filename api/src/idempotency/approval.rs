@@ -1,4 +1,5 @@
-//! Requests that meet a booking or a change which waits for approval (`docs/api/approvals.md`).
+//! Handles a `DELETE` whose reservation has a booking or a change that waits for approval
+//! (`docs/api/approvals.md`).
 
 use std::sync::Arc;
 
@@ -21,7 +22,8 @@ pub(crate) async fn cancel(
     request: &KeyedRequest,
 ) -> Result<KeyedResponse, Problem> {
     let answer = flow::answer(service, request, Preference::default()).await;
-    // Only a reservation of the caller's account gives these problems.
+    // These two problems arise only for the caller's own reservation, so the reads below need no
+    // check of the account.
     let (problem, id) = match (answer, request.intent.path_id()) {
         (Err(problem), Some(id))
             if service.settler.may_wait()
@@ -37,7 +39,8 @@ pub(crate) async fn cancel(
     };
     let key = match service.storage(read).await? {
         (Some(key), _) if problem.code() == Code::ReservationBusy => key,
-        // An earlier withdrawal is stored, so "nothing was done" would soon be untrue.
+        // Respond "pending": an earlier withdrawal is stored and will be carried out, so "nothing
+        // was done" would be untrue.
         (_, Some(_)) => return Err(outcome_pending_soon()),
         (_, None) => return Err(problem),
     };
@@ -55,8 +58,8 @@ pub(crate) async fn cancel(
     }
 }
 
-/// Runs the work in a task of its own, and waits for `ANSWER_WITHIN`. `None`: it goes on, or the
-/// release job does.
+/// Runs `work` in its own task, and waits for at most `ANSWER_WITHIN`. Returns `None` after a
+/// timeout or an error. The task or the release job then finishes the work.
 pub(super) async fn in_time<T: Send + 'static>(
     service: &Service,
     work: impl Future<Output = Result<T, StoreError>> + Send + 'static,

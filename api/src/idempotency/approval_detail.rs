@@ -1,4 +1,5 @@
-//! Lets a problem say that its request waits for approval, or for a lookup that confirms it.
+//! Rewrites the `detail` of a problem if the request waits for approval, or for a lookup that
+//! confirms it.
 
 use entity::database::StoreError;
 use entity::key::{Operation, Record};
@@ -17,8 +18,9 @@ enum WaitReason {
 }
 
 impl WaitReason {
-    /// A creation waits only after a call has shown it as pending. For a change, the call log tells.
-    /// That log can lack an entry, so the words for `Confirmation` must be true of an approval too.
+    /// Finds out whether any call has shown the request as pending. That is always so for a waiting
+    /// creation. For a change it reads the call log, which may lose entries, so the message for
+    /// `Confirmation` must also be true of an approval.
     async fn of(keys: &Keys, key: &Record) -> Result<Self, StoreError> {
         let was_pending = key.operation == Operation::Create
             || attempt_journal::has_shown_pending(keys.db(), &key.reference).await?;
@@ -26,7 +28,8 @@ impl WaitReason {
     }
 }
 
-/// Lets the problem say that the request waits, if it does. Its code stays.
+/// Replaces the problem's `detail` if the request waits for approval. The problem's code is
+/// unchanged.
 pub(super) async fn tell(service: &Service, request: &KeyedRequest, problem: Problem) -> Problem {
     match (problem.code(), request.intent.path_id()) {
         _ if !service.settler.may_wait() => problem,

@@ -22,7 +22,8 @@ use moka::sync::Cache;
 
 use super::response::Content;
 
-/// Bounded in bytes (`ANSWER_CACHE`). The least used entries leave first.
+/// A cache of final responses, limited to `ANSWER_CACHE` bytes. It evicts the least used entries
+/// first.
 #[derive(Debug)]
 pub struct ResponseCache(Option<Cache<KeyDigest, Entry>>);
 
@@ -65,16 +66,16 @@ impl ResponseCache {
         }))
     }
 
-    /// Returns the response to exactly this request. For another request under the same key the
-    /// database decides.
+    /// Returns the cached response only if the fingerprint matches. A different request with the
+    /// same key goes to the database.
     #[must_use]
     pub fn get(&self, key: &KeyDigest, fingerprint: Fingerprint) -> Option<Content> {
         let entry = self.0.as_ref()?.get(key)?;
         (entry.fingerprint == fingerprint && entry.is_live(wall_clock())).then_some(entry.content)
     }
 
-    /// `read_at` is taken before the statement that read or stored the response was sent; the key
-    /// expires `expires_in_ms` after it.
+    /// Caches a response until its key expires, `expires_in_ms` after `read_at`. Take `read_at`
+    /// before the database statement, so that the entry cannot outlive the key.
     pub fn insert(
         &self,
         key: KeyDigest,
@@ -123,7 +124,7 @@ mod tests {
         assert!(cache.get(&key("a"), Fingerprint { version: 2, ..FINGERPRINT }).is_none());
     }
 
-    /// The time counts from before the read, however late the response arrives here.
+    /// An entry's lifetime counts from before the database read, however long that read took.
     #[test]
     fn an_expired_response_is_never_served() {
         let (cache, read_at) = (ResponseCache::new(Some(1 << 20)), BootInstant::now());

@@ -19,15 +19,17 @@ use super::{approval, unheard_refusal};
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-/// The release job leaves the order to this request for so long.
+/// The release job waits this long before its first check of the order, so that this request can
+/// finish first.
 const HEAD_START_MS: i64 = 2000;
 
-/// 204 if no booking of the order stands, and `ensure` can never make one.
+/// Closes the order and cancels its bookings. Responds with 204 once no booking is active and
+/// `ensure` can never make one.
 pub(crate) async fn close_and_cancel(
     service: &Arc<Service>,
     order: OrderId,
 ) -> Result<KeyedResponse, Problem> {
-    // A closed order is stored for good, so it counts like a new key.
+    // Apply the rate limit for new keys, because a closed order is stored permanently.
     service.admit(&order.account, order.digest())?;
     let settler = service.settler.clone();
     let closed = service.storage(async move {
@@ -93,7 +95,8 @@ fn is_refusal(problem: &Problem) -> bool {
     problem.code() == Code::BookingRejected
 }
 
-/// The problem of a `DELETE` says that nothing was done, which is not true of this request.
+/// Replaces the `detail` of a failed `DELETE`. It says that nothing was done, but this request has
+/// closed the order.
 fn goes_on(problem: Problem) -> Problem {
     problem.detail_is(
         "The order is closed, but a booking of it may still stand. The service goes on to cancel \

@@ -44,7 +44,8 @@ pub(super) struct Work {
 
 pub(super) struct Finished {
     pub(super) ended: Ended,
-    /// The key was unclaimed while a duplicate waited, and that one may still book.
+    /// The key was unclaimed while a duplicate request was waiting, and that duplicate may still
+    /// book.
     pub(super) has_duplicate: bool,
 }
 
@@ -64,12 +65,14 @@ pub(super) async fn claim(
     let read_at = BootInstant::now();
     let mode = if new.is_some() { ClaimMode::Insert } else { ClaimMode::Existing };
     let NewClaim { precondition, before } = new.unwrap_or_default();
-    // The reservation may have changed while the request waited. Then the worker reads it again.
+    // A permit means that the request has waited, and the reservation may have changed meanwhile.
+    // Drop our copy then, so that the worker reads it again.
     let before = before.filter(|_| permit.is_none());
     let promise = Promise::default();
     let acceptance = promise.acceptance.clone();
     if policy.accepts_at_once() {
-        // This caller gets a 202 whatever happens, so the first failure must not undo the claim.
+        // Accept the request before the work starts. This caller always gets a 202, so a failed
+        // call must not undo the claim.
         let _ = acceptance.accept();
     }
     let claim = Claim {
@@ -83,9 +86,10 @@ pub(super) async fn claim(
     };
     let ((claimed, result), (finished, outcome)) = (oneshot::channel(), oneshot::channel());
     let memory = memory::share();
-    // On the heap, because a task copies its future several times, and this one is large.
+    // Box this large future, because spawning a task copies it several times.
     let work = Box::pin(async move {
-        // Held until the work ends, even if its caller hangs up before.
+        // Keep the request's share of `REQUEST_MEMORY` until the work ends, even if the caller
+        // hangs up.
         let _memory = memory;
         claim.run(Caller { claimed, finished }, before).await;
     });
@@ -97,18 +101,21 @@ pub(super) async fn claim(
         ClaimResult::Leased(leased) => {
             Ok(Claimed::Work(Work { record: leased.record, outcome, acceptance }))
         }
-        // The reservation of an order answers before its key does.
+        // Do not replay an order here. It must show its current reservation, which the next try
+        // reads.
         ClaimResult::Completed { response, expires_in_ms }
             if !matches!(request.intent, Intent::Order { .. }) =>
         {
             Ok(Claimed::Replay(stored::replay(service, request, &response, read_at, expires_in_ms)))
         }
-        // Unless another change is under way, the next check of the precondition tells the reason.
+        // Refuse if another change is in progress. Otherwise try again, so that step 2 can name the
+        // failed precondition.
         ClaimResult::PreconditionFailed => {
             refuse_if_busy(service, request).await.map(|()| Claimed::TryAgain)
         }
         _ => {
-            // Further duplicates need not try a claim.
+            // Remember that the key exists, so that further duplicates read it instead of trying a
+            // claim.
             service.known.insert(*request.digest.as_bytes(), ());
             Ok(Claimed::TryAgain)
         }
@@ -136,7 +143,7 @@ fn new_key(
     }
 }
 
-/// The part of a request that outlives its caller.
+/// The state of the task that claims the key and does the work. It outlives a caller who hangs up.
 struct Claim {
     service: Arc<Service>,
     key: Arc<NewKey>,
@@ -147,7 +154,7 @@ struct Claim {
     promise: Promise,
 }
 
-/// How the work tells its request what happens. The request may have ended.
+/// The channels over which the task reports to its request. The request may have ended already.
 struct Caller {
     claimed: oneshot::Sender<Result<ClaimResult, Problem>>,
     finished: oneshot::Sender<Finished>,
@@ -165,7 +172,8 @@ impl Claim {
             let _ = caller.finished.send(self.work(LeasedKey { before, ..leased }, sent_at).await);
             return;
         }
-        // The request may line up again at once, and must not find itself in the queue.
+        // Leave the limiter's queue before reporting. The request may queue again immediately, and
+        // would otherwise look like its own duplicate.
         drop(self);
         match taken {
             Ok((result, _)) => drop(caller.claimed.send(Ok(result))),
@@ -176,15 +184,16 @@ impl Claim {
         }
     }
 
-    /// Returns false if the caller is to get a 202, and that could not be stored. It is stored
-    /// after the claim, so it never belongs to a caller who was told that nothing was done.
+    /// Stores the 202 if the caller is to get one, and returns false if that fails. This follows
+    /// the claim, so no 202 is stored for a caller who was told that nothing was done.
     async fn store_202(&mut self, leased: &LeasedKey) -> bool {
         let Self { service, place, promise, .. } = self;
         if let Some(place) = place
             && !place.has_turn()
             && leased.origin == Origin::First
         {
-            // The caller gets its 202 before the turn.
+            // The caller gets its 202 while the work still waits for a slot. Mark the key as not
+            // sent, so that another worker can send it after a crash.
             place.keep_through_stop();
             let until = Instant::now() + service.storage_timeout;
             return promise.mark(&service.keys, &leased.lease, until).await;
@@ -199,7 +208,7 @@ impl Claim {
         let ended =
             settler.run_claim(leased, claim_sent_at, Trigger::Request, place, promise).await;
         drop(permit);
-        // Noting the outcome wakes the duplicates, so they are counted first.
+        // Look for waiting duplicates first, because `note_outcome` wakes them and they then leave.
         let has_duplicate =
             matches!(ended.outcome, Outcome::Unclaimed(_)) && is_awaited(&service, &key.digest);
         service.note_outcome(&record, order.is_some(), &ended.outcome, claim_sent_at);

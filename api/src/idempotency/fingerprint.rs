@@ -4,8 +4,8 @@
 use entity::key::{Fingerprint, Operation};
 use serde::Serialize;
 
-/// The version of new records. Every released version must stay computable, because a retry is
-/// compared in the version of its record.
+/// The version of the fingerprint algorithm that new keys use. Every released version must stay
+/// computable, because a retry is compared in the version of its stored key.
 pub const CURRENT: u16 = Fingerprint::CURRENT;
 
 /// The canonical form of a validated body (RFC 8785).
@@ -138,7 +138,8 @@ mod tests {
                 Value::Number(n) => json!(
                     if n.as_i64() == Some(1) { 2 } else { n.as_i64().unwrap() - 1 }
                 ),
-                // Another first character keeps the length.
+                // Replace the first character, so that the text differs but stays within its length
+                // limit.
                 text => json!(
                     text.as_str().unwrap().chars().enumerate().map(
                         |(i, c)| if i > 0 { c } else if c == 'a' { 'b' } else { 'a' }

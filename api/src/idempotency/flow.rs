@@ -21,8 +21,8 @@ pub use crate::compat::respond;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-/// How often others may change the key or the reservation under a request before its caller gets
-/// `reservation-busy`. A duplicate that may still wait tries more often.
+/// How often a request starts over because others changed its key or reservation, before it gets
+/// `reservation-busy`. A duplicate that may still wait is not limited.
 const TRIES: u32 = 16;
 
 /// Answers the request as its `Prefer` header asks.
@@ -35,7 +35,8 @@ pub(crate) async fn answer(
     let policy = WaitPolicy::new(service, operation, preference);
     let mut response = match replay_from_memory(service, request) {
         Some(response) => response,
-        // On the heap, because every layer around this future copies it, also for a replay.
+        // Box this large future. Otherwise every middleware would copy it, even for a replay from
+        // memory.
         None => match Box::pin(current_answer(service, request, &policy)).await {
             Ok(response) => response,
             Err(problem) => {
@@ -51,7 +52,8 @@ pub(crate) async fn answer(
     if response.preference_applied.is_none() {
         response.preference_applied = policy.applied(false);
     }
-    // The caller of a cancellation sent no key, so each gets the same response.
+    // Never mark a `DELETE` as replayed. Its caller sent no key, so every repetition looks the
+    // same.
     response.replayed &= operation != Operation::Cancel;
     Ok(response)
 }
@@ -72,7 +74,8 @@ async fn current_answer(
 }
 
 fn replay_from_memory(service: &Service, request: &KeyedRequest) -> Option<KeyedResponse> {
-    // Another process may have changed the order's reservation, or replaced its refusal.
+    // Never replay an order from memory. Another process may have changed its reservation, or
+    // replaced its refusal.
     if matches!(request.intent, Intent::Order { .. }) {
         return None;
     }
@@ -87,7 +90,8 @@ async fn answer_from_storage(
     policy: &WaitPolicy,
 ) -> Result<KeyedResponse, Problem> {
     let mut tries = 0;
-    // A duplicate that waits may see the key come and go any number of times.
+    // A waiting duplicate is limited by time instead of `TRIES`, because others may claim and
+    // unclaim the key many times.
     while tries < TRIES || Instant::now() < policy.duplicate_until {
         let assumes_new = tries == 0 && may_assume_new(service, request);
         if let Some(response) = try_to_answer(service, request, policy, assumes_new).await? {
@@ -98,27 +102,28 @@ async fn answer_from_storage(
     Err(problems::reservation_busy(None))
 }
 
-/// Most keys are new, and their claim would notice if one is not. So they need no read. But if new
-/// keys may be refused, each key is read first, because a replay is never refused.
+/// Whether to skip reading the key before the claim. Most keys are new, and the claim detects those
+/// that are not. But the rate limit and failing storage refuse new keys, and must not refuse a
+/// replay, so then the key is read first.
 fn may_assume_new(service: &Service, request: &KeyedRequest) -> bool {
     !service.known.contains_key(request.digest.as_bytes())
         && !service.is_rate_limited()
         && !service.settler.health().is_suspect()
 }
 
-/// Takes the request from its stored key to its outcome. `None`: the key was not as this try
-/// expected, and the next try reads it.
+/// Runs the five steps once. Returns `None` if the key was not in the expected state. The next try
+/// then reads it.
 async fn try_to_answer(
     service: &Arc<Service>,
     request: &KeyedRequest,
     policy: &WaitPolicy,
     assumes_new: bool,
 ) -> Result<Option<KeyedResponse>, Problem> {
-    // 1. A stored key may answer by itself: with a replay, a conflict or a mismatch.
+    // 1. Read the key. A stored key may give a replay, a conflict or a mismatch.
     let stored =
         if assumes_new { Stored::New } else { stored::read(service, request, policy).await? };
 
-    // 2. Only a new key requires something of its reservation and its account.
+    // 2. For a new key, check the reservation and the account's rate limit.
     let (new, unfinished) = match stored {
         Stored::Answers(response) => return Ok(Some(response)),
         Stored::Unfinished(record) => (None, Some(record)),
@@ -129,12 +134,12 @@ async fn try_to_answer(
         },
     };
 
-    // 3. The request waits for its turn at the gate. Nothing is stored meanwhile. It has a place
-    // in that queue, and a permit for the memory that it takes while it waits.
+    // 3. Wait for a slot from the concurrency limiter. Nothing is stored meanwhile. `place` is the
+    // request's position in the queue, and `permit` covers its memory while it waits.
     let mut place = turn::line_up(service, request, new.as_ref());
     let (place, permit) = match place.has_turn() {
         true => (Some(place), None),
-        // Replays and conflicts need no turn, so nobody waits with a key that was not read.
+        // Read the key before waiting, because a replay or a conflict needs no slot.
         false if assumes_new => return Ok(None),
         false => match turn::wait(service, request, policy, place, unfinished.as_deref()).await? {
             Waited::MayClaim(place, permit) => (place, Some(permit)),
@@ -142,18 +147,17 @@ async fn try_to_answer(
         },
     };
 
-    // 4. The claim is committed, and the work begins in a task of its own. Its statement makes all
-    // checks that protect a booking, so step 1 may be skipped (`entity/src/lifecycle/claim.rs`).
-    // That task sends the booking, in `jobs/src/engine/settle/create.rs`.
+    // 4. Commit the claim, and start the work in its own task (`jobs/src/engine/settle/create.rs`).
+    // The claim's statement makes all checks that protect a booking, so skipping step 1 is safe.
     match claim(service, request, policy, new, place, permit).await? {
-        // 5. The request only waits for the outcome.
+        // 5. Wait for the outcome of that task.
         Claimed::Work(work) => outcome::wait(service, request, policy, work).await.map(Some),
         Claimed::Replay(response) => Ok(Some(response)),
         Claimed::TryAgain => Ok(None),
     }
 }
 
-/// For `reservation-ctl report`: a conflict is stored nowhere.
+/// Counts a conflict for `reservation-ctl report`, because conflicts leave no other record.
 fn count_conflict(service: &Service, problem: &Problem) {
     const CONFLICTS: [Code; 6] = [
         Code::KeyReused,

@@ -96,8 +96,8 @@ pub fn from_path(text: &str) -> Result<IdempotencyKey, ()> {
     }
 }
 
-/// The keys that a path may mean, the literal one first: quotes may belong to a key, or be copied
-/// from its header.
+/// Returns the keys that a path segment may mean: first the literal text, then the text without
+/// quotes. Quotes can be part of a key, but people also copy them from the header.
 pub(crate) fn meant_by_path(text: &str) -> impl Iterator<Item = IdempotencyKey> + use<> {
     [Some(text.to_owned()), quoted(text.as_bytes())]
         .into_iter()
@@ -113,7 +113,7 @@ fn quoted(text: &[u8]) -> Option<String> {
     }
 }
 
-/// `[A-Za-z0-9_-][A-Za-z0-9._~:/+=@-]{0,254}`
+/// Reads an unquoted key, which must match `[A-Za-z0-9_-][A-Za-z0-9._~:/+=@-]{0,254}`.
 fn bare(text: &[u8]) -> Option<String> {
     let (first, rest) = text.split_first()?;
     let first_ok = first.is_ascii_alphanumeric() || b"_-".contains(first);

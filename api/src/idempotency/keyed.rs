@@ -38,7 +38,7 @@ impl Intent {
         }
     }
 
-    /// The reservation in the path.
+    /// Returns the reservation id from the URL path, if the route has one.
     pub(super) fn path_id(&self) -> Option<&str> {
         match self {
             Self::Create { .. } | Self::Order { .. } => None,
@@ -62,9 +62,9 @@ pub(crate) struct KeyedRequest {
     pub(crate) digest: KeyDigest,
     /// The body in the form of RFC 8785.
     pub(crate) body: Vec<u8>,
-    /// Under each version of the rules that this process knows, newest first.
+    /// One fingerprint per known version of the algorithm, newest first.
     pub(crate) fingerprints: Vec<Fingerprint>,
-    /// It is part of a request that `RATE_LIMIT` has counted already.
+    /// Skips `RATE_LIMIT`, because this is a step of a larger request that was counted already.
     pub(crate) is_admitted: bool,
     /// The caller may get another response than this one, so a stored refusal to cancel stays.
     pub(crate) keeps_refusal: bool,

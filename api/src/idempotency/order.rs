@@ -1,9 +1,9 @@
-//! `POST /reservations/ensure` is a creation whose key is the order number
-//! (`docs/reference/http-api.md#orders`). A reservation of the order outranks its key, a refusal
-//! gives way to another body, and a closed order is refused.
+//! `POST /reservations/ensure`: a creation whose key is the order number
+//! (`docs/reference/http-api.md#orders`).
 //!
-//! So `flow` and `claim` replay no order by themselves, `stored` asks this module, and `outcome`
-//! shows no response that another worker has stored.
+//! It differs from an ordinary key in three ways. An existing reservation is returned as it is now.
+//! A corrected request replaces a refused one. A closed order is refused. So the other modules
+//! never replay an order's response without asking this one.
 
 use entity::key::{Record, State, StoredResponse};
 use entity::lifecycle::{ClaimResult, ERASED_NAME, Meaning, OrderId, gives_way};
@@ -24,7 +24,8 @@ use crate::state::Service;
 const IMPERSONAL: [&str; 5] =
     ["/client_reference", "/ends_at", "/item_code", "/quantity", "/starts_at"];
 
-/// Answers where an order differs from a key. `None`: the `key` decides, as for any creation.
+/// Responds in the cases in which an order behaves differently from an ordinary key. Returns `None`
+/// if the usual rules for `key` apply.
 ///
 /// The reservation is read after the key, so a key that has booked always has one. This read only
 /// chooses a response: the claim makes its own check.
@@ -59,8 +60,8 @@ pub(super) async fn overrule_key(
     }
 }
 
-/// Refuses a closed order, unless its `key` is unsettled: that one may still book, and is settled
-/// as ever.
+/// Refuses a request for a closed order. An unsettled key is let through, because it may have
+/// booked and must be recovered as usual.
 fn refuse_closed(key: Option<&Meaning>) -> Result<(), Problem> {
     match key {
         Some(Meaning::Released(record)) if !gives_way(record) => {
@@ -111,21 +112,23 @@ async fn show(
     Ok(Content::new(&response, &service.public_base).into())
 }
 
-/// Whether the reservation may show another value than the request that made it. That request is
-/// gone after its retention, so such a member does not count.
+/// Whether a later change, erasure or adoption explains why this field differs from the request.
+/// Such a field is no mismatch. We cannot compare with the original request, which expires with its
+/// key.
 ///
-/// For example, a cancelled reservation of version 4 was altered twice. If `history` has noted one
-/// change and the name is erased, both are explained. If the name is still there, an earlier release
-/// made the other change without a note, so any member that a `PATCH` can change may differ.
+/// For example, a cancelled reservation of version 4 was altered twice. If `history` records one
+/// change and the name is erased, both are explained. If the name is still there, an earlier
+/// release made a change without recording it, so any changeable field may differ.
 fn may_differ(member: &str, found: &Reservation, history: &ChangeHistory, sent: &Value) -> bool {
     // Each change, cancellation and erasure adds one to the version.
     let alterations = found.version - 1 - i64::from(found.status == Status::Cancelled);
     let unnoted = alterations - history.noted_changes;
     let is_erased = unnoted > 0 && found.details.reserved_by == ERASED_NAME;
-    // A caller who sends that name itself proves no erasure.
+    // An erasure explains one unrecorded version, unless the caller itself sent the name
+    // "(erased)".
     let has_other_changes = unnoted > i64::from(is_erased && sent["reserved_by"] != ERASED_NAME);
     let name = member.split('/').nth(1).unwrap_or_default();
-    // An operator who adopts a booking need not know these.
+    // An adopted reservation may lack these fields, because the operator did not know them.
     let is_unknown = match name {
         "contact" | "metadata" => found.extras.is_empty(),
         "note" => found.details.note.is_none(),
@@ -137,9 +140,9 @@ fn may_differ(member: &str, found: &Reservation, history: &ChangeHistory, sent: 
         || (history.is_adopted && is_unknown)
 }
 
-/// The key of the order belongs to another body, which may still book.
+/// Returns the problem for an order whose key belongs to a different request that may still book.
 fn other_body(service: &Service, record: &Record, body: &[u8]) -> Problem {
-    // After its final check the key gives way, so this request may still succeed.
+    // Ask the caller to retry: after the final check, this request can replace the released key.
     if let State::Released { next_check_at_ms, .. } = record.state {
         return problems::reservation_busy(next_check_at_ms.map(|at| at - record.now_ms))
             .detail_is(
@@ -154,7 +157,8 @@ fn other_body(service: &Service, record: &Record, body: &[u8]) -> Problem {
     .mismatch(body::mismatch(&read(&record.request), &read(body)))
 }
 
-/// A booked order has its reservation, so an erased response was a refusal.
+/// Returns the problem for an order whose stored response was erased. That response was a refusal,
+/// because the order has no reservation.
 fn erased_refusal() -> Problem {
     Problem::new(
         Code::BookingRejected,
@@ -162,7 +166,7 @@ fn erased_refusal() -> Problem {
     )
 }
 
-/// The caller sent no key, so a problem must not speak of one.
+/// Rewords problems that mention a key, because the caller of `ensure` sent none.
 pub(super) fn without_key(problem: Problem) -> Problem {
     let detail = match problem.code() {
         Code::KeyInProgress => "The first request for this order is still in progress.".to_owned(),

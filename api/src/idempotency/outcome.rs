@@ -1,5 +1,5 @@
-//! Step 5: the response to a request whose own work has begun. From here on something may have been
-//! sent.
+//! Step 5: waits for the request's own work, and builds the response. The booking system may have
+//! been called by now.
 
 use entity::key::{Record, State};
 use jobs::engine::settle::{Ended, Outcome};
@@ -28,10 +28,11 @@ pub(super) async fn wait(
     if policy.accepts_at_once() {
         return accepted::respond(service, request, policy, record, FIRST_RETRY_S).await;
     }
-    // A 202 that was decided with the claim is stored already.
+    // If the request was accepted during the claim, its 202 is stored already.
     let is_stored = acceptance.is_accepted();
     match timeout_at(policy.answer_at, outcome).await {
-        // The key of an order may hold the response to another body by now.
+        // After a lost lease, do not replay an order's key. A request with other values may have
+        // replaced it.
         Ok(Ok(Finished { ended: Ended { outcome: Outcome::LeaseLost, .. }, .. }))
             if matches!(request.intent, Intent::Order { .. }) =>
         {
@@ -61,7 +62,7 @@ async fn first_response(
 ) -> Result<KeyedResponse, Problem> {
     match outcome {
         Outcome::Completed(response) => Ok(Content::new(&response, &service.public_base).into()),
-        // This refusal is not stored, so it follows the caller's language like every problem.
+        // Build an ordinary problem in the caller's language, because this refusal is not replayed.
         Outcome::CancellationRefused(refusal) => {
             Err(problems::refused(service, &record.reservation_id, refusal))
         }

@@ -1,6 +1,6 @@
-//! Step 2: the requirements of a new key on its reservation, on the storage, and on the rate of its
-//! account (`docs/reference/http-api.md#order-of-checks`). Only a new key is checked, so no replay
-//! is refused.
+//! Step 2: checks the reservation, the storage and the account's rate limit
+//! (`docs/reference/http-api.md#order-of-checks`). Only new keys are checked, so a replay is never
+//! refused.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::problem::{Code, FieldError, Problem};
 use crate::reservations::fields::{Change, check_period};
 use crate::state::Service;
 
-/// The requirements of a new key on its reservation, and the reservation as it was then.
+/// The precondition for the claim to check again, and the reservation as this step read it.
 #[derive(Debug, Default)]
 pub(super) struct NewClaim {
     pub(super) precondition: Option<Precondition>,
@@ -31,7 +31,7 @@ pub(super) enum Checked {
     Met(NewClaim),
     /// The key is not new after all.
     KeyExists,
-    /// There is nothing to do.
+    /// The reservation to cancel has no booking, so the request succeeds without a claim.
     Done(KeyedResponse),
 }
 
@@ -41,8 +41,8 @@ pub(super) async fn of_new_key(
     request: &KeyedRequest,
 ) -> Result<Checked, Problem> {
     let checked = match of_reservation(service, request).await {
-        // A stored key answers first, also in a process that took it for new. The reservation may
-        // show the work of this very key, so the key is read after it.
+        // Before refusing, check whether the key exists after all. An earlier request with this key
+        // may have changed the reservation, and its retry must get the replay.
         Err(problem) if problem.code() != Code::StorageUnavailable => {
             match service.find(&request.digest).await? {
                 Some(record) if !record.is_expired() => Checked::KeyExists,
@@ -52,10 +52,12 @@ pub(super) async fn of_new_key(
         checked => checked?,
     };
     if matches!(checked, Checked::Met(_)) {
-        // A full disk may have room for the claim and none for the outcome.
+        // Refuse new keys while the storage fails. A full disk may have room for the claim and none
+        // for the outcome.
         service.check_suspect_storage().await?;
         if service.is_rate_limited() && !request.is_admitted {
-            // A refused request does not count towards the limit, so this comes last.
+            // Check for a busy reservation first, so that a refused request does not use up the
+            // rate limit.
             refuse_if_busy(service, request).await?;
             service.admit(&request.account, request.digest)?;
         }
@@ -85,7 +87,7 @@ async fn of_reservation(service: &Service, request: &KeyedRequest) -> Result<Che
             Found::KeyOnly(creation) if !withdraw(service, &creation).await? => {
                 return Err(reservation_busy(None));
             }
-            // Whatever version the caller named: there is no booking any more, as it asked.
+            // No booking is active, so the cancellation succeeds whatever `If-Match` says.
             Found::Permanent(_) | Found::KeyOnly(_) => {
                 return Ok(Checked::Done(
                     Content::new(&representation::cancelled(), public_base).into(),
@@ -95,7 +97,7 @@ async fn of_reservation(service: &Service, request: &KeyedRequest) -> Result<Che
     }))
 }
 
-/// Returns false if the key of this `creation` may still book.
+/// Stops an unbooked `creation` from booking later. Returns false if it may still book.
 async fn withdraw(service: &Service, creation: &Record) -> Result<bool, Problem> {
     let (settler, creation) = (service.settler.clone(), creation.clone());
     service.storage(async move { settler.withdraw(&creation).await }).await
@@ -119,8 +121,9 @@ pub(super) async fn refuse_if_busy(
     }
 }
 
-/// Returns false if the `change` may have been sent. A cancellation that fails its preconditions or
-/// the rate limit withdraws nothing.
+/// Withdraws an unsent `change` so that the cancellation can proceed. Returns false if the change
+/// may have been sent. A cancellation that fails its preconditions or the rate limit withdraws
+/// nothing.
 async fn withdraw_change(
     service: &Service,
     cancellation: &KeyedRequest,
@@ -130,7 +133,7 @@ async fn withdraw_change(
     if !service.storage(async move { keys.is_unsent_change(&seen).await }).await? {
         return Ok(false);
     }
-    // An earlier change may have made a new version since `If-Match` was checked.
+    // Check `If-Match` again, because an earlier change may have completed since the first check.
     of_reservation(service, cancellation).await?;
     if !cancellation.is_admitted {
         service.admit(&cancellation.account, cancellation.digest)?;
@@ -186,7 +189,7 @@ fn too_late(id: &str, public_base: &str) -> Problem {
     .instance(representation::location(public_base, id))
 }
 
-/// Rejected or finally released: there is no booking, and none can appear under this reference.
+/// Whether the key is completed or finally released, so that it can make no further booking.
 pub(crate) fn is_settled(record: &Record) -> bool {
     match record.state {
         State::Completed { .. } => true,

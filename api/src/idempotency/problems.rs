@@ -13,8 +13,8 @@ use crate::body;
 use crate::problem::{Code, Problem};
 use crate::state::Service;
 
-/// Returns a random time, so that duplicates do not come back together. It ends within the lease:
-/// after the lease, a retry takes over.
+/// Returns a random `Retry-After`, so that duplicates do not return together. It does not exceed
+/// the rest of the lease, after which a retry can take over.
 pub(super) fn retry_within_lease_s(record: &Record) -> u64 {
     let left_s = u64::try_from(record.lease_left_ms().unwrap_or(0)).unwrap_or(0).div_ceil(1000);
     rand::random_range(1..=left_s.clamp(1, 5))
@@ -54,8 +54,8 @@ pub(super) fn outcome_unknown(record: &Record) -> Problem {
     }
 }
 
-/// Names the members that differ, but never the values of the other request. `body` is the
-/// canonical body of this one.
+/// Returns `key-reused` with the names of the fields that differ from `body`. It never shows the
+/// other request's values.
 pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
     let read = |body: &[u8]| serde_json::from_slice::<Value>(body).unwrap_or_default();
     let mismatch = body::mismatch(&read(&record.request), &read(body));
@@ -68,7 +68,7 @@ pub(super) fn key_reused(record: &Record, body: &[u8]) -> Problem {
     Problem::new(Code::KeyReused, detail).mismatch(mismatch)
 }
 
-/// The booking system refused a cancellation, which is not stored.
+/// Returns the problem for a cancellation that the booking system refused.
 pub(super) fn refused(service: &Service, id: &str, refusal: Refusal) -> Problem {
     let why = match (refusal.status, refusal.detail.as_deref()) {
         // The adapter has refused without a call.
@@ -80,7 +80,7 @@ pub(super) fn refused(service: &Service, id: &str, refusal: Refusal) -> Problem 
         .reason(refusal.reason, refusal.reason_text)
 }
 
-/// Before the claim nothing was sent to the booking system, and the problem may say so.
+/// Adds to a storage failure before the claim that nothing was sent to the booking system.
 pub(super) fn nothing_sent(problem: Problem, intent: &Intent) -> Problem {
     match problem.code() {
         Code::StorageUnavailable => {
@@ -94,7 +94,8 @@ pub(super) fn nothing_sent(problem: Problem, intent: &Intent) -> Problem {
     }
 }
 
-/// The caller of an order or a cancellation sends no key.
+/// Returns the words " with the same key", except for orders and cancellations, whose callers send
+/// no key.
 const fn under_its_key(intent: &Intent) -> &'static str {
     match intent {
         Intent::Create { .. } | Intent::Change { .. } => " with the same key",
@@ -102,7 +103,7 @@ const fn under_its_key(intent: &Intent) -> &'static str {
     }
 }
 
-/// The outcome was not known in time.
+/// Returns the problem for a request whose outcome was not known in time.
 pub(super) fn outcome_pending(record: &Record, intent: &Intent) -> Problem {
     let under_its_key = under_its_key(intent);
     Problem::new(
@@ -118,7 +119,7 @@ pub(super) fn outcome_pending_soon() -> Problem {
         .retry_after_s(rand::random_range(1..=3))
 }
 
-/// The booking system did nothing, and the key is unclaimed again.
+/// Returns the problem for a request whose key was unclaimed, because its call had no effect.
 pub(super) fn unclaimed(why: &Fault, intent: &Intent) -> Problem {
     let nothing = match intent {
         Intent::Create { .. } => "Nothing was booked. You can retry with the same key.",
@@ -129,7 +130,8 @@ pub(super) fn unclaimed(why: &Fault, intent: &Intent) -> Problem {
     unanswered(why, format!("{} {nothing}", why.for_caller()))
 }
 
-/// The key was unclaimed, but "nothing was booked" would soon be untrue.
+/// Replaces "nothing was booked" in the problem of an unclaimed key, because a waiting duplicate
+/// may still book.
 pub(super) fn duplicate_goes_on(problem: Problem) -> Problem {
     problem.detail_is(
         "This attempt had no effect, but a duplicate of the request goes on, and may succeed. Send \
@@ -137,7 +139,8 @@ pub(super) fn duplicate_goes_on(problem: Problem) -> Problem {
     )
 }
 
-/// A call to the booking system had no effect and no result.
+/// Returns the problem for a call that had no effect: the booking system is unavailable,
+/// misconfigured or busy.
 pub(crate) fn unanswered(why: &Fault, detail: String) -> Problem {
     let (code, retry_after_s) = match why.class() {
         FaultClass::Unavailable => (Code::BookingSystemUnavailable, rand::random_range(1..=3)),
@@ -147,7 +150,7 @@ pub(crate) fn unanswered(why: &Fault, detail: String) -> Problem {
     Problem::new(code, detail).retry_after_s(retry_after_s)
 }
 
-/// The reservation itself or another change of it is unsettled.
+/// Returns the problem for a reservation whose creation, or another change, is unsettled.
 pub(crate) fn reservation_busy(for_ms: Option<i64>) -> Problem {
     let wait_s = for_ms
         .and_then(|ms| u64::try_from(ms).ok())
@@ -159,8 +162,8 @@ pub(crate) fn reservation_busy(for_ms: Option<i64>) -> Problem {
     .retry_after_s(wait_s)
 }
 
-/// After the claim something may have been sent, so a failure of the database must not say that
-/// nothing was done.
+/// Turns a storage failure after the claim into `outcome-pending`. A call may have been sent by
+/// then, so we must not say that nothing was done.
 pub(super) fn after_claim(problem: Problem, record: &Record, intent: &Intent) -> Problem {
     match problem.code() {
         Code::StorageUnavailable => outcome_pending(record, intent),

@@ -11,7 +11,7 @@ use poem::{Body, IntoResponse, Response};
 
 use crate::problem::{Code, kind, link};
 
-/// Marks a response that the attempt of another request has stored.
+/// The header that marks a replay of a stored response.
 pub const IDEMPOTENT_REPLAYED: HeaderName = HeaderName::from_static("idempotent-replayed");
 /// RFC 7240, section 3.
 pub const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-applied");
@@ -20,9 +20,9 @@ pub const PREFERENCE_APPLIED: HeaderName = HeaderName::from_static("preference-a
 #[derive(Debug, Clone)]
 pub struct KeyedResponse {
     pub content: Content,
-    /// Another request's attempt stored it.
+    /// Whether this replays a response that an earlier request or the release job stored.
     pub replayed: bool,
-    /// `Preference-Applied`.
+    /// The value of the header `Preference-Applied`.
     pub preference_applied: Option<HeaderValue>,
     /// `Retry-After` of a 202, in seconds.
     pub retry_after_s: Option<u64>,
@@ -41,8 +41,8 @@ impl Content {
     #[must_use]
     pub fn new(response: &StoredResponse, public_base: &str) -> Self {
         let StoredResponse { status, content_type, location, etag, body } = response;
-        // Like every problem, a stored one links to the page that explains it. Its status tells a
-        // refusal from an erased response.
+        // Add the `Link` header that every problem has. Only two problems are ever stored, and the
+        // status tells them apart.
         let code = match *status {
             StoredResponse::ERASED => Code::AnswerErased,
             _ => Code::BookingRejected,
@@ -54,7 +54,7 @@ impl Content {
             (header::LOCATION, location),
             (header::ETAG, etag),
         ];
-        // These values are our own ASCII texts, so none is dropped.
+        // The conversion cannot fail, because we wrote these values ourselves in ASCII.
         let stored = stored
             .into_iter()
             .filter_map(|(name, value)| Some((name, HeaderValue::try_from(value.as_ref()?).ok()?)));

@@ -17,12 +17,13 @@ use crate::storage::{self, storage_problem, storage_unavailable};
 pub(super) enum Stored {
     /// The request counts as new.
     New,
-    /// The key is released, or its lease has lapsed. The request may go on with it.
+    /// The key is released, or its lease is stale. This request may claim it.
     Unfinished(Box<Record>),
     Answers(KeyedResponse),
 }
 
-/// A duplicate that may wait does so here, and then goes on as if it had just arrived.
+/// Reads the request's key. If another request holds its lease and `policy` allows waiting, it
+/// waits and then reads again.
 ///
 /// # Errors
 /// The conflict or the mismatch that the record means for this request, or a failure of the read.
@@ -73,7 +74,8 @@ async fn response_to(
         ClaimResult::Completed { response, expires_in_ms } => {
             Ok(replay(service, request, &response, read_at, expires_in_ms))
         }
-        // This caller sent no key, so a problem about its key would mean nothing to it.
+        // A `DELETE` has no key of the caller's, so respond with `outcome-pending` instead of a
+        // conflict about a key.
         ClaimResult::InProgress(_) | ClaimResult::OutcomeUnknown(_)
             if request.intent.operation() == Operation::Cancel =>
         {
@@ -97,14 +99,15 @@ async fn response_to(
             );
             Err(Problem::internal())
         }
-        // Only a claim has these results.
+        // Unreachable: a read never gives these results, only a claim does.
         ClaimResult::Leased(_) | ClaimResult::PreconditionFailed | ClaimResult::NotFound => {
             Err(Problem::internal())
         }
     }
 }
 
-/// Replays a stored response, and keeps it in memory for the next replay, if it can have one.
+/// Replays a stored response, and caches it. A refused cancellation is not cached, because it is
+/// replayed only once.
 pub(super) fn replay(
     service: &Service,
     request: &KeyedRequest,
@@ -120,8 +123,8 @@ pub(super) fn replay(
     KeyedResponse::replay(content)
 }
 
-/// Like a claim, the read is repeated for `DATABASE_ACQUIRE_TIMEOUT`. So a lost connection costs no
-/// replay.
+/// Reads the key, and retries for up to `DATABASE_ACQUIRE_TIMEOUT`, so that one lost connection
+/// does not fail a replay.
 async fn find(service: &Service, key: &KeyDigest) -> Result<Option<Record>, Problem> {
     let end = Instant::now() + service.storage_timeout;
     let found = (|| service.keys.find(key)).retry(storage::backoff()).when(storage::until(end));

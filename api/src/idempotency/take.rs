@@ -24,18 +24,19 @@ pub(super) struct FailedClaim {
     service: Arc<Service>,
     key: Arc<NewKey>,
     error: StoreError,
-    /// The caller may be told that nothing was done, so nobody may carry the claim out.
+    /// True if the caller is told that nothing was done. A claim that commits late must then be
+    /// undone.
     is_refused: bool,
-    /// The statement, if it took too long.
+    /// The claim's statement, if it timed out and is still running.
     under_way: Option<BoxFuture<'static, Result<Taken, StoreError>>>,
-    /// By then the lease has lapsed.
+    /// When the cleanup stops retrying. The claim's lease is stale by then.
     leave_until: Instant,
 }
 
-/// Returns within `DATABASE_ACQUIRE_TIMEOUT`.
+/// Runs the claim, with retries, and returns within `DATABASE_ACQUIRE_TIMEOUT`.
 ///
 /// # Errors
-/// [`FailedClaim::leave`] must follow.
+/// The claim may still commit. Call [`FailedClaim::leave`] to clean up.
 pub(super) async fn take(
     service: &Arc<Service>,
     key: &Arc<NewKey>,
@@ -44,8 +45,9 @@ pub(super) async fn take(
 ) -> Result<Taken, Box<FailedClaim>> {
     let settings = service.settler.settings();
     let refuse_at = Instant::now() + service.storage_timeout;
-    // If this process dies before it has undone a late claim, the release job finds it. Would the
-    // job send the booking by itself?
+    // A claim may commit after its caller got a 503, and this process may die before undoing it. If
+    // the release job would then send the booking, make the batch check the decision before it
+    // commits.
     let decision = CommitDecision::new(settings.rebook || !settings.capabilities.lookup);
     let mut claiming = Box::pin({
         let (service, key, decision) = (Arc::clone(service), Arc::clone(key), decision.clone());
@@ -86,12 +88,13 @@ impl FailedClaim {
         }
     }
 
-    /// After a refusal, the claim is undone, unless a duplicate has got a 202 for it. The lease of a
-    /// claim that stays ends, so that the next worker can start at once.
+    /// Cleans up a claim that may have committed late. If the caller heard that nothing was done,
+    /// it unclaims the key, unless a duplicate has got a 202. Otherwise it ends the lease, so that
+    /// the next worker can start immediately.
     pub(super) async fn leave(self) {
         let Self { service, key, is_refused, under_way, leave_until, .. } = self;
         if let Some(statement) = under_way {
-            // A statement that has begun is not cut short.
+            // Wait for the running statement first, so that it does not commit after the cleanup.
             let _ = timeout(service.settler.settings().lease, statement).await;
         }
         let (keys, lease) =

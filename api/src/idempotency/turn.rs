@@ -22,9 +22,10 @@ use crate::state::Service;
 use crate::storage::storage_unavailable;
 
 pub(super) enum Waited {
-    /// The turn has not come yet if the caller is to get a 202. `None`: the worker lines up itself.
+    /// The request may claim its key. The place has a slot, unless the caller is to get a 202
+    /// first. Without a place, the worker queues by itself.
     MayClaim(Option<Place>, Permit),
-    /// There was no turn, but a duplicate has done the work meanwhile.
+    /// The request got no slot, but a duplicate has done the work meanwhile.
     Answered(KeyedResponse),
 }
 
@@ -36,7 +37,7 @@ pub(super) fn line_up(service: &Service, request: &KeyedRequest, new: Option<&Ne
         }
     };
     let (lane, priority) = match is_cancellation(request) {
-        // A cancellation frees a place, so it does not wait behind the new bookings.
+        // Cancellations go before new bookings, because they make an item available again.
         true => (Lane::of_cancellations(&request.account, item_code), Priority::Settling),
         false => (Lane::new(&request.account, item_code, Kind::Send), Priority::New),
     };
@@ -47,10 +48,10 @@ const fn is_cancellation(request: &KeyedRequest) -> bool {
     matches!(request.intent, Intent::Cancel { .. })
 }
 
-/// Waits until the request may claim its key. `unfinished` is its record, if it has one.
+/// Waits until the request may claim its key. `unfinished` is the stored key, if there is one.
 ///
 /// # Errors
-/// There was no turn in time, or no room. This request has claimed nothing and sent nothing.
+/// The request got no slot in time, or the waiting room is full. It has claimed and sent nothing.
 pub(super) async fn wait(
     service: &Service,
     request: &KeyedRequest,
@@ -70,8 +71,8 @@ pub(super) async fn wait(
         return Err(no_turn(service, request, is_duplicate || unfinished.is_some()));
     };
     if unfinished.is_some_and(may_have_been_sent) {
-        // The outcome is unknown already, so a crash loses nothing. The lease keeps other retries
-        // out while the worker waits.
+        // Claim without waiting for a slot. The outcome is unknown already, so a crash makes
+        // nothing worse, and the lease keeps other retries out.
         return Ok(Waited::MayClaim(None, permit));
     }
     let has_turn = tokio::select! {
@@ -79,16 +80,17 @@ pub(super) async fn wait(
         () = room.storage_failed.notified() => return Err(storage_unavailable()),
         has_turn = timeout_at(policy.answer_at, place.wait()) => has_turn,
     };
-    // A 202 names a reservation, so it needs the claim now.
+    // After a timeout, a caller who accepts a 202 claims without a slot, because the 202 must name
+    // a reservation.
     if has_turn.unwrap_or(policy.accepts_202()) {
         // The disk may have filled up meanwhile.
         service.check_suspect_storage().await?;
         return Ok(Waited::MayClaim(Some(place), permit));
     }
     drop((place, permit));
-    // "Nothing was booked" would be untrue if a duplicate still waits here, or has claimed the key
-    // meanwhile, also in another process. One that leaves the room has claimed by then, so the room
-    // is asked first.
+    // Before saying "nothing was booked", check for a duplicate that still waits or has claimed the
+    // key. Check the waiting room before the database, so that we cannot miss a duplicate that
+    // moves from one to the other.
     let has_duplicate = room.has(&request.digest);
     match stored::read(service, request, policy).await? {
         Stored::Answers(response) => Ok(Waited::Answered(response)),
@@ -106,8 +108,8 @@ fn may_have_been_sent(record: &Record) -> bool {
     matches!(record.state, State::InProgress { .. }) && record.last_possible_send_ms().is_some()
 }
 
-/// `is_in_use`: the key is stored, or another request has it. Only a key that is not in use
-/// certainly has no send and no hold.
+/// Returns the problem for a request that got no slot. `is_in_use` means that the key is stored or
+/// a duplicate waits. In that case we must not say that nothing was booked.
 fn no_turn(service: &Service, request: &KeyedRequest, is_in_use: bool) -> Problem {
     let retry_after_s = service.settler.gate().retry_after_s();
     match is_in_use {

@@ -1,5 +1,5 @@
-//! The refusal of a cancellation that the release job has stored after its caller got a 503. One
-//! `DELETE` hears it, and the next one asks the booking system again.
+//! Delivers the refusal of a cancellation that the release job stored after its caller got a 503.
+//! One `DELETE` gets that refusal, and the next one asks the booking system again.
 
 use entity::key::{KeyDigest, Operation, StoredResponse};
 use entity::tables::reservation::{self, Status};

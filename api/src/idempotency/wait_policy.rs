@@ -13,12 +13,12 @@ use crate::state::Service;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct WaitPolicy {
     pub(super) preference: Preference,
-    /// `wait=N` within `WAIT_LIMIT`.
+    /// The caller's `Prefer: wait=N`, capped at `WAIT_LIMIT`.
     pub(super) wait: Option<Duration>,
     /// Until then a duplicate waits for the request that holds the key.
     pub(super) duplicate_until: Instant,
-    /// Then the caller gets a response. All waits count: as a duplicate, for a turn, and for the
-    /// request's own work.
+    /// The deadline for the response. It covers all waits: for the original request, for a slot,
+    /// and for the work.
     pub(super) answer_at: Instant,
 }
 
@@ -26,7 +26,7 @@ impl WaitPolicy {
     pub(super) fn new(service: &Service, operation: Operation, preference: Preference) -> Self {
         let wait = preference.wait_s.map(|s| Duration::from_secs(s).min(service.wait_limit));
         let default = match service.on_duplicate {
-            // A cancellation joins the one that is under way.
+            // A duplicate `DELETE` always waits for the result of the first one.
             _ if operation == Operation::Cancel => service.answer_within,
             // A caller without a preference gets a response within `ANSWER_WITHIN`.
             OnDuplicate::Wait if !preference.respond_async => {
@@ -56,7 +56,7 @@ impl WaitPolicy {
         self.wait.is_none() && self.preference.respond_async
     }
 
-    /// `Preference-Applied`. `accepted`: the response is a 202.
+    /// Returns the value of `Preference-Applied`. `accepted` is true if the response is a 202.
     pub(super) fn applied(&self, accepted: bool) -> Option<HeaderValue> {
         let wait = self.wait.map(|wait| format!("wait={}", wait.as_secs()));
         let applied = match (accepted && self.preference.respond_async, wait) {

@@ -18,7 +18,7 @@ const READ_EVERY: (Duration, Duration) = (Duration::from_millis(50), Duration::f
 #[derive(Debug, Default)]
 pub struct KeyWaiters(Mutex<HashMap<KeyDigest, Entry>>);
 
-/// Exists while there are waiters, even if the key is settled several times meanwhile.
+/// The waiters of one key. The entry is removed with its last waiter, not when the key is settled.
 #[derive(Debug)]
 struct Entry {
     settled: watch::Sender<()>,

@@ -10,11 +10,12 @@ use tokio::sync::Notify;
 pub(crate) struct WaitingRoom {
     /// Seven eighths of `REQUEST_MEMORY`. The rest stays free for replays and reads.
     limit_bytes: usize,
-    /// Three quarters of it, so the rush of one account leaves room for the others.
+    /// Three quarters of `REQUEST_MEMORY`, so that one account's traffic spike leaves room for the
+    /// others.
     account_limit_bytes: usize,
     taken: Mutex<Taken>,
-    /// Sends all who wait away when a claim could not be stored. Otherwise they would find that out
-    /// a few at a time.
+    /// Makes all waiting requests fail when a claim cannot be stored. Otherwise each would wait for
+    /// a slot only to fail then.
     pub(super) storage_failed: Notify,
 }
 
@@ -25,8 +26,8 @@ struct Taken {
     permits_by_key: HashMap<KeyDigest, usize>,
 }
 
-/// The memory that one request may take. Its work keeps it until the end, because a request
-/// that got a 202 goes on waiting there.
+/// The memory reserved for one waiting request. The worker holds it until the work ends, because an
+/// accepted request keeps waiting after its 202.
 #[derive(Debug)]
 pub(super) struct Permit {
     room: Arc<WaitingRoom>,
@@ -46,7 +47,7 @@ impl WaitingRoom {
         }
     }
 
-    /// `None`: the room is full.
+    /// Reserves memory for a waiting request. Returns `None` if that would exceed a limit.
     pub(super) fn permit(
         self: &Arc<Self>,
         account: &str,
@@ -75,8 +76,9 @@ impl WaitingRoom {
 }
 
 impl Permit {
-    /// From its claim on, the stored key speaks for the request. A cancellation may withdraw that
-    /// key long before the worker gets its turn and notices.
+    /// Stops counting this request as a waiting duplicate, once its key is claimed. From then on
+    /// only the stored key is reliable, because a cancellation may withdraw it while the worker
+    /// still waits.
     pub(super) fn forget_key(&mut self) {
         if let Some(key) = self.key.take() {
             subtract(&mut self.room.taken().permits_by_key, &key, 1);
@@ -93,7 +95,8 @@ impl Drop for Permit {
     }
 }
 
-/// Callers choose the keys, so an entry must not outlive its last permit.
+/// Subtracts from a count, and removes the entry at zero. Otherwise callers could grow the map
+/// without limit.
 fn subtract<K: std::hash::Hash + Eq>(counts: &mut HashMap<K, usize>, key: &K, amount: usize) {
     match counts.get_mut(key) {
         Some(count) if *count > amount => *count -= amount,

@@ -6,7 +6,7 @@ use super::{Fingerprint, Operation};
 
 #[doc(hidden)]
 impl Fingerprint {
-    /// The version of new records.
+    /// The version of the fingerprint algorithm that new keys use.
     pub const CURRENT: u16 = 1;
 
     /// SHA-256 over the canonical form of `{body, method, path_parameters, route, version}`, in

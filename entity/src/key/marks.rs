@@ -8,43 +8,45 @@ use super::KeyState;
 use super::record::Row;
 use crate::database::StoreError;
 
-/// A lookup has shown something that only a person can put right.
+/// A problem in the booking system that stops recovery. The key is listed for an operator.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, EnumIter, DeriveActiveEnum)]
 #[sea_orm(rs_type = "String", db_type = "Text", rename_all = "snake_case")]
 pub enum Obstacle {
-    /// Several bookings have our reference, or one that is not ours has it.
+    /// Several bookings have our reference, or somebody else's booking has it.
     SeveralBookings,
     /// Lookups no longer show a booking that was pending.
     Vanished,
     /// A booking that was pending is approved with other values than were asked for.
     OtherValues,
-    /// The cancellation of a pending booking does not get through.
+    /// We have tried to cancel the pending booking, and have not succeeded.
     NotWithdrawn,
 }
 
-/// How the booking was before a change was sent. 0.7.0 reads every number but 1 as booked.
+/// The state of the booking before we sent a change, stored in `was_pending`. Version 0.7.0 reads
+/// every number except 1 as `Booked`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum BeforeChange {
     #[default]
     Booked = 0,
-    /// The change does not wait for approval.
+    /// The booking was pending already, so a pending result does not make this change wait.
     Pending = 1,
-    /// Staff had set other values.
+    /// Staff had edited the booking, and this change overwrites their values.
     Edited = 2,
-    /// Staff had set the requested values, so a lookup that shows them proves no approval.
+    /// Staff had already set the requested values. A lookup that shows them therefore does not
+    /// prove that our change was approved.
     AsRequested = 3,
-    /// The booking had those values before a repetition. Our first call may have set them, so the
-    /// worker doubts them only while the request waits for approval.
+    /// The booking had the requested values before we repeated the call. Our first call may have
+    /// set them, so the worker distrusts them only while the request waits for approval.
     AsRepeated = 4,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Marks {
-    // A call with an unknown outcome
+    // Marks left by a call with an unknown outcome.
     pub doubted_reference: Option<String>,
     pub unchecked_refusal: Option<String>,
 
-    // An accepted request (202)
+    // Marks of an accepted request (202).
     pub is_accepted: bool,
     /// The key is marked as not sent.
     pub is_unsent: bool,
@@ -55,7 +57,7 @@ pub struct Marks {
     pub is_waiting: bool,
     pub before_change: BeforeChange,
 
-    // A need for a person
+    // Marks that list the key for an operator.
     pub is_parked: bool,
     pub obstacle: Option<Obstacle>,
 }

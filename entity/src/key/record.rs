@@ -28,13 +28,14 @@ pub struct Record {
     pub attempt: i64,
     /// Token of the last lease.
     pub lease_token: Option<String>,
-    /// No request that may have had an effect was sent to the booking system after this time.
+    /// The latest time at which a call with an unknown outcome can have begun. The in-flight window
+    /// counts from here.
     pub maybe_sent_until_ms: Option<i64>,
-    /// The end of the lease of a recheck that is under way, or whose worker vanished.
+    /// When the lease of the current recheck ends. It stays set if that worker has crashed.
     pub recheck_until_ms: Option<i64>,
     /// Number of lookups by the release job that settled nothing.
     pub recheck_count: i64,
-    /// When the reference was made.
+    /// When the key was first claimed and got its reference.
     pub created_at_ms: i64,
     /// The `traceparent` (W3C Trace Context) of the request that made the key, if it was traced.
     pub trace: Option<String>,
@@ -54,8 +55,8 @@ pub struct Fingerprint {
 pub enum State {
     InProgress {
         lease_until_ms: i64,
-        /// The worker ended its lease itself and stored when it last sent something. A worker that
-        /// vanished could not.
+        /// True if the worker ended the lease itself, and so stored the time of its last call.
+        /// False while it works, and after a crash.
         ended_by_worker: bool,
     },
     Completed {
@@ -79,12 +80,12 @@ pub enum State {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredResponse {
     pub status: u16,
-    /// Absent only without a body.
+    /// `None` only if the response has no body.
     pub content_type: Option<String>,
     pub location: Option<String>,
-    /// With its quotes.
+    /// The entity tag, including its quotes.
     pub etag: Option<String>,
-    /// Not compressed.
+    /// The uncompressed body.
     pub body: Vec<u8>,
 }
 
@@ -183,7 +184,7 @@ impl Record {
         rows.iter().filter_map(readable).collect()
     }
 
-    /// Its state without the data.
+    /// Returns the key's state without the data of that state.
     #[must_use]
     pub const fn key_state(&self) -> KeyState {
         match self.state {
@@ -206,8 +207,8 @@ impl Record {
         }
     }
 
-    /// The last moment at which a request that may have had an effect could have been sent. A
-    /// worker that vanished could send until its lease was over, as the next attempt counts it too.
+    /// Returns the latest time at which a call with an unknown outcome can have begun. A crashed
+    /// worker may have called until its lease ended, so the end of that lease counts too.
     #[must_use]
     pub fn last_possible_send_ms(&self) -> Option<i64> {
         let lease_until_ms = match self.state {
@@ -238,17 +239,18 @@ impl StoredResponse {
     pub const CANCELLED: u16 = 204;
     /// The booking system refused the request, or its caller withdrew it.
     pub const REFUSED: u16 = 422;
-    /// The response held data of a person who was erased. It may have had any other status.
+    /// Replaces a response whose personal data was erased, whatever its original status was.
     pub const ERASED: u16 = 410;
 
-    /// Whether it says that the request was carried out. An erased response does not say.
+    /// Whether the request was carried out. False for an erased response, whose original status is
+    /// lost.
     #[must_use]
     pub const fn is_success(&self) -> bool {
         self.status < 400
     }
 
-    /// The schema refuses an empty response. If one is there all the same, somebody else wrote it,
-    /// and no caller may get it.
+    /// Builds a response from its columns, or returns `None` if it is incomplete. The schema
+    /// forbids such a row, so only an outside edit can cause it, and we must not replay it.
     fn read(
         status: Option<i64>,
         content_type: Option<String>,

@@ -83,16 +83,17 @@ impl KeyDigest {
         Self::of_parts([account, "POST", "/reservations/ensure", client_reference])
     }
 
-    /// How the journal knows the order number of a request that had no effect. No key has this
-    /// digest: a key contains no line break.
+    /// Returns the digest under which the call log files an order whose request had no effect. It
+    /// cannot collide with a real key, because keys contain no line break.
     #[doc(hidden)]
     #[must_use]
     pub fn of_unsent_order(account: &str, client_reference: &str) -> Self {
         Self::of(account, Operation::Create, &format!("client_reference\n{client_reference}"))
     }
 
-    /// The `client_reference` of this request, if this is the key of that order. The digest itself
-    /// tells, so no column marks such a key, and earlier releases recover it like any creation.
+    /// Returns the request's order number if this is the key of an `ensure`. It recomputes the
+    /// digest to find out. No column marks such keys, so earlier releases recover them like any
+    /// creation.
     #[must_use]
     pub fn order(&self, account: &str, request: &[u8]) -> Option<String> {
         #[derive(serde::Deserialize)]

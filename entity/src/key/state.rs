@@ -55,7 +55,7 @@ pub enum Event {
     Finalize,
     /// The claim is undone, because no request to the booking system had an effect.
     Unclaim,
-    /// There is no such booking, and that is certain enough.
+    /// The service trusts that nothing was booked, so the request may run again.
     Release,
     /// Nobody knows whether there is a booking.
     MarkUnknown,
@@ -86,7 +86,7 @@ impl KeyState {
 }
 
 impl Event {
-    /// The word for it in documentation, logs and crash points.
+    /// Returns the event's name in the manual, in logs and in crash points.
     #[must_use]
     pub const fn as_str(self) -> &'static str {
         match self {
@@ -131,7 +131,7 @@ impl fmt::Display for Event {
     }
 }
 
-/// Where an event leads.
+/// The state of a key after an event.
 enum To {
     /// `None`: the key is no longer stored.
     State(Option<KeyState>),

@@ -1,7 +1,7 @@
-//! What a key remembers of a 202: that its caller has one, and when its request first failed.
+//! Stores two facts about an accepted request: that its caller got a 202, and when it first failed.
 //!
-//! Unlike the mark *not sent*, this never makes a send safe. It only tells the release job to send
-//! where it would otherwise release the key.
+//! These facts never prove that a call is safe; the mark *not sent* does that. They only tell the
+//! release job to send the booking where it would otherwise release the key.
 
 use super::fragments::UNSENT;
 use super::{Keys, Lease, Transition};
@@ -11,8 +11,8 @@ use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{KeyDigest, Operation};
 
-// The token is still that of the claim, so no other worker has decided without this. A release
-// keeps the token.
+// Stores the 202 only while the key has the claim's lease token, so no other worker can have given
+// the key up without seeing it. A released key keeps its token, so the state is checked too.
 statement!(ACCEPT as BatchSql<2>, {
     let columns = [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text)];
     let template = " UPDATE idempotency_key SET accepted_at_ms = coalesce(accepted_at_ms, {now}) \
@@ -32,8 +32,9 @@ statement!(
     "UPDATE idempotency_key SET unsent_failed_at_ms = NULL WHERE digest = $1 AND lease_token = $2"
 );
 
-// A change that was sent is never given up, and neither is a key that only a person can settle.
-// Each half has its index.
+// Finds the oldest failure among accepted requests that may still be given up. It skips sent
+// changes and keys that only an operator can settle, which are never given up. The UNION lets each
+// state use its own index.
 statement!(
     OLDEST_AT_RISK = "read oldest promise at risk",
     "SELECT {{now}} - min(unsent_failed_at_ms) FROM (SELECT unsent_failed_at_ms \
@@ -43,7 +44,7 @@ statement!(
     create = Operation::Create.as_str()
 );
 
-/// Requests that get their 202 together share a statement, as their claims do.
+/// One 202 to store. Concurrent ones are batched into one statement.
 pub(super) struct Accept(Lease);
 
 impl Batched for Accept {
@@ -76,13 +77,14 @@ impl Keys {
         self.accepts.commit(&self.db, Accept(lease.clone())).await
     }
 
-    /// Starts `RETRY_ACCEPTED_FOR`, unless it runs already.
+    /// Stores the time of the first failure, from which `RETRY_ACCEPTED_FOR` counts. Later failures
+    /// leave it unchanged.
     pub async fn store_failure(&self, lease: &Lease) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into()];
         self.db.execute(&NOTE_FAILURE, values).await.map(drop)
     }
 
-    /// Stops `RETRY_ACCEPTED_FOR`. The next failure starts it again.
+    /// Clears the time of the first failure, so `RETRY_ACCEPTED_FOR` starts anew at the next one.
     pub async fn forget_failure(&self, lease: &Lease) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into()];
         self.db.execute(&FORGET_FAILURE, values).await.map(drop)

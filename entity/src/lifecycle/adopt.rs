@@ -1,4 +1,5 @@
-//! Adopt: an operator makes the reservation of a booking that a restored database has forgotten.
+//! Adoption: an operator creates the reservation for a booking that is missing from a restored
+//! database.
 
 use super::Keys;
 use super::finalize::{Target, create};
@@ -32,8 +33,9 @@ impl Keys {
         self.adopt_with_key(new, booked_as, None, action).await
     }
 
-    /// As [`Keys::adopt`], and completes the key in the same commit: left released, it would let
-    /// its caller book again. Returns false also if the key has moved since it was seen.
+    /// Like [`Keys::adopt`], but also completes the key in the same commit. A key that stayed
+    /// released would let its caller book again. Also returns false if the key has changed since it
+    /// was read.
     #[doc(hidden)]
     pub async fn adopt_with_key(
         &self,
@@ -43,7 +45,7 @@ impl Keys {
         action: &OperatorAction,
     ) -> Result<bool, StoreError> {
         let tx = self.db.begin().await?;
-        // The insert decides between two operators who do this at once.
+        // If two operators adopt the booking concurrently, only one insert succeeds.
         let mut is_stored = create(&tx, new).await?;
         if is_stored && let Some(ReleasedKey { seen, response, retention_ms }) = key {
             let target = match seen.key_state() {

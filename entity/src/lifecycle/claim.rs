@@ -1,4 +1,4 @@
-//! Claim: take a key, or learn what has become of it.
+//! Claims a key for a request, or reports why the stored key cannot be claimed.
 
 use std::sync::Arc;
 
@@ -27,7 +27,7 @@ pub enum ClaimMode {
 /// What a claim found.
 #[derive(Debug)]
 pub enum ClaimResult {
-    /// The key is yours: do the work.
+    /// The claim succeeded. The caller holds the lease and must do the work.
     Leased(LeasedKey),
     /// The final response is stored for another `expires_in_ms`.
     Completed {
@@ -45,7 +45,7 @@ pub enum ClaimResult {
     /// There is no such key, and the precondition does not hold. For an order: it is closed or
     /// has a reservation, or its key changed during the claim.
     PreconditionFailed,
-    /// The key is gone, or would give way to this request ([`ClaimMode::Existing`]).
+    /// With [`ClaimMode::Existing`]: the key is gone, or this request would have to replace it.
     NotFound,
 }
 
@@ -53,11 +53,11 @@ pub enum ClaimResult {
 const TRIES: usize = 32;
 
 impl Keys {
-    /// Takes the key if it is new, released or lapsed. Otherwise returns what it is, and writes
-    /// nothing. `order` is the order number, if this is the key of an order.
+    /// Claims the key if it is new or released, or if its lease is stale. Otherwise it returns the
+    /// key's state and writes nothing. `order` is the order number of an `ensure`.
     ///
-    /// A claim whose caller was refused does not commit. [`CommitDecision::new`] names an
-    /// exception.
+    /// The claim does not commit if `decision` says that the client already got an error.
+    /// [`CommitDecision::new`] names an exception.
     ///
     /// # Errors
     /// [`StoreError`]: the claim may or may not be stored. Claim again with the same token to find
@@ -89,8 +89,8 @@ impl Keys {
             if record.lease_token.as_ref() == Some(&new.lease_token)
                 && matches!(record.state, State::InProgress { .. })
             {
-                // Inserted just now, or by an earlier try of this claim whose acknowledgement was
-                // lost.
+                // The key has our token. We inserted it just now, or in an earlier try whose
+                // acknowledgement was lost.
                 let origin = if record.attempt == 1 { Origin::First } else { Origin::TakeOver };
                 return Ok(ClaimResult::Leased(new.leased(origin, record)));
             }
@@ -121,8 +121,8 @@ impl Keys {
         )))
     }
 
-    /// Inserts the key and returns its record, or a record that was there before. `None` proves
-    /// nothing: there may be such a record, or the precondition does not hold.
+    /// Inserts the key, and returns the new record or an existing one. After `None`, read the key:
+    /// either it exists, or the precondition failed.
     async fn insert(
         &self,
         new: &Arc<NewKey>,
@@ -167,8 +167,8 @@ impl Keys {
         self.take_key(sql, values, decision).await
     }
 
-    /// Takes a released key, or one whose lease has lapsed. `None`: somebody else was faster, or
-    /// the order has a reservation, or it is closed and its key released.
+    /// Claims a released key, or takes over a stale lease. Returns `None` if another worker was
+    /// faster, if the order has a reservation, or if the key is released and its order closed.
     async fn take_seen(
         &self,
         new: &NewKey,
@@ -189,9 +189,9 @@ impl Keys {
         self.take_key(sql, values, decision).await
     }
 
-    /// Takes a key in a transaction. The statement may wait for a lock until long after the caller
-    /// was refused. Then it must not commit, even if this process is gone by then: the release job
-    /// would carry it out.
+    /// Runs a claim in a transaction, and commits only if the client has not got an error yet. The
+    /// statement may wait for a lock until long after that error. If it committed then, the release
+    /// job would carry out a request that we had reported as not done.
     async fn take_key(
         &self,
         sql: &Sql,
@@ -243,10 +243,11 @@ statement!(
     insert_if("($12 IS NULL OR version = $12)")
 );
 
-/// Takes the key as it was seen, if its state and deadline still allow it. `$5` is its order, or
-/// null, which no reservation has.
+/// Builds the statement that leases an existing key, if its attempt is unchanged and its state and
+/// deadline allow `event`. `$5` is the order number. It is null for other keys, and then matches no
+/// reservation.
 fn take_if(event: Event, deadline: &str) -> String {
-    // The promise of a 202 has ended with the release, and so has the parking.
+    // Claiming a released key starts a new request, so clear the earlier 202 and the parking.
     let promise = match event {
         Event::Claim => ", accepted_at_ms = NULL, unsent_failed_at_ms = NULL, parked_at_ms = NULL",
         _ => "",

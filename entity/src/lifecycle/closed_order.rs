@@ -1,4 +1,4 @@
-//! An order that was cancelled by its number is closed for good: no key of it is claimed any more.
+//! Closes an order that was cancelled by its number. Its key can never be claimed again.
 //!
 //! Once [`Keys::close_order`] has committed, each claim of the order has either committed or will
 //! fail. So a read of the key after that tells whether anything may still book.
@@ -27,8 +27,8 @@ impl OrderId {
     }
 }
 
-/// The right to end the checks of a closed order. It lapses when the order is closed again, because
-/// that caller may mean a booking that this check has not seen.
+/// One check of a closed order. It cannot mark the order as finished if a caller has closed the
+/// order again since, because that caller may mean a booking that this check has not seen.
 #[doc(hidden)]
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct OrderCheck {
@@ -48,8 +48,8 @@ pub(super) fn has_no_row(digest: &str) -> String {
     format!("(SELECT 1 FROM closed_order WHERE closed_order.digest = {digest}) IS NULL")
 }
 
-/// The condition that `order` is null, or that it is open and stays so until the commit: for
-/// PostgreSQL and for SQLite. The migration of the table explains the function.
+/// Returns, for PostgreSQL and for SQLite, the condition that `order` is null or stays open until
+/// the commit. The migration of `closed_order` explains the function `order_is_open`.
 pub(super) fn is_open(order: &str, digest: &str) -> [String; 2] {
     [format!("order_is_open({digest})"), has_no_row(digest)]
         .map(|is_open| format!("CASE WHEN {order} IS NULL THEN true ELSE {is_open} END"))
@@ -69,8 +69,9 @@ statement!(CLOSE as Sql, {
     Sql::for_each("close order", &postgres, &sqlite)
 });
 
-// No index has the order number of a key, because every booking would pay for it. So this reads the
-// unsettled keys, each state by its own index. One statement sees a key that moves between them.
+// Finds the keys of an order by scanning all unsettled keys. An index on the order number would
+// slow every booking down. One statement reads all three states, so it cannot miss a key that
+// changes its state meanwhile.
 statement!(UNSETTLED as Sql, {
     let states = [
         "state = 'in_progress'",
@@ -93,9 +94,11 @@ statement!(
      THEN closings ELSE reviewed_closings END WHERE digest = $1 AND closings = $2"
 );
 
-// An order whose key may still book waits for that key, however long it takes, and costs no write
-// meanwhile. MATERIALIZED: as in `lease.rs`. The update does not compare the time again: the rows
-// are locked, and PostgreSQL might look for them among all that are due.
+// Takes the closed orders that are due, and postpones their next check. It skips an order whose key
+// may still book, so a long wait causes no writes.
+//
+// MATERIALIZED keeps PostgreSQL within the LIMIT. The UPDATE does not compare the time again: the
+// rows are locked, and that condition could make PostgreSQL scan all due rows.
 statement!(
     TAKE = "take closed orders",
     "WITH due AS MATERIALIZED (SELECT digest FROM closed_order WHERE next_check_at_ms <= {{now}} \
@@ -158,13 +161,15 @@ impl Keys {
         rows.iter().map(OrderCheck::read).collect()
     }
 
-    /// The order can book nothing any more, and each of its bookings is cancelled, or the booking
-    /// system has refused that. The cleanup job then looks for bookings that the check has not seen.
+    /// Stops the release job's checks of an order. Call it once the order cannot book any more, and
+    /// each cancellation has succeeded or was refused. The cleanup job later looks for bookings
+    /// that this check missed.
     pub async fn end_order_checks(&self, check: &OrderCheck) -> Result<(), StoreError> {
         self.end_checks(check, false).await
     }
 
-    /// As [`Keys::end_order_checks`], if no booking is left for the cleanup job to find.
+    /// Like [`Keys::end_order_checks`], for an order whose bookings are all cancelled. The cleanup
+    /// job need not review it.
     pub async fn store_order_cancelled(&self, check: &OrderCheck) -> Result<(), StoreError> {
         self.end_checks(check, true).await
     }

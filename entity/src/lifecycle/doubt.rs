@@ -1,8 +1,11 @@
-//! A reference is *doubted* if a booking system that makes holds answered its repetition with 5xx.
-//! The reference may be spent, or the request may still take effect.
-//! If that mark is lost, the next worker only sends under the same reference again.
+//! Stores the two marks that pass an open question on to the next worker.
 //!
-//! A refusal is *unchecked* while every lookup is older than it, or its hold is not yet cancelled.
+//! A reference is *doubted* if a booking system with holds responded with 5xx when we reused it.
+//! Either the system rejects used references, or the call may still take effect. Losing this mark
+//! is harmless: the next worker calls under the same reference again.
+//!
+//! A refusal is *unchecked* until a lookup from after the refusal confirms it, and its hold is
+//! cancelled.
 
 use super::{Keys, Lease, Transition};
 use crate::database::StoreError;
@@ -29,7 +32,7 @@ impl Keys {
         Ok(Transition::from_rows(self.db.execute(&UNCHECKED_REFUSAL, values).await?))
     }
 
-    /// Notes the doubt for all later attempts of the key, also after a release.
+    /// Marks `reference` as doubted, so that no later attempt books under it, even after a release.
     pub async fn doubt(&self, lease: &Lease, reference: &str) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), reference.into()];
         self.db.execute(&DOUBT, values).await.map(drop)

@@ -23,11 +23,11 @@ use crate::tables::reservation_versions::KEEP_VERSION;
 pub enum Person {
     /// Exactly this `reserved_by`.
     Name(String),
-    /// Whoever this reservation is for. It is named by its id.
+    /// The guest of the reservation with this id.
     OfReservation(String),
 }
 
-/// Numbers of rows.
+/// How many rows an erasure has found.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Erased {
     pub reservations: u64,
@@ -37,18 +37,20 @@ pub struct Erased {
     pub unsettled: u64,
 }
 
-/// Stands in the place of a name.
+/// The text that replaces an erased name.
 pub const ERASED_NAME: &str = "(erased)";
 
-/// A claim notes its time before it commits. The commit follows within this time.
+/// The longest time that we assume between a key's `created_at_ms` and the commit of its claim.
 const COMMITS_WITHIN_MS: i64 = 30_000;
 
-/// In all four statements, `$3` is the id of a reservation, and `$4` a name. One of them is null.
+/// Builds the query for a person's reservations. Here and in [`keys`], `$3` is a reservation id and
+/// `$4` a name, and one of them is null.
 fn reservations(among: &str) -> String {
     format!("SELECT id, account FROM reservation WHERE {among} AND (id = $3 OR reserved_by = $4)")
 }
 
-/// A request is canonical JSON, so a name has exactly one spelling in it.
+/// Builds the query for a person's keys. A search for bytes is enough, because canonical JSON has
+/// only one spelling for each name.
 fn keys(name: &'static str, [postgres, sqlite]: [&str; 2], lock: &str) -> Sql {
     let select = "SELECT reference, digest, state, request, change_to, reservation_id, account, \
          next_look_at_ms FROM idempotency_key WHERE";
@@ -77,8 +79,8 @@ statement!(LOCK_RESERVATIONS as Sql, {
     let seen = reservations("id IN (SELECT value FROM json_each($1))");
     Sql::for_each("lock person", &format!("{} FOR UPDATE", reservations("true")), &seen)
 });
-// SQLite gives a new row a higher `rowid` than all that exist. So the keys that were claimed since
-// `$2` follow the last one that is older.
+// Locks the person's keys. SQLite reads only the keys that the scan found (`$1`) and those claimed
+// since `$2`. It finds the latter without a scan, because new rows get the highest `rowid`.
 statement!(LOCK_KEYS as Sql, {
     let seen_or_new = "rowid IN (SELECT rowid FROM idempotency_key \
          WHERE reference IN (SELECT value FROM json_each($1)) UNION ALL SELECT rowid \
@@ -86,8 +88,9 @@ statement!(LOCK_KEYS as Sql, {
          WHERE created_at_ms < $2 ORDER BY rowid DESC LIMIT 1), 0))";
     keys("lock keys of person", ["true", seen_or_new], "FOR UPDATE")
 });
-// The new version makes a change fail that was claimed with the old name. A repeated erasure makes
-// none: `ensure` would take it for a change.
+// Increments the version, so that a change that still has the old name cannot be stored. It skips a
+// reservation that is erased already, because `ensure` would mistake the extra version for a
+// change.
 statement!(
     ERASE_RESERVATION = "erase reservation",
     "UPDATE reservation SET reserved_by = $2, note = NULL, extras = NULL, version = version + 1, \
@@ -135,7 +138,8 @@ impl Found {
         })
     }
 
-    /// The key must be settled, and locked since it was read.
+    /// Erases the personal data of a completed key, or deletes a released one. The key must be
+    /// settled, and must have been locked when it was read.
     pub(super) async fn erase(
         &self,
         tx: &Transaction<'_>,
@@ -155,8 +159,8 @@ impl Found {
         tx.execute(&ERASE_KEY, values).await
     }
 
-    /// The statement also finds the request of another person whose `metadata` has a `reserved_by`.
-    /// An unreadable request counts.
+    /// Whether the request really is for `name`. The SQL search also matches a `reserved_by` inside
+    /// another person's `metadata`. An unreadable request counts as a match.
     fn is_for(&self, name: &str) -> bool {
         let details =
             serde_json::from_slice::<Details>(self.change_to.as_ref().unwrap_or(&self.request));
@@ -164,7 +168,8 @@ impl Found {
     }
 }
 
-/// The details without the person and without the extras; an unreadable text is removed completely.
+/// Removes the name, the note and the extras from a stored request. An unreadable request becomes
+/// `{}`.
 fn without_person(json: &[u8]) -> Vec<u8> {
     let details = serde_json::from_slice(json).map(|details| {
         let Details {
@@ -192,7 +197,7 @@ fn without_person(json: &[u8]) -> Vec<u8> {
         .unwrap_or_else(|| b"{}".to_vec())
 }
 
-/// The reservation must be locked, and have no unsettled change.
+/// Erases the personal data of one reservation. It must be locked, and have no unsettled change.
 pub(super) async fn erase_reservation(
     tx: &Transaction<'_>,
     account: &str,
@@ -224,7 +229,7 @@ impl Person {
 /// The rows of one person.
 #[derive(Default)]
 struct Rows {
-    /// The id and the account of each.
+    /// Pairs of reservation id and account.
     reservations: Vec<(String, String)>,
     keys: Vec<Found>,
 }
@@ -255,8 +260,8 @@ impl Rows {
         }
     }
 
-    /// Locks the rows of the person. On SQLite, `self` has those that a scan has seen, which began
-    /// at `began_ms`.
+    /// Locks and returns the person's rows. On SQLite, it reads only the rows in `self`, which an
+    /// earlier scan found, and the keys claimed since that scan began at `began_ms`.
     async fn lock(
         &self,
         tx: &Transaction<'_>,
@@ -273,8 +278,8 @@ impl Rows {
         tx.query(&LOCK_RESERVATIONS, values(Vec::new(), person.in_reservations())).await?;
         let seen = self.keys.iter().map(|key| &key.reference).collect();
         locked.add_keys(person, &tx.query(&LOCK_KEYS, values(seen, person.in_keys())).await?)?;
-        // Read them again: a worker may have stored a new one since the scan, or while we waited
-        // for its key.
+        // Read the reservations again: a worker may have stored a new one since the scan, or while
+        // we waited for its key.
         let of_keys = locked.keys.iter().map(|key| &key.reservation_id);
         let ids = self.reservations.iter().map(|(id, _)| id).chain(of_keys).collect();
         let rows = tx.query(&LOCK_RESERVATIONS, values(ids, person.in_reservations())).await?;
@@ -286,7 +291,8 @@ impl Rows {
 impl Keys {
     async fn scan_for(&self, person: &Person) -> Result<Rows, StoreError> {
         let mut seen = Rows::default();
-        // The keys first: one that is finalized meanwhile then has its reservation.
+        // Scan the keys first. If one is finalized meanwhile, the second scan finds its
+        // reservation.
         let mut scan = Scan::keys(&self.db, &SCAN_KEYS, person.in_keys());
         while let Some(rows) = scan.next().await? {
             seen.add_keys(person, &rows)?;
@@ -326,7 +332,7 @@ impl Keys {
         for (id, account) in &reservations {
             erase_reservation(&tx, account, id).await?;
         }
-        // A refused request has a key but no reservation.
+        // Write audit entries for the keys too, because a refused request has no reservation.
         let of_keys = keys.iter().map(|key| (&key.reservation_id, &key.account));
         let changed: BTreeSet<_> =
             reservations.iter().map(|(id, account)| (id, account)).chain(of_keys).collect();

@@ -18,11 +18,11 @@ use crate::key::StoredResponse;
 use crate::tables::operator_action::{OperatorAction, Subject};
 use crate::timestamp::Timestamp;
 
-/// Rows per commit. On SQLite, bookings wait for it.
+/// Rows per commit. The number is small because SQLite blocks bookings during each transaction.
 const ROWS: usize = 100;
 const SHORTEST_PAUSE: Duration = Duration::from_millis(20);
 
-/// Numbers of rows.
+/// How many rows an erasure by age has erased or skipped.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ErasedEnded {
     pub reservations: u64,
@@ -33,8 +33,8 @@ pub struct ErasedEnded {
     pub unsettled: u64,
 }
 
-/// A start alone lasts a day, as for a refresh. `$4` is true if a reservation without times ends
-/// with its creation.
+/// SQL for the time at which a reservation ends. Without an end, it ends a day after its start.
+/// Without any time, it ends at its creation if `$4` is true.
 const END: &str =
     "coalesce(ends_at_us, starts_at_us + 86400000000, CASE WHEN $4 THEN created_at_ms * 1000 END)";
 
@@ -50,7 +50,9 @@ fn reservations(has_ended: &str) -> String {
     )
 }
 
-/// A 204 names nobody, and a 410 is erased. `$5` is true in a dry run, in which no reservation is.
+/// Builds the query for the keys of erased reservations. It skips the responses 204 and 410, which
+/// have no personal data. A dry run erases no reservation, so it sets `$5` to match all that have
+/// ended.
 fn keys() -> String {
     format!(
         "SELECT reference, digest, state, request, change_to, reservation_id, account, \
@@ -100,8 +102,8 @@ impl Keys {
             for part in rows.chunks(ROWS) {
                 let step = Step::begin(self, action.is_some()).await?;
                 let rows = step.read(&RESERVATIONS, &LOCK_RESERVATIONS, part, &values).await?;
-                // The claim of a change locks its reservation too. So it has committed by now, or
-                // it will see the new version.
+                // Read the unsettled changes after locking. The claim of a change locks its
+                // reservation too, so it has either committed by now or will see the new version.
                 let unsettled = step.unsettled().await?;
                 let mut ended = Vec::new();
                 for row in &rows {
@@ -156,7 +158,7 @@ async fn erase_reservations(
     action.write_each(tx, &subjects).await
 }
 
-/// One commit. A dry run has none, and locks nothing.
+/// One batch of the erasure with its transaction. A dry run has no transaction, and locks nothing.
 struct Step<'a> {
     keys: &'a Keys,
     tx: Option<Transaction<'a>>,
@@ -180,7 +182,7 @@ impl<'a> Step<'a> {
         let Some((first, last)) = part.first().zip(part.last()) else { return Ok(Vec::new()) };
         let (first, last): (String, String) =
             (first.try_get_by_index(0)?, last.try_get_by_index(0)?);
-        // The range ends before its second value, and no id lies between `last` and this one.
+        // The upper bound is exclusive, so append a space to include `last` and no later id.
         let mut values: Vec<Value> = vec![first.into(), format!("{last} ").into()];
         values.extend_from_slice(own);
         self.query(if self.tx.is_some() { locking } else { plain }, values).await
@@ -198,7 +200,8 @@ impl<'a> Step<'a> {
         }
     }
 
-    /// Leaves the database to others for twice as long as it was used.
+    /// Commits, and then sleeps twice as long as the batch took, so that bookings can use the
+    /// database.
     async fn end(self) -> Result<(), StoreError> {
         if let Some(tx) = self.tx {
             tx.commit().await?;

@@ -67,7 +67,7 @@ impl Keys {
         Ok(deleted)
     }
 
-    /// Deletes this key if it has expired. The next claim starts a new life with a new reference.
+    /// Deletes this key if it has expired. The next claim inserts it anew, with a new reference.
     pub(super) async fn expire_one(&self, digest: &KeyDigest) -> Result<(), StoreError> {
         self.db.execute(&EXPIRE_ONE, vec![(*digest).into()]).await?;
         Ok(())

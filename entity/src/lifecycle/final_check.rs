@@ -9,7 +9,8 @@ use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Event, Record};
 
-// MATERIALIZED: as in `lease.rs`.
+// MATERIALIZED stops PostgreSQL from running the subquery once per row, which could exceed the
+// LIMIT.
 statement!(
     TAKE = "take final checks",
     "WITH due AS MATERIALIZED (SELECT digest FROM idempotency_key WHERE {state} \
@@ -49,8 +50,8 @@ impl Keys {
         Ok(Record::read_all(&self.db.write(&TAKE, vec![hold_ms.into(), limit.into()]).await?))
     }
 
-    /// The final check found no booking: the release is final, and the retention begins. A key that
-    /// has moved since it was `seen` stays as it is.
+    /// Makes the release final and starts the retention, after the final check found no booking.
+    /// Does nothing if the key has changed since `seen` was read.
     ///
     /// # Errors
     /// [`StoreError`]: the final check comes up again.
@@ -63,7 +64,7 @@ impl Keys {
         Ok(Transition::from_rows(self.db.execute(&CONFIRM_ABSENCE, values).await?))
     }
 
-    /// The final check got no readable response: try again in `pause_ms`.
+    /// Schedules another final check in `pause_ms`, after an inconclusive one.
     ///
     /// # Errors
     /// [`StoreError`]: the final check comes up again.

@@ -19,7 +19,7 @@ use crate::tables::reservation::{self, FIELDS, Reservation, Status};
 use crate::tables::reservation_versions::KEEP_VERSION;
 use crate::tables::webhook::event;
 
-/// What the response says about the reservation.
+/// The change to the reservation that is committed together with a response.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Effect {
     /// The booking system refused: there is no reservation, or it stays as it is.
@@ -27,7 +27,7 @@ pub enum Effect {
     /// A reservation as [`Reservation::new`] makes it.
     Create(Reservation),
     Change {
-        /// Its new values, version and booking id.
+        /// The reservation with its new values, version and booking id.
         after: Reservation,
         /// How long another change has to wait, because an earlier request to the booking system
         /// could still undo it.
@@ -36,7 +36,7 @@ pub enum Effect {
     Cancel {
         /// The reservation's id.
         id: String,
-        /// When the caller asked for it.
+        /// When the caller asked for the cancellation.
         at_ms: i64,
     },
     /// The reservation stays as it is, but a copy of the refused change may still arrive. So
@@ -57,7 +57,7 @@ pub(super) enum Target<'a> {
 }
 
 impl Target<'_> {
-    /// Stores the response in the key. Returns false if the key has moved.
+    /// Stores the response in the key. Returns false if somebody else has changed the key.
     pub(super) async fn store(
         &self,
         tx: &Transaction<'_>,
@@ -78,8 +78,8 @@ impl Target<'_> {
         Ok(tx.execute(complete, values).await? > 0)
     }
 
-    /// The statement that completes the key, and its first two values: the lease, or the key as it
-    /// was seen.
+    /// Returns the statement that completes the key, and the two parameters that identify the lease
+    /// or the attempt.
     fn statement(&self) -> (&'static Sql, [Value; 2]) {
         let seen = |record: &Record| [record.reference.clone().into(), record.attempt.into()];
         match self {
@@ -111,8 +111,9 @@ statement!(
     complete(Event::Finalize, "digest = $1 AND lease_token = $2")
 );
 statement!(COMPLETE_LATE = Event::FindLate.as_str(), "{}", complete(Event::FindLate, SAME_ATTEMPT));
-// Either this statement wins, or the "sending" of the worker does. The token goes, so that the
-// worker never takes this response for its own.
+// Completes a key that is still marked as not sent. This races with the worker's removal of that
+// mark, and only one of them succeeds. The lease token is cleared, so that the worker cannot
+// mistake this response for its own.
 statement!(
     COMPLETE_UNSENT = Event::Finalize.as_str(),
     "{}",
@@ -152,8 +153,8 @@ impl Keys {
         let done = match effect {
             Effect::Refused => shared(None).await?,
             Effect::Create(new) => shared(Some(new.clone())).await?,
-            // These change a reservation that others may see, so each runs in a transaction of its
-            // own.
+            // These effects update an existing reservation, so each gets its own transaction
+            // instead of a batch.
             Effect::Change { .. } | Effect::Cancel { .. } | Effect::Delay { .. } => {
                 self.complete(&Target::Lease(lease), response, effect, retention_ms).await?
             }
@@ -164,9 +165,9 @@ impl Keys {
         self.has_completed(lease).await
     }
 
-    /// Stores the refusal of a change, cancels the reservation that has lost its booking by it, and
-    /// writes the event of that `operation` after the key's. It may be repeated as
-    /// [`Keys::finalize`].
+    /// Stores the refusal of a change and cancels the reservation, because its booking is gone too.
+    /// It writes a `reservation.cancelled` event for `operation` after the key's own event. Like
+    /// [`Keys::finalize`], it is safe to repeat.
     #[doc(hidden)]
     pub async fn finalize_and_cancel(
         &self,
@@ -238,8 +239,8 @@ impl Keys {
         retention_ms: i64,
     ) -> Result<Transition, StoreError> {
         let tx = self.db.begin().await?;
-        // The reservation first, then the key: the claim of the next change locks them in this
-        // order.
+        // Lock the reservation before the key. The claim of a change uses the same order, so the
+        // two cannot deadlock.
         let done = apply(&tx, effect).await? && target.store(&tx, response, retention_ms).await?;
         if !done {
             tx.rollback().await?;
@@ -273,7 +274,8 @@ statement!(
 );
 const WRITE_RESERVATION: &str = "write reservation";
 
-/// Returns false if the reservation is not as the claim saw it.
+/// Writes the effect to the reservation. Returns false if the reservation has changed since the
+/// claim.
 async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError> {
     match effect {
         Effect::Refused => Ok(true),
@@ -282,7 +284,8 @@ async fn apply(tx: &Transaction<'_>, effect: &Effect) -> Result<bool, StoreError
             Ok(true)
         }
         Effect::Change { after, busy_for_ms } => {
-            // Without `..`, so that the compiler asks whether a change stores a new field.
+            // List every field, so that a new one fails to compile until somebody decides whether a
+            // change stores it.
             let Details {
                 quantity,
                 starts_at,

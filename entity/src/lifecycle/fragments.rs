@@ -8,9 +8,11 @@ pub(super) const UNKNOWN_AND_IDLE: &str = "reference{by_bytes} = $1 AND attempt 
 /// Matches a key that is marked as not sent (`unsent.rs`).
 pub(super) const UNSENT: &str = "state = 'in_progress' AND unsent_attempt = attempt";
 
-/// Begins the next attempt. A worker that vanished may have sent its request until its lease was
-/// over, so it counts as having done so, unless its key is marked as not sent. Then the new attempt
-/// gets the mark. A worker that ended its lease stored when it last sent.
+/// Returns the assignments that begin the next attempt.
+///
+/// A crashed worker may have called at any time during its lease, so `maybe_sent_until_ms` moves to
+/// the end of that lease. There are two exceptions. A key that is marked as not sent passes the
+/// mark on to the new attempt. A worker that ended its own lease has stored the time already.
 pub(super) fn new_attempt() -> String {
     format!(
         "attempt = attempt + 1, lease_ended_at_ms = NULL, unsent_attempt = CASE \
@@ -21,11 +23,12 @@ pub(super) fn new_attempt() -> String {
     )
 }
 
-/// Matches a key without a lease, as it was seen: reference `$1`, attempt `$2`. The number of the
-/// attempt alone is not enough, because it starts again at 1 after the key has expired.
+/// Matches a key that still has reference `$1` and attempt `$2`, for statements that hold no lease.
+/// The attempt alone is not enough, because it restarts at 1 after the key has expired.
 pub(super) const SAME_ATTEMPT: &str = "reference{by_bytes} = $1 AND attempt = $2";
 
-/// `column` becomes the time `ago` milliseconds ago, unless it is later already or `ago` is null.
+/// Returns SQL for the later of `column` and the time `ago` milliseconds ago. If `ago` is null, it
+/// gives `column`.
 pub(super) fn later_of(column: &str, ago: &str) -> String {
     format!(
         "CASE WHEN {ago} IS NULL OR {column} >= {{now}} - {ago} THEN {column} \
@@ -37,7 +40,7 @@ pub(super) fn later_of(column: &str, ago: &str) -> String {
 pub(super) const ITS_WAIT: &str = "waiting_key.digest = idempotency_key.digest \
      AND waiting_key.reference = idempotency_key.reference";
 
-/// A column of the key's row in `waiting_key`. Null if the key does not wait.
+/// Returns a subquery for a column of `waiting_key`. It is null unless the key waits for approval.
 pub(super) fn waiting(column: &str) -> String {
     format!("(SELECT {column} FROM waiting_key WHERE {ITS_WAIT})")
 }

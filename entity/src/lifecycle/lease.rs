@@ -38,9 +38,11 @@ const LAPSED: &str = "lease_until_ms <= {now}";
 statement!(RECHECK = Event::Recheck.as_str(), "{}", recheck("IS NOT TRUE"));
 statement!(RECHECK_WAITING = Event::Recheck.as_str(), "{}", recheck("IS TRUE"));
 
-/// `is_slow` selects the keys that have waited for a decision for long, or all others.
+/// Builds the statement that leases unknown keys for a recheck. `is_slow` is `IS TRUE` to select
+/// the keys that have long waited for approval, and `IS NOT TRUE` to select all others.
 fn recheck(is_slow: &str) -> String {
-    // The `look-again` of an earlier release gives a parked key a next recheck.
+    // Exclude parked keys explicitly, because `keys look-again` of an earlier release can schedule
+    // a recheck for one.
     let due = format!(
         "next_look_at_ms <= {{now}} AND (lease_until_ms IS NULL OR lease_until_ms <= {{now}}) \
          AND parked_at_ms IS NULL AND ({} <= {{now}}) {is_slow}",
@@ -117,8 +119,9 @@ impl Keys {
         self.take(&TAKE_OVER, Origin::TakeOver, token, lease_ms, limit, None).await
     }
 
-    /// As [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first.
-    /// It leaves those that [`Keys::store_item`] has given one of the `paused_items`.
+    /// Like [`Keys::take_over_stale`], for the keys that are marked as not sent, oldest first. It
+    /// skips keys for `paused_items`, whose circuit breakers are open, if [`Keys::store_item`] has
+    /// stored their item.
     #[doc(hidden)]
     pub async fn take_over_unsent(
         &self,
@@ -149,8 +152,8 @@ impl Keys {
         self.take(&RECHECK, Origin::Recheck, token, lease_ms, limit, None).await
     }
 
-    /// As [`Keys::take_for_recheck`], which leaves them: one of the keys that have waited for a
-    /// decision for long.
+    /// Leases one due key that has long waited for approval. [`Keys::take_for_recheck`] skips such
+    /// keys.
     #[doc(hidden)]
     pub async fn take_waiting(
         &self,

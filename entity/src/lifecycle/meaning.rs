@@ -9,18 +9,20 @@ use crate::key::{Fingerprint, Record, State};
 pub enum Meaning {
     /// The retention is over, so the request counts as new.
     Expired(Record),
-    /// An order was refused with other values, so the request counts as new.
+    /// An earlier request for this order had other values and booked nothing. This request replaces
+    /// its key.
     GivesWay(Record),
     /// The request may run again.
     Released(Record),
     /// The worker is gone, so the request may take the key over.
     Lapsed(Record),
-    /// The record answers the request, and there is no work for it.
+    /// The stored key determines the response, such as a replay or a conflict. No work is needed.
     Answers(ClaimResult),
 }
 
 impl Meaning {
-    /// `fingerprints` are those of the request, in each version that this process knows.
+    /// Classifies a stored key. `fingerprints` are those of the request, one per known version of
+    /// the algorithm.
     #[must_use]
     pub fn of(record: Record, fingerprints: &[Fingerprint], is_order: bool) -> Self {
         if record.is_expired() {

@@ -59,8 +59,8 @@ use crate::database::{Database, StoreError, Transaction};
 use crate::key::{KeyDigest, Record};
 use crate::tables::reservation::Reservation;
 
-/// The idempotency keys of a database. Clones share their batches, so a process should make it only
-/// once.
+/// The store of idempotency keys. Create one per process and clone it, because only clones batch
+/// their writes together.
 #[derive(Clone)]
 pub struct Keys {
     db: Database,
@@ -122,7 +122,7 @@ impl Lease {
 pub enum Origin {
     /// Nothing was ever sent under this reference.
     First,
-    /// The key was released: the booking system had no such booking, and that was certain enough.
+    /// The key had been released, because the service trusted that nothing was booked.
     AfterRelease,
     /// An earlier worker stopped or vanished.
     TakeOver,

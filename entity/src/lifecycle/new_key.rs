@@ -1,10 +1,10 @@
-//! What a request brings to its claim.
+//! The input of a claim: the row to insert, its precondition, and the decision to commit.
 
 use std::sync::{Arc, OnceLock};
 
 use crate::key::{Fingerprint, KeyDigest, Operation};
 
-/// A key as a request wants to claim it.
+/// The row to insert when a key is claimed.
 ///
 /// Claiming it again has no further effect: the token tells whether the stored claim is this one.
 /// So a claim whose acknowledgement was lost is simply repeated.
@@ -18,7 +18,7 @@ pub struct NewKey {
     pub fingerprints: Vec<Fingerprint>,
     /// The validated body in the form of RFC 8785.
     pub request: Vec<u8>,
-    /// The reservation. For a creation, a new UUIDv7.
+    /// The id of the reservation. For a creation, it is a new UUIDv7.
     pub reservation_id: String,
     /// A new UUIDv7. For a creation, the same as `reservation_id`.
     pub reference: String,
@@ -31,7 +31,7 @@ pub struct NewKey {
     pub trace: Option<String>,
 }
 
-/// Requires something of the reservation. The statement that claims the key checks it.
+/// The state that the reservation must have. The statement that claims the key checks it.
 #[derive(Debug, Clone)]
 pub enum Precondition {
     /// The reservation is confirmed, no other change of it is unsettled, and it has this version.
@@ -47,8 +47,8 @@ pub enum Precondition {
     },
 }
 
-/// Decides once whether a claim commits or its caller is told that nothing was sent. Clones share
-/// the decision.
+/// Resolves the race between a slow claim and its request's timeout. Either the claim commits, or
+/// the client hears that nothing was sent. The first clone to ask decides.
 #[derive(Debug, Clone, Default)]
 pub struct CommitDecision {
     commits: Arc<OnceLock<bool>>,
@@ -56,21 +56,21 @@ pub struct CommitDecision {
 }
 
 impl CommitDecision {
-    /// New keys without a precondition share their commit with others. If `is_asked_by_batches`,
-    /// they obey the decision too, which on PostgreSQL costs two more round trips. Otherwise a
-    /// refused one may commit all the same, and must be unclaimed.
+    /// Creations are claimed in batches, which check the decision only if `is_asked_by_batches`.
+    /// That check costs two more round trips on PostgreSQL. Without it, a claim may commit after
+    /// its client got an error, and must then be unclaimed.
     #[must_use]
     pub fn new(is_asked_by_batches: bool) -> Self {
         Self { is_asked_by_batches, ..Self::default() }
     }
 
-    /// Returns false if the caller was refused.
+    /// Decides that the claim commits. Returns false if [`Self::refuse`] came first.
     #[must_use]
     pub fn may_commit(&self) -> bool {
         *self.commits.get_or_init(|| true)
     }
 
-    /// Returns false if the claim may commit at any moment.
+    /// Decides that the client gets an error. Returns false if [`Self::may_commit`] came first.
     #[must_use]
     pub fn refuse(&self) -> bool {
         !*self.commits.get_or_init(|| false)

@@ -1,6 +1,8 @@
-//! The key of an order (`POST /reservations/ensure`). A reservation with the order's reference
-//! outranks it, so every claim checks in its own statement that there is none. An earlier check
-//! would go stale, and a later one would leave a key that the release job may send.
+//! Rules for the key of an order (`POST /reservations/ensure`).
+//!
+//! An order that has a reservation must not book again, so the claim's own statement checks that
+//! there is none. An earlier check could be outdated. A later one would leave a key that the
+//! release job may send.
 
 use super::Keys;
 use super::fragments::SAME_ATTEMPT;
@@ -8,9 +10,9 @@ use crate::database::StoreError;
 use crate::database::sql::{Sql, statement};
 use crate::key::{Event, Record, State};
 
-/// The condition that the account has no reservation for the order. The index has only rows with a
-/// reference, and is used only if the statement says so as well. PostgreSQL may turn `NOT EXISTS`
-/// into a scan of the table, but runs this form once per row.
+/// Returns the condition that the account has no reservation for the order. `<> ''` lets the
+/// database use the partial index. The subquery avoids `NOT EXISTS`, which PostgreSQL may turn into
+/// a table scan.
 pub(super) fn has_no_reservation(account: &str, order: &str) -> String {
     format!(
         "(SELECT 1 FROM reservation WHERE reservation.account{{by_bytes}} = {account} \
@@ -19,12 +21,13 @@ pub(super) fn has_no_reservation(account: &str, order: &str) -> String {
     )
 }
 
-/// Whether the key has booked nothing and never will: its refusal is stored, or its release is
-/// final. Then another body may take its place.
+/// Whether a request with other values may replace this key of an order. That requires a stored
+/// refusal or a final release, so that the key can never book.
 #[must_use]
 pub const fn gives_way(record: &Record) -> bool {
     match &record.state {
-        // An erased response may have been a booking. Then its reservation stops the next claim.
+        // An erased response counts as a refusal even if it was a 201. That is safe, because the
+        // reservation then stops the next claim.
         State::Completed { response, .. } => !response.is_success(),
         State::Released { next_check_at_ms, .. } => next_check_at_ms.is_none(),
         State::InProgress { .. } | State::OutcomeUnknown { .. } => false,
@@ -38,8 +41,8 @@ statement!(
 );
 
 impl Keys {
-    /// Ends the retention of a key that [`gives_way`], unless it was claimed again since it was
-    /// `seen`. A crash after this leaves the order as if its key had expired.
+    /// Deletes a replaceable key ([`gives_way`]), unless it was claimed again since `seen` was
+    /// read. A crash after this leaves the order as if its key had expired.
     pub(super) async fn give_way(&self, seen: &Record) -> Result<(), StoreError> {
         self.db
             .execute(&GIVE_WAY, vec![seen.reference.clone().into(), seen.attempt.into()])

@@ -1,8 +1,8 @@
-//! The ways in which a worker leaves a key without a final response.
+//! The transitions without a final response: unclaim, release and mark unknown.
 //!
-//! A duplicate may store a 202 at any moment, and the worker does not hear of that. So a statement
-//! that gives a key up is told whether the worker knows of a 202. If not, a key with one stays.
-//! The commit that gives up a key with a 202 also stores its broken promise.
+//! A duplicate request may store a 202 at any moment without the worker's knowledge. So unclaim and
+//! release leave an accepted key unchanged unless the worker knows of the 202. If they give up an
+//! accepted request, the same commit lists it for operators in `broken_promise`.
 
 use super::fragments::later_of;
 use super::{Keys, Lease, Transition};
@@ -17,8 +17,8 @@ statement!(
     Event::Unclaim.state_filter()
 );
 
-// A webhook is told if a creation is unclaimed, because its caller may have got 202 and may be
-// waiting for an event.
+// The quick path of an unclaim. It skips accepted requests, and creations whose account has a
+// webhook, because those need an entry for operators or an event.
 statement!(
     UNCLAIM_WITHOUT_EVENT = Event::Unclaim.as_str(),
     "DELETE FROM idempotency_key WHERE digest = $1 AND lease_token = $2 \
@@ -28,8 +28,8 @@ statement!(
     Operation::Create.as_str()
 );
 
-// Only the trigger writes events, and it writes `not_booked` for a final release. Nobody sees this
-// state: the same transaction deletes the key. A change has no such event.
+// Marks a creation as released, only to make the trigger write its `not_booked` event. Nobody sees
+// this state, because the same transaction deletes the key.
 statement!(
     TELL_NOT_BOOKED = "tell not booked",
     "UPDATE idempotency_key SET state = 'released', lease_until_ms = NULL, \
@@ -67,7 +67,8 @@ statement!(
     Event::MarkUnknown.state_filter()
 );
 
-/// Runs a statement that gives a key up and returns it.
+/// Runs a statement that unclaims or releases a key. If its request was accepted, also lists it as
+/// given up.
 pub(super) async fn give_up(
     tx: &Transaction<'_>,
     sql: &Sql,
@@ -88,7 +89,8 @@ impl Keys {
         self.try_unclaim(lease, true).await
     }
 
-    /// As [`Keys::unclaim`], but a key with a 202 stays unless the worker `knows_202`.
+    /// Like [`Keys::unclaim`], but leaves an accepted request's key unchanged if the worker does
+    /// not know of its 202.
     #[doc(hidden)]
     pub async fn try_unclaim(
         &self,
@@ -123,7 +125,8 @@ impl Keys {
         self.try_release(lease, last_sent_ms_ago, final_check_in_ms, retention_ms, true).await
     }
 
-    /// As [`Keys::release`], but a key with a 202 stays unless the worker `knows_202`.
+    /// Like [`Keys::release`], but leaves an accepted request's key unchanged if the worker does
+    /// not know of its 202.
     #[doc(hidden)]
     pub async fn try_release(
         &self,

@@ -1,8 +1,9 @@
-//! Keys that are left to a person.
+//! Stops automatic recovery for keys that an operator must settle.
 //!
 //! A restored backup does not know what became of its unsettled keys. Their callers may have booked
-//! again under another reference, or changed a reservation once more. So an operator *parks* them:
-//! a parked key is `outcome_unknown` without a next recheck, which no release sends or releases.
+//! again under another reference, or changed a reservation once more. So an operator *parks* them.
+//! A parked key is `outcome_unknown` with no scheduled recheck, so no version of the service sends
+//! or releases it.
 
 use super::Keys;
 use super::fragments::{SAME_ATTEMPT, waiting};
@@ -11,8 +12,9 @@ use crate::database::sql::{Sql, statement};
 use crate::key::{COLUMNS, Obstacle, Record};
 use crate::tables::operator_action::{OperatorAction, Subject};
 
-// For a released key, this is its claim and "mark unknown" in one statement. The new attempt ends
-// any lease and voids the mark "not sent". The 202 stays, so a release breaks its promise.
+// Incrementing the attempt ends any lease and invalidates the mark *not sent*. An unsettled key
+// keeps its 202, so a later release lists the request as given up. For a released key, this
+// statement combines the transitions "claim" and "mark unknown".
 statement!(
     PARK = "park",
     "UPDATE idempotency_key SET state = 'outcome_unknown', attempt = attempt + 1, \
@@ -33,9 +35,9 @@ statement!(
 
 #[doc(hidden)]
 impl Keys {
-    /// Parks every unsettled creation and change, and every released key before its final check.
-    /// A creation that waits is never sent or released, so it goes on. Returns the parked keys.
-    /// Without an `action` it changes nothing.
+    /// Parks every unsettled creation and change, and every released key before its final check. It
+    /// skips creations that wait for approval, because recovery never sends or releases those.
+    /// Returns the parked keys. Without an `action`, this is a dry run.
     ///
     /// # Errors
     /// [`StoreError`]: all or none are parked. Parking them again is harmless.
@@ -52,7 +54,7 @@ impl Keys {
         Ok(parked)
     }
 
-    /// Puts the key on the list for a person, or takes it off. This changes no decision.
+    /// Sets or clears the obstacle that lists the key for an operator. Recovery goes on either way.
     pub async fn store_obstacle(
         &self,
         seen: &Record,

@@ -23,9 +23,9 @@ use crate::tables::idempotency_key::row::{Column, Entity};
 pub struct KeyFilter {
     pub state: Option<KeyState>,
     pub account: Option<String>,
-    /// Only keys whose reference was made at least this long ago.
+    /// Only keys that were first claimed at least this long ago.
     pub older_than_ms: Option<i64>,
-    /// Only keys whose reference is greater: the last one of the page before.
+    /// The cursor: the last reference of the previous page.
     pub after: Option<String>,
     pub limit: u64,
 }
@@ -33,17 +33,17 @@ pub struct KeyFilter {
 /// The keys that are not settled. Ages are in milliseconds; `None` if there is no such key.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, FromQueryResult)]
 pub struct Backlog {
-    /// Including those whose lease has lapsed.
+    /// Keys in progress, including those with a stale lease.
     pub in_progress: i64,
-    /// In progress, but their worker is gone or has given up.
+    /// Keys in progress whose lease is stale.
     pub lapsed: i64,
-    /// Without those about which the booking system still decides.
+    /// Unknown keys, except those that only wait for approval.
     pub outcome_unknown: i64,
     /// Released keys that wait for their final check.
     pub released: i64,
     pub oldest_lapsed_ms: Option<i64>,
     pub oldest_unknown_ms: Option<i64>,
-    /// Since it expired. The cleanup job deletes it.
+    /// How long the oldest expired key has waited for the cleanup job.
     pub oldest_expired_ms: Option<i64>,
     /// The database's clock, in milliseconds since the Unix epoch.
     pub now_ms: i64,
@@ -78,7 +78,7 @@ statement!(BACKLOG as Sql, {
     )
 });
 
-// Each part has its index.
+// UNION ALL lets each state use its own partial index.
 statement!(FOR_A_PERSON as Sql, {
     let columns = format!("{}, {} AS waiting_since_ms", *COLUMNS, waiting("since_ms"));
     let select = |condition| format!("SELECT {columns} FROM idempotency_key WHERE {condition}");
@@ -95,7 +95,8 @@ statement!(FOR_A_PERSON as Sql, {
     Sql::new("list keys for a person", &format!("{all} ORDER BY created_at_ms LIMIT $1"))
 });
 
-// Every replay and every poll sends one of these, so their text is built only once.
+// These reads are prepared SQL instead of built queries, because every replay and every poll runs
+// one.
 statement!(FIND = "find", "SELECT {} FROM idempotency_key WHERE digest = $1", *COLUMNS);
 statement!(FIND_MANY as BatchSql<1>, {
     let select = format!(
@@ -107,7 +108,7 @@ statement!(FIND_MANY as BatchSql<1>, {
 
 statement!(OF_RESERVATION as Sql, other_keys("find keys", &COLUMNS, "$3", "reservation_id = $3"));
 
-/// Reads that arrive together share a statement.
+/// One key to read. Concurrent reads are batched into one statement.
 pub(super) struct Find(KeyDigest);
 
 impl Batched for Find {
@@ -231,15 +232,16 @@ impl Keys {
             .limit(filter.limit);
         let (db, query) = (self.db.clone(), self.with_clock(query));
         let read = async move { Ok(Record::read_all(&db.select("list keys", &query).await?)) };
-        // Only keys that are not settled have an index of their own.
+        // Completed keys have no index for these filters, so such a list must queue with the other
+        // scans.
         let may_scan = matches!(filter.state, None | Some(KeyState::Completed))
             && (filter.account.is_some() || filter.older_than_ms.is_some());
         if may_scan { self.db.in_turn(read).await } else { read.await }
     }
 
-    /// Lists the keys that will not settle by themselves, oldest first: those without a recheck,
-    /// those with an obstacle, and unknown ones that are older than `patience_ms`. A key that waits
-    /// for a decision has a time of its own.
+    /// Lists the keys that need an operator, oldest first: those without a recheck, those with an
+    /// obstacle, and unknown ones older than `patience_ms`. A key that waits for approval is listed
+    /// at its own `list_at_ms` instead.
     #[doc(hidden)]
     pub async fn for_a_person(
         &self,
@@ -251,7 +253,8 @@ impl Keys {
         Ok(rows.await?.iter().filter_map(read).collect())
     }
 
-    /// Reads the marks of a key. It has none if another attempt has begun since it was `seen`.
+    /// Reads the marks of a key. Returns empty marks if another attempt has begun since `seen` was
+    /// read.
     #[doc(hidden)]
     pub async fn marks(&self, seen: &Record) -> Result<Marks, StoreError> {
         let same = Entity::find()

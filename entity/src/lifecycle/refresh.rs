@@ -35,10 +35,11 @@ statement!(
 );
 
 impl Keys {
-    /// Cancels the reservation as it was `seen` before the booking system was asked. The same
-    /// commit writes the event and the audit row. Returns false, and stores nothing, if the
-    /// reservation has changed since or a change is under way: the answer may be outdated, and the
-    /// worker of that change could never store its outcome.
+    /// Cancels a reservation whose booking is gone, and commits the event and the audit entry with
+    /// it. `seen` is the reservation as it was read before the lookup.
+    ///
+    /// Returns false and stores nothing if the reservation has changed since, or has an unsettled
+    /// change. The lookup may then be outdated, and that change could never store its outcome.
     ///
     /// # Errors
     /// [`StoreError`]: nothing or everything was stored.
@@ -66,7 +67,8 @@ impl Keys {
             there.details.ends_at.map(Timestamp::micros).into(),
             there.booking_id.clone().into(),
         ];
-        // Receivers take `refreshReservation` for a cancellation.
+        // Name the operation `changeReservation`, because webhook receivers treat every
+        // `refreshReservation` as a cancellation.
         let event = ("reservation.changed", Operation::Change.as_str());
         self.follow(seen, &CHANGE, values, event, action).await
     }
@@ -81,10 +83,9 @@ impl Keys {
     ) -> Result<bool, StoreError> {
         let values = [vec![seen.id.clone().into(), seen.version.into()], values].concat();
         let tx = self.db.begin().await?;
-        // The claim of a change locks the reservation too. So it has committed before the second
-        // statement begins, or it will see the new status and version.
-        // One statement would not do: after waiting for the lock, PostgreSQL does not read other
-        // tables again.
+        // Update first, and then look for an unsettled change. Its claim locks the reservation too,
+        // so it has either committed by then or will see the new version. This needs two
+        // statements, because PostgreSQL does not read other tables again after waiting for a lock.
         if tx.execute(update, values).await? == 0
             || !tx.query(&UNSETTLED_CHANGE, vec![seen.id.clone().into()]).await?.is_empty()
         {

@@ -27,7 +27,7 @@ statement!(
 );
 
 impl Keys {
-    /// The operator wants the release job to look up the booking again on its next run.
+    /// Makes the key's recheck due now, at an operator's request.
     ///
     /// # Errors
     /// [`StoreError`]: read the key again to see what happened.

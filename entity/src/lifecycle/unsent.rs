@@ -1,4 +1,4 @@
-//! The mark *not sent*, which lets a 202 outlive its worker.
+//! The mark *not sent*, which lets another worker send an accepted request after a crash.
 //!
 //! A worker that vanished counts as having sent its request, unless its key has this mark. So a
 //! stale mark would book twice, and three things keep it true:
@@ -16,7 +16,7 @@ use crate::database::sql::{Sql, statement};
 use crate::database::{Database, StoreError};
 use crate::key::{Event, KeyDigest, Operation, Record};
 
-/// What a worker says about its request.
+/// A write that sets or removes the mark *not sent*.
 #[doc(hidden)]
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Mark {
@@ -27,7 +27,7 @@ pub enum Mark {
         /// Ends the lease, and lets the next worker take over after this time.
         leave_for_ms: Option<i64>,
     },
-    /// The worker is about to send. A closed order refuses this.
+    /// Removes the mark, because the worker is about to call. This fails if the order is closed.
     Sending,
 }
 
@@ -62,7 +62,7 @@ statement!(
     "UPDATE idempotency_key SET unsent_item = $3 WHERE digest = $1 AND lease_token = $2"
 );
 
-/// In a rush, marks arrive together as claims do, and share a statement.
+/// One write of the mark. Concurrent writes are batched into one statement.
 pub(super) struct Write {
     lease: Lease,
     version: i64,
@@ -108,8 +108,8 @@ impl Batched for Write {
 }
 
 impl Keys {
-    /// Sets or removes the mark. `version` begins at 1 in each attempt, and rises with each write.
-    /// Only a key whose caller has a 202 gets a mark, so each write stores that too.
+    /// Sets or removes the mark *not sent*. `version` begins at 1 in each attempt, and rises with
+    /// each write. Only accepted requests get the mark, so each write also stores the 202.
     ///
     /// # Errors
     /// [`StoreError`]: the write may or may not be stored. Repeat it with the same version.
@@ -123,14 +123,15 @@ impl Keys {
         self.marks.commit(&self.db, Write { lease: lease.clone(), version, mark }).await
     }
 
-    /// Whether a cancellation could withdraw this key now. Only [`Keys::refuse_unsent`] decides the
-    /// race with its worker.
+    /// Whether this is a change that is marked as not sent, so that a cancellation may withdraw it.
+    /// Its worker may still win the race, which [`Keys::refuse_unsent`] decides.
     #[doc(hidden)]
     pub async fn is_unsent_change(&self, key: &Record) -> Result<bool, StoreError> {
         Ok(key.operation == Operation::Change && self.marks(key).await?.is_unsent)
     }
 
-    /// Lets [`Keys::take_over_unsent`] pass over this key while its item is paused.
+    /// Stores the key's item, so that [`Keys::take_over_unsent`] can skip the key while that item's
+    /// circuit breaker is open.
     #[doc(hidden)]
     pub async fn store_item(&self, lease: &Lease, item_code: &str) -> Result<(), StoreError> {
         let values = vec![lease.digest.into(), lease.token.clone().into(), item_code.into()];

@@ -1,5 +1,5 @@
-//! Keys whose request the booking system has, and about which it still decides. Their states stay
-//! `in_progress` and `outcome_unknown`, so every release knows them.
+//! Keys whose request waits for approval in the booking system. They get a row in `waiting_key`
+//! instead of a new state, so that earlier releases can still read them.
 
 use std::sync::Arc;
 
@@ -18,7 +18,8 @@ use crate::tables::waiting_key::{Column, Entity, Model};
 
 const UNSETTLED: &str = "state IN ('in_progress', 'outcome_unknown')";
 
-// The request has arrived, so it is neither "not sent" nor a promise at risk.
+// The request has reached the booking system, so clear the mark *not sent* and the time of its
+// first failure.
 statement!(
     NOTE_SEND = "note waiting",
     "UPDATE idempotency_key SET maybe_sent_until_ms = {}, unsent_attempt = NULL, \
@@ -32,7 +33,7 @@ statement!(
     "UPDATE idempotency_key SET was_pending = $3 WHERE digest = $1 AND lease_token = $2"
 );
 
-// A takeover or a recheck, before its time.
+// Leases an unsettled key that has no live lease, even if its recheck is not due yet.
 statement!(
     TAKE_NOW = "take waiting",
     "UPDATE idempotency_key SET {}, lease_token = $3, lease_until_ms = {{now}} + $4 \
@@ -42,7 +43,8 @@ statement!(
     *COLUMNS
 );
 
-// As for parking, this is a claim and "mark unknown" in one statement.
+// Moves a released key to `outcome_unknown`, which combines the transitions "claim" and "mark
+// unknown".
 statement!(
     REOPEN = "reopen",
     "UPDATE idempotency_key SET state = 'outcome_unknown', attempt = attempt + 1, \
@@ -56,7 +58,8 @@ statement!(
      AND {UNSETTLED} AND obstacle IS NULL AND parked_at_ms IS NULL) = 1"
 );
 
-// A key that an earlier release has released keeps its row, so that no retry sends it.
+// Deletes the rows of keys that are completed or gone. A key that an older version has released
+// keeps its row, which stops a retry from booking again.
 statement!(
     DELETE_ENDED = "delete waiting keys",
     "DELETE FROM waiting_key WHERE (SELECT 1 FROM idempotency_key WHERE {ITS_WAIT} \
@@ -100,7 +103,7 @@ impl Keys {
         Ok(Some((row, maybe_sent_until_ms)))
     }
 
-    /// Stores how the booking is before the first send of this change.
+    /// Stores the state that the booking had before this change was sent.
     pub async fn store_before_change(
         &self,
         lease: &Lease,
@@ -110,14 +113,14 @@ impl Keys {
         Ok(Transition::from_rows(self.db.execute(&NOTE_WAS_PENDING, values).await?))
     }
 
-    /// The row of this key, whatever its state.
+    /// Returns the key's row in `waiting_key`, even if the key is settled by now.
     pub async fn waiting(&self, key: &Record) -> Result<Option<Model>, StoreError> {
         let query = Entity::find_by_id(key.digest.as_bytes().to_vec())
             .filter(Column::Reference.eq(&key.reference));
         Ok(self.db.all("find waiting key", &query.into_query()).await?.pop())
     }
 
-    /// The creation or the change of this reservation that waits, unless it is parked.
+    /// Finds the reservation's creation or change that waits for approval, unless it is parked.
     pub async fn find_waiting(&self, reservation_id: &str) -> Result<Option<Record>, StoreError> {
         let key = match self.find_unsettled_change(reservation_id).await? {
             Some(change) => Some(change),
@@ -129,14 +132,15 @@ impl Keys {
         }
     }
 
-    /// Whether the key is unsettled, waits, and is not parked. A later attempt does not change that.
+    /// Whether the key is unsettled, waits for approval, and is not parked.
     pub async fn is_waiting(&self, key: &Record) -> Result<bool, StoreError> {
         Ok(matches!(key.key_state(), KeyState::InProgress | KeyState::OutcomeUnknown)
             && self.waiting(key).await?.is_some()
             && !self.marks(key).await?.is_parked)
     }
 
-    /// Leases an unsettled key as it was `seen`, unless a worker has it.
+    /// Leases an unsettled key. Returns `None` if it has a live lease, is parked, or has changed
+    /// since `seen` was read.
     pub async fn take_now(
         &self,
         seen: &Record,
@@ -155,15 +159,15 @@ impl Keys {
         Ok(Some(LeasedKey { lease, origin, record, before: None }))
     }
 
-    /// The final check has found a pending booking, so the release was too early. A recheck follows
-    /// at once. A key that has moved since it was `seen` stays as it is.
+    /// Undoes a release after the final check found a pending booking, and schedules an immediate
+    /// recheck. Does nothing if the key has changed since `seen` was read.
     pub async fn reopen(&self, seen: &Record) -> Result<(), StoreError> {
         let values = vec![seen.reference.clone().into(), seen.attempt.into()];
         self.db.execute(&REOPEN, values).await.map(drop)
     }
 
-    /// The keys that wait for nothing but the decision. [`Keys::backlog`] does not count them as
-    /// unknown.
+    /// Counts the keys that wait for approval and have no other problem. [`Keys::backlog`] does not
+    /// count them as unknown.
     pub async fn count_waiting(&self) -> Result<i64, StoreError> {
         let row = self.db.read(&COUNT, Vec::new()).await?.pop();
         Ok(row.map(|row| row.try_get_by_index(0)).transpose()?.unwrap_or_default())

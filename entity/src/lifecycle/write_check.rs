@@ -1,4 +1,4 @@
-//! Readiness: could a booking be stored right now, its claim and its outcome?
+//! The readiness check: tests whether the database could store a claim and its outcome now.
 
 use sea_orm::Value;
 use uuid::Uuid;
@@ -37,10 +37,11 @@ statement!(
     "DELETE FROM reservation WHERE id{{by_bytes}} = $1"
 );
 
-/// As much as a claim may carry with the default `BODY_LIMIT` of 64 KiB. An update in place would
-/// succeed on a full disk.
+/// The size of the test key's request: the default `BODY_LIMIT`. A small write could fit into an
+/// existing page, and so succeed on a full disk.
 const REQUEST_BYTES: usize = 64 * 1024;
-/// Few pages have room for a row of this size, so the table of reservations must be able to grow.
+/// The size of the test reservation's note. It rarely fits into an existing page, so the check
+/// proves that the table can grow.
 const NOTE_CHARACTERS: usize = 1600;
 
 impl Keys {
@@ -78,8 +79,8 @@ impl Keys {
     }
 }
 
-/// PostgreSQL compresses long values, so blanks would take no space. Xorshift is the cheapest
-/// filler that it cannot compress.
+/// Returns pseudo-random filler bytes (xorshift). PostgreSQL would compress a constant filler, and
+/// the check would then need no space.
 fn incompressible() -> Vec<u8> {
     let (mut filling, mut state) = (Vec::with_capacity(REQUEST_BYTES), 0x9e37_79b9_7f4a_7c15_u64);
     while filling.len() < REQUEST_BYTES {

@@ -1,9 +1,10 @@
-//! Decides what a lookup proves. These functions are pure, and the model checker calls them.
+//! Decides whether a lookup is recent enough to act on. These functions are pure, and the model
+//! checker calls them.
 //!
-//! A search may lag, and a cache may answer with an old copy. So each result has a [`Stamp`] with the
-//! time that it speaks for, and each booking has its [`Writes`]. **A result is believed if all our
-//! writes were visible by that time, or if it shows something that only our last write can have
-//! caused.** Otherwise the caller repeats the lookup.
+//! A search may lag, and a cache may return an old copy. So each result has a [`Stamp`] with the
+//! time of its data, and [`Writes`] has the times of our writes to the booking. **A result is
+//! trusted if all our writes were visible by that time, or if it shows something that only our last
+//! write can have caused.** Otherwise the caller repeats the lookup.
 //!
 //! Each use of a lookup has its own function here, and a row in the table of tests. The comparisons
 //! that they share are private, so no caller has to choose among them.
@@ -14,7 +15,8 @@ use std::time::Duration;
 
 use entity::tables::change_history::ChangeHistory;
 
-/// Proxies that cache nothing still report the duration of the request and the skew of their clock.
+/// An `Age` up to this much above the request's duration does not prove a cache. Proxies that cache
+/// nothing still report that duration, plus their clock skew.
 const AGE_WITHOUT_CACHE_MS: i64 = 5_000;
 
 /// Makes a wait a little longer, because clocks and timers round to milliseconds.
@@ -40,14 +42,16 @@ impl Stamp {
         i64::from(self.age_s.unwrap_or(0)) * 1000
     }
 
-    /// The time that the result speaks for. Caches round `Age` down.
+    /// Returns the time of the result's data. An `Age` above 0 counts one second more, because
+    /// caches round it down.
     #[must_use]
     pub fn as_of_ms(self) -> i64 {
         self.began_ms - if self.age_ms() > 0 { self.age_ms() + 1000 } else { 0 }
     }
 
-    /// How much later a lookup with the same `Age` must begin to show a write. `None`: this one shows
-    /// it, or its `Age` is too high for a short wait.
+    /// Returns how long to wait until a lookup with the same `Age` would show the write. Returns
+    /// `None` if this one shows it already, or if it comes from a real cache, where a short wait
+    /// would not help.
     #[must_use]
     pub fn delay_to_show(self, written_at_ms: i64) -> Option<Duration> {
         if self.shows_write(written_at_ms, 0) || !self.is_uncached() {
@@ -58,13 +62,13 @@ impl Stamp {
         Some(Duration::from_millis(delay_ms.unsigned_abs()))
     }
 
-    /// Whether the response is no copy from before this time.
+    /// Whether the response is not a cached copy from before `at_ms`. It treats `Age: 0` as fresh.
     fn follows(self, at_ms: i64) -> bool {
         self.age_ms() == 0 || self.as_of_ms() >= at_ms
     }
 
-    /// Whether the result cannot show the values from before a write. Where the search does not
-    /// lag, nothing else allows for the copy of the last second, which has `Age: 0`.
+    /// Whether the result certainly includes a write made at `at_ms`, if the search lags by
+    /// `lag_ms`. Unlike [`Stamp::follows`], it assumes that a copy with `Age: 0` is one second old.
     fn shows_write(self, at_ms: i64, lag_ms: i64) -> bool {
         match self.age_s {
             None => lag_ms == 0 || self.began_ms >= at_ms + lag_ms,
@@ -72,7 +76,7 @@ impl Stamp {
         }
     }
 
-    /// Whether a proxy without a cache can have sent this `Age`.
+    /// Whether the `Age` is so low that it does not indicate a cache.
     fn is_uncached(self) -> bool {
         self.age_ms() <= self.took_ms + AGE_WITHOUT_CACHE_MS
     }
@@ -82,51 +86,55 @@ impl Stamp {
         self.age_ms() <= window_ms || self.is_uncached()
     }
 
-    /// Whether no cache hides the effect of a call with an unknown outcome. A restored database may
-    /// not know of the call, so without one no cached copy counts.
+    /// Whether the response is not a cached copy from before the end of the call's in-flight
+    /// window. If we know of no call, any cached copy is rejected, because a restored database may
+    /// have lost one.
     fn follows_window(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
         called_at_ms.map_or(self.is_uncached(), |at_ms| self.follows(at_ms + window_ms))
     }
 
-    /// As [`Stamp::follows`], for a caller that also compares the values with that write. Many
-    /// proxies always send `Age: 1`, and that must not delay every request.
+    /// Like [`Stamp::follows`], but also accepts `Age: 1`, which many proxies always send. That is
+    /// safe only if the caller also compares the values with its last write.
     fn nearly_follows(self, at_ms: i64) -> bool {
         self.age_ms() <= 1000 || self.follows(at_ms)
     }
 }
 
-/// The uses of workers and adapters.
+/// The conditions that workers and adapters ask for.
 impl Stamp {
-    /// Whether the result can check a refusal. A copy with `Age: 0` may be from just before a change
-    /// or a cancellation. A new reference rarely has one, and "sold out" must stay quick.
+    /// Whether the lookup is recent enough to verify a refusal at `at_ms`. For a change or a
+    /// cancellation, a copy with `Age: 0` may predate the call. Creations accept it, because a new
+    /// reference is rarely cached, and "sold out" must stay quick.
     pub(crate) fn may_check_refusal(self, at_ms: i64, creates: bool) -> bool {
         if creates { self.follows(at_ms) } else { self.shows_write(at_ms, 0) }
     }
 
-    /// Whether an outdated result is so young that a lookup in a few seconds may count.
+    /// Whether to repeat an outdated lookup in a few seconds. That helps only if no real cache
+    /// keeps the copy.
     pub(crate) fn may_catch_up_soon(self) -> bool {
         self.is_uncached()
     }
 
-    /// Whether an absence allows the first call of a key. A restored database may have forgotten an
-    /// earlier call.
+    /// Whether a "not found" allows booking when we know of no earlier call. A cached one does not,
+    /// because a restored database may have lost that call.
     pub(crate) fn may_allow_first_call(self) -> bool {
         self.is_uncached()
     }
 
-    /// Whether an absence may go to a caller that gets no stamp.
+    /// Whether a "not found" may be returned through the public adapter interface. That interface
+    /// has no stamp, so the result must not be cached.
     pub(super) fn may_report_absence_unstamped(self) -> bool {
         self.follows(self.began_ms)
     }
 
-    /// Whether the result shows what a call with an unknown outcome has finally left. The caller
-    /// itself waits for the end of the in-flight window.
+    /// Whether the result may settle a call with an unknown outcome. This only rules out an old
+    /// cached copy, so the caller must itself wait out the in-flight window.
     pub(crate) fn may_settle_call(self, called_at_ms: Option<i64>, window_ms: i64) -> bool {
         self.follows_window(called_at_ms, window_ms)
     }
 
-    /// Whether a write may name the id of a row. Some systems give the id of a deleted booking to
-    /// the next one.
+    /// Whether a write may use the booking id from this result. A cached id is unsafe, because some
+    /// systems give the id of a deleted booking to the next one.
     pub(crate) fn may_write_to_id(self) -> bool {
         self.is_uncached()
     }
@@ -146,7 +154,7 @@ impl Stamp {
         self.follows(writes.last_ms())
     }
 
-    /// Whether a worker may confirm the hold that its waiting request has become.
+    /// Whether the result is recent enough to confirm a hold that replaced our pending booking.
     pub(crate) fn may_confirm_hold(self, writes: &Writes) -> bool {
         self.follows(writes.last_ms())
     }
@@ -166,7 +174,8 @@ pub enum TicketComparison {
     NotCancelled,
 }
 
-/// The uses of routes and operators. `lag_ms` is the adapter's `lags_for`.
+/// The conditions that routes and operators ask for. `lag_ms` is how long the system's search can
+/// lag.
 impl Stamp {
     /// Whether the `Age` alone forbids showing the result to a caller.
     #[must_use]
@@ -174,7 +183,8 @@ impl Stamp {
         lag_ms > 0 && !self.is_current(window_ms)
     }
 
-    /// Whether the booking is no copy from before the last change or the cancellation.
+    /// Whether a caller may see this booking. It must not be a cached copy from before our last
+    /// change or cancellation.
     #[must_use]
     pub fn may_show_ticket(self, comparison: TicketComparison, history: &ChangeHistory) -> bool {
         match comparison {
@@ -206,8 +216,9 @@ impl Stamp {
         self.may_follow_staff(history, lag_ms) && self.may_report_difference(history)
     }
 
-    /// Whether an operator may make a reservation from the result. A restored database may have
-    /// forgotten a cancellation, so no cached copy counts. `cancelled_at_ms` is one that it knows of.
+    /// Whether an operator may adopt the booking in this result. It must not be cached, because a
+    /// restored database may have lost its cancellation. `cancelled_at_ms` is the time of a
+    /// cancellation that we do know of.
     pub(crate) fn may_adopt(self, cancelled_at_ms: Option<i64>, window_ms: i64) -> bool {
         self.is_uncached() && self.follows_window(cancelled_at_ms, window_ms)
     }
@@ -218,12 +229,12 @@ impl Stamp {
     }
 }
 
-/// Our writes to one booking. They are derived from columns that every release writes.
+/// The times of our writes to one booking. They come from columns that every release writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Default)]
 pub struct Writes {
     /// The in-flight window: `BOOKING_TIMEOUT` + `ABSENT_AFTER`.
     pub window_ms: i64,
-    /// The adapter's `lags_for`.
+    /// How long the system's search can lag behind a write.
     pub lag_ms: i64,
     /// When the reservation was last stored.
     pub stored_at_ms: Option<i64>,
@@ -237,7 +248,8 @@ pub struct Writes {
     pub withdrawn_at_ms: Option<i64>,
     /// An earlier version of the reservation had the values that this change asks for.
     pub goes_back: bool,
-    /// The booking had those values shortly before this change, or may have had them.
+    /// The booking may have had the requested values just before this change, for example after an
+    /// edit by staff.
     pub had_values: bool,
 }
 
@@ -247,7 +259,7 @@ impl Writes {
         at_ms.is_some_and(|at_ms| stamp.as_of_ms() < at_ms + self.window_ms)
     }
 
-    /// Whether no call of this key could take effect any more, or be hidden by a lag.
+    /// Whether the result's data is from after the in-flight window of this key's last call.
     pub(crate) fn have_arrived(&self, stamp: Stamp) -> bool {
         !self.is_in_window(stamp, self.called_at_ms)
     }
@@ -257,7 +269,8 @@ impl Writes {
         !self.is_in_window(stamp, self.called_at_ms.max(self.withdrawn_at_ms))
     }
 
-    /// Whether the last withdrawal has an unknown outcome. Such a call is recorded after its mark.
+    /// Whether the last withdrawal has an unknown outcome. Only then is a call recorded at or after
+    /// `withdrawn_at_ms`.
     pub(crate) fn doubt_withdrawal(&self) -> bool {
         self.withdrawn_at_ms.is_some_and(|at_ms| self.called_at_ms >= Some(at_ms))
     }
@@ -267,7 +280,8 @@ impl Writes {
         self.answered_at_ms.or(self.called_at_ms).or(self.stored_at_ms).unwrap_or(i64::MIN)
     }
 
-    /// Whether the result cannot show an earlier version that had the requested values.
+    /// Whether the result is too recent to be an earlier version that happened to have the
+    /// requested values.
     pub(crate) fn rule_out_earlier_version(&self, stamp: Stamp) -> bool {
         let replaced_at_ms = self.stored_at_ms.max(self.changed_at_ms).filter(|_| self.goes_back);
         replaced_at_ms.is_none_or(|at_ms| stamp.shows_write(at_ms, self.lag_ms))

@@ -1,5 +1,5 @@
-//! Cancellations that no `DELETE` carries: those of a request that was never booked, and of an
-//! operator or the release job.
+//! Withdraws requests that were never sent, and cancels reservations for operators and the release
+//! job.
 
 use std::sync::Arc;
 
@@ -28,7 +28,7 @@ use crate::process::boot_clock::{BootInstant, millis};
 #[derive(Debug)]
 pub struct CancelKey {
     pub digest: KeyDigest,
-    /// The absent body in the form of RFC 8785.
+    /// The canonical form (RFC 8785) of a request without a body: `null`.
     pub body: Vec<u8>,
     pub fingerprints: Vec<Fingerprint>,
 }
@@ -42,8 +42,7 @@ impl CancelKey {
     }
 }
 
-/// What the stored response to a cancellation says, unless it is the 204. A refusal is replayed
-/// only if nobody has heard it, or if the database's clock steps back.
+/// Returns the refusal in the stored response to a cancellation, or `None` for a 204.
 #[must_use]
 pub fn refusal_in(status: u16, body: &[u8]) -> Option<Refusal> {
     #[derive(Default, Deserialize)]
@@ -59,8 +58,7 @@ pub fn refusal_in(status: u16, body: &[u8]) -> Option<Refusal> {
 
 #[doc(hidden)]
 impl Settler {
-    /// Makes sure that the key of this `creation` books nothing any more. Returns false if it still
-    /// may.
+    /// Stops this `creation` from booking later. Returns false if it may still book.
     ///
     /// A key that is finally released, or marked as not sent, gets a stored refusal. Otherwise a
     /// late retry or its worker would book what the caller has cancelled.
@@ -98,7 +96,7 @@ impl Settler {
     /// # Errors
     /// [`StoreError`]: the refusal may be stored.
     pub async fn withdraw_change(&self, change: &Record) -> Result<bool, StoreError> {
-        // The cancellation can still fail, so this does not call the reservation cancelled.
+        // Do not say that the reservation is cancelled, because the cancellation can still fail.
         let detail =
             "A request to cancel the reservation withdrew this change. Nothing was changed.";
         let refusal = Refusal { detail: Some(detail.into()), ..Refusal::default() };
@@ -142,7 +140,8 @@ impl Settler {
         reservation: &Reservation,
     ) -> Result<Cancelled, StoreError> {
         let Reservation { account, id, version, .. } = reservation;
-        // The version is read after the key, and cannot change while that key is unsettled.
+        // Withdraw an unsent change only if the reservation still has the expected version. Read
+        // the version after the key, because it cannot change while that key is unsettled.
         if let Some(change) = self.keys().find_unsettled_change(id).await?
             && self.keys().is_unsent_change(&change).await?
             && let Some(current) = reservation::find(self.keys().db(), account, id).await?
@@ -150,7 +149,8 @@ impl Settler {
         {
             self.withdraw_change(&change).await?;
         }
-        // As for a request, the turn comes before the claim. So no key waits without a send.
+        // Wait for the slot before the claim, as a request does, so that a crash during the wait
+        // leaves no key.
         let lane = Lane::of_cancellations(account, &reservation.details.item_code);
         let mut place = self.gate().line_up(lane, Priority::Settling);
         if timeout(self.settings().answer_within, place.wait()).await != Ok(true) {

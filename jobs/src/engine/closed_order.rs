@@ -28,16 +28,17 @@ use super::settle::{SHORT_PAUSE, Settler};
 use crate::booking::adapter::Fault;
 use crate::gate::{Kind, Lane};
 
-/// The cancellations of one order that are under way at once.
+/// The most bookings of one order that a check cancels concurrently.
 const AT_ONCE: usize = 32;
 
-/// A person is told of a cancellation that has not succeeded for this long, although it goes on.
+/// A cancellation that has not succeeded after this time is listed for an operator. The retries go
+/// on.
 pub(super) const PATIENCE_MS: i64 = 60_000;
 
-/// What a closed order still has.
+/// The bookings and keys of a closed order that remain to be cancelled.
 #[derive(Debug)]
 pub struct LeftOfOrder {
-    /// Its confirmed reservations, or one batch of them.
+    /// The order's confirmed reservations, up to one batch.
     pub confirmed: Vec<Reservation>,
     /// A key of the order may still book.
     pub may_book: bool,
@@ -47,17 +48,19 @@ pub struct LeftOfOrder {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Progress {
     Cancelled,
-    /// A booking stands, and asking again would not help.
+    /// The booking system refused, so a booking stays active and retries would not help.
     Refused,
     /// The release job checks again.
     GoesOn,
 }
 
 impl Progress {
-    /// `bookings` has one result for each of [`LeftOfOrder::confirmed`].
+    /// Combines the results of an order's cancellations. `bookings` has one for each of
+    /// [`LeftOfOrder::confirmed`].
     #[must_use]
     pub fn of_order(bookings: &[Self], may_book: bool) -> Self {
-        // A full batch may hide more bookings, but a full batch of refusals would come up forever.
+        // After a full batch, check again for more bookings. If all were refused, stop, because the
+        // next check would read the same batch.
         let has_more = bookings.len() == AT_ONCE && bookings.contains(&Self::Cancelled);
         if may_book || has_more || bookings.contains(&Self::GoesOn) {
             Self::GoesOn
@@ -71,12 +74,13 @@ impl Progress {
 
 #[doc(hidden)]
 impl Settler {
-    /// Withdraws the keys of an order that is closed already, and finds what is left to cancel.
+    /// Withdraws the keys of a closed order, and finds what is left to cancel.
     ///
-    /// A creation under a caller's own key counts like the key of the order. But the closing does
-    /// not stop its claim, so one that is claimed after this read goes unnoticed.
+    /// This includes ordinary `POST /reservations` with the order's number. Closing does not block
+    /// their claims, so this check misses one that is claimed later.
     pub async fn left_of_order(&self, order: &OrderId) -> Result<LeftOfOrder, StoreError> {
-        // The keys are read first. One that books before the last read still counts as open.
+        // Read the keys before the reservations, so that a booking that completes in between shows
+        // in at least one read.
         let digest = order.digest();
         let own = self.keys().find(&digest).await?.filter(|key| !key.is_expired());
         let mut keyed = self.keys().unsettled_of_order(order).await?;
@@ -91,8 +95,8 @@ impl Settler {
         Ok(LeftOfOrder { confirmed, may_book })
     }
 
-    /// Stores the result of a check. The bookings that it has left are noted first, so no check
-    /// ends without a trace.
+    /// Stores the result of a check. It first lists the bookings that are still active, so that a
+    /// crash cannot end the checks and hide them from operators.
     ///
     /// # Errors
     /// [`StoreError`]: the release job checks the order once more.
@@ -127,7 +131,7 @@ impl Settler {
         }
     }
 
-    /// The release job's check.
+    /// Checks a closed order for the release job, and cancels its remaining bookings.
     pub(crate) async fn cancel_order(&self, check: &OrderCheck) -> Result<(), StoreError> {
         let left = self.left_of_order(&check.order).await?;
         let ends = join_all(left.confirmed.iter().map(|one| self.cancel_if_due(check, one))).await;
@@ -140,7 +144,8 @@ impl Settler {
         check: &OrderCheck,
         booked: &Reservation,
     ) -> Result<Progress, StoreError> {
-        // The checks may go on for days because of another key, and each refusal sends an event.
+        // Do not repeat a refused cancellation. Another key may keep the checks going for days, and
+        // each refusal sends a webhook event.
         if standing_booking::was_refused(self.keys().db(), check, &booked.id).await? {
             return Ok(Progress::Refused);
         }

@@ -15,9 +15,10 @@ use crate::gate::{CallResult as _, Kind, Lane, Priority};
 use crate::process::boot_clock::millis;
 
 impl Settler {
-    /// Looks up the booking of a released key, and cancels a late hold: nobody will confirm it. A
-    /// retry may claim the key at this moment. So the key first gets a new reference, under which
-    /// any later worker books, and only if it is still released.
+    /// Looks up the booking of a released key, and cancels a hold that arrived late.
+    ///
+    /// A retry may claim the key at this moment, and we must not cancel its booking. So the key
+    /// first gets a new reference for later workers, which succeeds only if it is still released.
     async fn look_up_released(&self, record: &Record, slots: &Slots) -> Lookup {
         let reference = match self.latest_reference(record.operation, &record.reservation_id).await
         {
@@ -53,7 +54,8 @@ impl Settler {
                 match booking_reference::note_released(self.keys().db(), record, &next).await {
                     Ok(true) => match booking.cancel(&context, &record.reference).await {
                         Sent::Done { .. } => Lookup::HoldCancelled,
-                        // It expires by itself.
+                        // The cancellation failed. Check again later; the hold also expires by
+                        // itself.
                         _ => Lookup::Unknown(Fault::Undecided),
                     },
                     Ok(false) | Err(_) => Lookup::Held,
@@ -85,7 +87,7 @@ impl Settler {
             }
         });
         if let Some(obstacle) = looked.fault().and_then(Fault::obstacle) {
-            // If this fails, the next final check notes it.
+            // Ignore a failure, because the next final check stores the obstacle again.
             let _ = keys.store_obstacle(record, Some(obstacle)).await;
         }
         let stored = match &looked {

@@ -19,7 +19,7 @@ use sha2::{Digest, Sha256};
 use crate::booking::{Reason, Refusal};
 
 pub const JSON: &str = "application/json";
-/// RFC 9457.
+/// The media type of problem details (RFC 9457).
 pub const PROBLEM_JSON: &str = "application/problem+json";
 
 /// State of a reservation.
@@ -129,12 +129,13 @@ pub struct Problem {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Representation {
     pub body: Vec<u8>,
-    /// With its quotes.
+    /// The entity tag, including its quotes.
     pub etag: String,
 }
 
 impl Representation {
-    /// serde writes the bytes, because poem-openapi would sort the members.
+    /// Serializes the body and computes its entity tag. It uses serde, because poem-openapi would
+    /// reorder the fields.
     #[must_use]
     pub fn of(body: &impl Serialize) -> Self {
         let body = json(body);
@@ -156,8 +157,8 @@ pub fn stored_details(record: &Record) -> Result<Details, UnreadableRequest> {
         .map_err(UnreadableRequest)
 }
 
-/// As [`stored_details`], with the extras. The key of a change has none: they are those of its
-/// reservation.
+/// Like [`stored_details`], but also returns the contact and the metadata. They are empty for the
+/// key of a change.
 ///
 /// # Errors
 /// This release did not write the record.
@@ -238,7 +239,7 @@ impl ReservationBody {
             reserved_by,
             starts_at,
         } = details;
-        // Names every field, so that the compiler asks how to show a new one.
+        // List every field, so that a new one fails to compile until the response shows it.
         let Extras { contact, metadata } = extras;
         let created_at = Timestamp::from_millis(created_at_ms).into();
         Self {
@@ -317,8 +318,8 @@ pub fn rejected(public_base: &str, reservation_id: &str, refusal: &Refusal) -> A
     rejection(public_base, reservation_id, refusal, detail)
 }
 
-/// As [`rejected`], for this key. The refusal of an order is not for good: its key gives way to a
-/// corrected body, and expires.
+/// Like [`rejected`], but does not call the refusal of an order permanent, because a corrected
+/// request may replace it.
 pub(crate) fn refusal_of(
     key: &Record,
     public_base: &str,
@@ -391,7 +392,7 @@ pub fn erased(public_base: &str) -> StoredResponse {
     }
 }
 
-/// The address of a reservation as callers see it.
+/// Returns the public URL of a reservation.
 #[must_use]
 pub fn location(public_base: &str, reservation_id: &str) -> String {
     format!("{public_base}/reservations/{reservation_id}")
@@ -407,7 +408,7 @@ pub fn json(value: &impl Serialize) -> Vec<u8> {
 mod tests {
     use super::*;
 
-    /// Callers keep entity tags for as long as they like.
+    /// Entity tags must not change between releases, because callers may keep them forever.
     #[test]
     fn a_reservation_has_the_bytes_and_the_tag_of_earlier_releases() {
         let details = r#"{"item_code":"A","quantity":2,"reserved_by":"山田 \"Y\"","client_reference":"order-17",
@@ -431,7 +432,8 @@ mod tests {
         );
     }
 
-    /// Clients and stored responses of earlier releases know no reason.
+    /// A refusal without a reason must keep the form that earlier releases stored and their clients
+    /// read.
     #[test]
     fn a_refusal_without_a_reason_has_the_bytes_of_earlier_releases() {
         let stored = rejected("", "1", &Refusal::with_status(409));

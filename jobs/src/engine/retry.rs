@@ -1,8 +1,8 @@
-//! Random pauses: keys that got stuck together, because the booking system was down, are not
-//! rechecked together.
+//! Jitter for rechecks, so that keys that got stuck in the same outage are not all rechecked
+//! together.
 
-/// Adds up to a quarter. A pause is never shortened: if only time settles the key, an earlier
-/// recheck would be useless.
+/// Lengthens a pause by up to 25%. It never shortens one, because a recheck before the end of the
+/// in-flight window would be useless.
 pub(crate) fn add_jitter_ms(pause_ms: i64) -> i64 {
     pause_ms.saturating_add(rand::random_range(0..=pause_ms.max(0) / 4))
 }

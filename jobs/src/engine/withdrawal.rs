@@ -22,7 +22,8 @@ use crate::process::boot_clock::{BootInstant, millis};
 
 #[doc(hidden)]
 impl Settler {
-    /// Whether this protocol knows pending bookings. Any expression of a mapping may give that state.
+    /// Whether a booking can wait for approval with this protocol. That is true of every mapping,
+    /// because any of its expressions may yield `pending`.
     #[must_use]
     pub fn may_wait(&self) -> bool {
         let habits = self.booking().habits();
@@ -75,8 +76,8 @@ impl Settler {
         })
     }
 
-    /// Withdraws the waiting creations of a closed order at once. Their workers would do that at
-    /// their next lookup.
+    /// Withdraws the closed order's creations that wait for approval, without waiting for their
+    /// next recheck.
     pub async fn withdraw_order(&self, order: &OrderId) -> Result<(), StoreError> {
         let withdraw = async |key: Record| {
             if self.keys().is_waiting(&key).await? {
@@ -88,8 +89,8 @@ impl Settler {
         join_all(keys.into_iter().map(withdraw)).await.into_iter().collect()
     }
 
-    /// Whether the booking system has refused a withdrawal since the order was last closed, and still
-    /// decides about the change of this reservation.
+    /// Whether a change of this reservation still waits for approval, and the booking system has
+    /// refused to withdraw it since the order was last closed.
     pub(super) async fn resists_closing(
         &self,
         order: &OrderId,
@@ -101,7 +102,8 @@ impl Settler {
         Ok(closed.is_some_and(|it| refused_ms >= it.last_closed_at_ms.or(Some(it.closed_at_ms))))
     }
 
-    /// The release job's check of a withdrawal. While the key waits, its worker carries the withdrawal out.
+    /// Finishes a stored withdrawal for the release job. It does nothing while the key waits for
+    /// approval, because the key's worker withdraws it then.
     pub(crate) async fn check_withdrawal(
         &self,
         request: &withdrawal::Model,
@@ -112,11 +114,13 @@ impl Settler {
         Ok(())
     }
 
-    /// Cancels what the key has left. The withdrawal ends when nothing stands, or the booking system
-    /// refuses. A booking that stands goes on the list first, so no withdrawal ends without a trace.
+    /// Finishes a withdrawal whose key no longer waits, by cancelling its booking if there is one.
+    /// If the booking system refuses, the booking is listed for an operator before the withdrawal
+    /// is deleted, so a crash cannot hide it.
     async fn carry_out(&self, request: &withdrawal::Model) -> Result<Cancelled, StoreError> {
         let (db, id) = (self.keys().db(), &request.reservation_id);
-        // The key is read first. One that books before the next read still counts as open.
+        // Read the key before the reservation, so that a booking that completes in between shows in
+        // at least one read.
         let may_book = match self.keys().find_creation(&request.account, id).await? {
             Some(creation) => !self.withdraw(&creation).await?,
             None => false,

@@ -1,13 +1,15 @@
-//! Decides whether the failure of a call counts towards a pause, and against the limit.
+//! Decides whether a failed call counts towards opening a circuit breaker, and towards lowering the
+//! limit.
 
 use super::lane::Circuit::{self, Cancellations, Lookups, Reads, Repetitions};
 use super::signal::Ending;
 use super::{Concurrency, Kind};
 
-/// What the pauses and the limit learn from a call.
+/// The result of one call, as the circuit breakers and the limit each count it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Counted {
-    /// The circuit of the call, which need not be that of its turn.
+    /// The circuit that the call counts for. It differs from the slot's if a slot for a write was
+    /// used for a lookup.
     pub(super) circuit: Circuit,
     pub(super) by_pauses: Ending,
     pub(super) by_limit: Ending,
@@ -19,11 +21,11 @@ pub(super) fn counted(
     ending: Ending,
     concurrency: Concurrency,
 ) -> Counted {
-    // A retry lines up to send, and may then use its turn for a lookup.
+    // A retry queues for a write, but may use its slot for a lookup. Count that as a lookup.
     let circuit = if turn_of.is_of_sends() && kind == Kind::Lookup { Lookups } else { turn_of };
     let counts_nothing = circuit == Repetitions || concurrency == Concurrency::Off;
-    // These may fail for reasons of their own, and can safely be repeated. Only their timeouts
-    // block turns.
+    // For cancellations and reads, count only timeouts, which keep slots occupied. Their other
+    // failures may concern one booking only, and are safe to repeat.
     let counts_only_timeouts = matches!(turn_of, Cancellations | Reads);
     let by_pauses = match ending {
         Ending::TimedOut if counts_nothing => Ending::Uncounted,
@@ -34,7 +36,8 @@ pub(super) fn counted(
         }
         ending => ending,
     };
-    // Most lookups follow a send that has failed and was counted. Reads may fail by themselves.
+    // Failed lookups and reads never lower the limit. Most lookups follow a failed write that was
+    // counted already, and reads may fail while bookings work.
     let has_failed = ending.answered_in().is_none() && ending != Ending::Silent;
     let by_limit = if has_failed && !circuit.is_of_sends() { Ending::Uncounted } else { by_pauses };
     Counted { circuit, by_pauses, by_limit }
@@ -49,7 +52,8 @@ mod tests {
     use super::Kind::{Lookup, Send};
     use super::*;
 
-    /// P: the pauses learn of the failure. L: the limit does.
+    /// In the table, P means that the circuit breakers count the failure, and L that the limit
+    /// does.
     #[test]
     fn a_failure_counts_by_its_circuit() {
         let time = Duration::from_secs(1);

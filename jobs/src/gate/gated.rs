@@ -1,8 +1,8 @@
-//! An adapter behind the gate, for calls without a lease: those of operators, of final checks and
-//! of refreshes.
+//! An adapter whose calls each wait for a slot. It serves calls without a lease: those of
+//! operators, final checks and refreshes.
 //!
-//! A worker must not use it. It takes its turn first and checks its lease afterwards
-//! (`engine/settle/calls.rs`).
+//! A worker must not use it, because a worker has to check its lease between getting the slot and
+//! calling (`engine/settle/calls.rs`).
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -23,8 +23,8 @@ struct Gated {
 }
 
 impl Gate {
-    /// Makes each call of `booking` wait for its turn. A call without a turn `within` that time is
-    /// not made, and is inconclusive.
+    /// Wraps `booking` so that each call first waits for a slot. A call that gets none `within`
+    /// that time is not made, and its result is inconclusive.
     #[must_use]
     pub fn before(
         &self,
@@ -45,7 +45,7 @@ impl Gate {
     }
 }
 
-/// No account has an empty name.
+/// Operators queue under the empty account name, which no client can have.
 fn lane_of_operators(kind: Kind) -> Lane {
     Lane::new("", "", kind)
 }
@@ -55,7 +55,8 @@ impl Gated {
         Ok(self.turn(lane_of_operators(R::KIND)).await?.call(call).await)
     }
 
-    /// Asks for a booking that stands, such as for a guest's ticket or for a refresh.
+    /// Runs a read of an existing booking, such as for a ticket or a refresh, in the account's lane
+    /// for reads.
     async fn read<R: CallResult>(
         &self,
         context: &Context<'_>,
@@ -82,7 +83,7 @@ impl Adapter for Gated {
         self.booking.form_of(reference)
     }
 
-    /// It runs before the service starts, so nobody waits.
+    /// The startup check needs no slot, because no other call runs yet.
     async fn check(&self) -> Result<(), CheckError> {
         self.booking.check().await
     }

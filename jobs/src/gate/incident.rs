@@ -1,26 +1,26 @@
-//! Says when lost calls may lower the limit, and when their incident is over. It uses no clock;
-//! times count from the start of the process.
+//! Tracks an incident: the time from a drop of the limit until calls have stopped failing. It uses
+//! no clock; times count from the start of the process.
 //!
-//! A broken booking system loses calls as a full one does, and the limit falls for both. Only a
-//! full one is a reason to stay low, but nothing tells the two apart for certain. So after a calm
-//! time the limit grows as in a new process. A full system then loses calls again, and the next
-//! calm time is twice as long.
+//! An outage and an overload both lose calls and lower the limit. Only an overload is a reason to
+//! stay low, but we cannot tell them apart. So after a cooldown without losses, the limit grows as
+//! in a new process. If the system then loses calls again, the next cooldown is twice as long.
 
 use std::time::Duration;
 
-// Both count in `BOOKING_TIMEOUT`s.
-/// The first calm time.
+/// The first cooldown, as a multiple of `BOOKING_TIMEOUT`.
 const CALM: f64 = 0.7;
-/// A fall so soon after the end of an incident shows that it was not over. No calm time is longer.
+/// If the limit drops again within this many `BOOKING_TIMEOUT`s after an incident, the cooldown
+/// doubles. This is also the longest cooldown.
 const SOON: u32 = 12;
 
 #[derive(Debug, Default)]
 pub(super) struct Incident {
     is_open: bool,
-    /// Calls have timed out as they do in a queue. Each new start would fill that queue again, so
-    /// bookings must first be quick for the whole calm time.
+    /// The timeouts looked like an overloaded queue. Growing would fill it again, so bookings must
+    /// be quick for the whole cooldown.
     follows_queue: bool,
-    /// No send that began after the last fall has been answered, so further losses are no news.
+    /// No write has got a response since the limit last dropped. Further losses belong to the same
+    /// outage, and do not lower it again.
     is_unanswered: bool,
     calm_since: Duration,
     calm: Duration,
@@ -28,7 +28,8 @@ pub(super) struct Incident {
 }
 
 impl Incident {
-    /// Notes a lost call, and returns whether it may lower the limit. An outage does that once.
+    /// Restarts the cooldown after a lost call, and returns whether the loss may lower the limit. A
+    /// total outage lowers it only once.
     pub(super) const fn call_lost(&mut self, now: Duration) -> bool {
         self.calm_since = now;
         !self.is_unanswered
@@ -45,7 +46,7 @@ impl Incident {
         (self.is_open, self.is_unanswered) = (true, true);
     }
 
-    /// Returns whether this answer ends the incident.
+    /// Records the response to a write, and returns whether it ends the incident.
     pub(super) fn send_answered(
         &mut self,
         has_booked: bool,
@@ -56,7 +57,8 @@ impl Incident {
         if self.follows_queue && !is_quick {
             self.calm_since = now;
         }
-        // A refusal may be quick although bookings queue.
+        // After an overload, only a booking can end the incident. Refusals may be quick while
+        // bookings still queue.
         let is_proof = has_booked || !self.follows_queue;
         let is_over = self.is_open && is_proof && now >= self.calm_since + self.calm;
         if is_over {

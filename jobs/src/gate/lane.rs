@@ -1,4 +1,4 @@
-//! Says which calls wait together, and which are paused together.
+//! Groups calls into lanes, which share a queue, and circuits, which share a circuit breaker.
 
 use std::hash::{BuildHasher as _, RandomState};
 use std::sync::LazyLock;
@@ -11,7 +11,8 @@ pub enum Priority {
     Settling,
     /// The first call for a request.
     New,
-    /// Nothing depends on it, such as a refresh. It gets only turns that no other call can use.
+    /// A call that no key waits for, such as a refresh. It gets only slots that no other call can
+    /// use.
     Background,
 }
 
@@ -28,7 +29,7 @@ pub(super) enum Purpose {
     /// A creation or a change.
     Send,
     Cancellation,
-    /// Lookups may work while the bookings of an item hang.
+    /// Lookups have their own lane, because they may work while the bookings of an item hang.
     Lookup,
     /// A guest's ticket or a refresh. No key waits for it.
     Read,
@@ -38,10 +39,11 @@ pub(super) enum Purpose {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub(super) enum Circuit {
     FirstSends,
-    /// A repetition may fail for a reason that lies in its one request. So it must not take the
-    /// probes of new requests.
+    /// Repeated writes. They have their own circuit, so that one request that always fails cannot
+    /// use up the probes of new requests.
     Repetitions,
-    /// Their first sends. Bookings may work while these fail.
+    /// The first calls of cancellations. They have their own circuit, because bookings may work
+    /// while these fail.
     Cancellations,
     Lookups,
     Reads,
@@ -68,14 +70,16 @@ impl Lane {
         Self { account: hash(account), item: hash(item_code), purpose }
     }
 
-    /// For the first send of a cancellation. It settles something, but is no repetition.
+    /// Returns the lane for the first call of a cancellation. It keeps that call from counting as a
+    /// repetition, although both have [`Priority::Settling`].
     #[doc(hidden)]
     #[must_use]
     pub fn of_cancellations(account: &str, item_code: &str) -> Self {
         Self { purpose: Purpose::Cancellation, ..Self::new(account, item_code, Kind::Send) }
     }
 
-    /// The account takes the place of the item, so its reads have a circuit breaker of their own.
+    /// Returns the lane for an account's tickets and refreshes. It uses the account as the item, so
+    /// that each account's reads get their own circuit breaker.
     pub(super) fn of_reads(account: &str) -> Self {
         Self { account: hash(account), item: hash(account), purpose: Purpose::Read }
     }

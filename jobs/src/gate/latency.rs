@@ -1,10 +1,10 @@
-//! Compares the times of calls, allowing for their spread.
+//! Compares the latencies of two groups of calls, allowing for random variation.
 
-/// About so many calls make a mean.
+/// The moving mean covers about this many calls.
 pub(super) const SAMPLE: f64 = 32.0;
 
-/// A moving mean and variance of the logarithms of durations. With the durations themselves, one
-/// slow call would look like a queue.
+/// A moving mean and variance of the logarithms of durations. Logarithms keep one slow call from
+/// looking like an overload.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Latency {
     pub(super) count: f64,
@@ -29,7 +29,8 @@ impl Latency {
         self.mean.exp()
     }
 
-    /// How many times slower than `other` these are at least: two standard errors may be chance.
+    /// Returns a lower bound for how many times slower these calls are than `other`. It subtracts
+    /// two standard errors to allow for chance.
     pub(super) fn slower_than(self, other: Self) -> f64 {
         let variance = (self.variance * self.count + other.variance * other.count)
             / (self.count + other.count - 2.0);

@@ -1,30 +1,26 @@
-//! Finds how many calls the booking system can serve at once. It uses no clock and no network.
+//! Finds how many concurrent calls the booking system can serve. It uses no clock and no network.
 //!
-//! A booking system with spare workers books at its *baseline latency*. A full one queues our
-//! calls, so they take longer or get lost.
-//! The limit begins low. In a *trial*, the gate lets one larger batch through, and then keeps to
-//! the proven limit until it has the result.
-//! Only creations and changes count, because refusals, cancellations and lookups may be far
-//! quicker.
+//! A booking system with spare workers books at its *baseline latency*. An overloaded one queues
+//! our calls, so they take longer or get lost. The limit begins low and changes in *rounds*. Each
+//! round lets one larger batch through as a *trial*, measures a sample of it, and keeps to the
+//! proven limit until it has the result. Only creations and changes are measured, because refusals,
+//! cancellations and lookups may be far quicker.
 //!
 //! | the trial | the limit |
 //! |---|---|
 //! | is not clearly slower than the baseline | rises to about the trial |
 //! | is clearly slower | becomes trial × baseline ÷ its time |
-//! | loses too many calls to timeouts, 429s or a gateway's errors (`losses.rs`) | falls to half of the trial or less |
+//! | loses too many calls (`losses.rs`) | drops to half of the trial or less |
 //!
 //! For example, if the baseline is 3 s and a trial of 60 takes 5 s, the limit becomes 36.
 //!
-//! Trials are large in *slow start*, and small after a fall.
-//! The baseline rises only where our own queue cannot be the cause. Otherwise it would follow that
-//! queue, and the gate would stop seeing it.
+//! Trials are large in *slow start*, and small after a drop. The baseline rises only if our own
+//! load cannot be the cause. Otherwise an overload would become the new normal.
 //!
-//! A broken system loses calls as a full one does, so the gate does not try to tell them apart
+//! An outage loses calls as an overload does, so the limit returns to slow start after a cooldown
 //! (`incident.rs`).
-//! After a calm time it returns to slow start. If that soon loses calls again, the next calm time
-//! is longer.
 //!
-//! The numbers come from `simulation`, so judge a change there and not by one system.
+//! The constants were tuned in `simulation`. Judge a change there, and not by one system.
 
 use std::time::Duration;
 
@@ -37,52 +33,55 @@ const FIRST: f64 = 8.0;
 const MOST: f64 = 10_000.0;
 /// The most by which one round multiplies or divides the limit.
 const STEP: f64 = 3.0;
-/// The step that is tried although a full system might then lose calls. Only such a risk can show
-/// that a slow system has more workers.
+/// The growth factor that a trial may use even if an overloaded system would then time out. Without
+/// this risk, the limit of a slow system could never grow.
 const RISK: f64 = 1.65;
 
 /// The share by which the first trial exceeds the limit after lost calls, and after a queue.
 const GROWTH_AFTER_LOSS: f64 = 0.013;
 const GROWTH_AFTER_QUEUE: f64 = 0.065;
-/// The least and the most by which a round without a queue multiplies that share.
+/// After a round without queueing, `growth` is multiplied by a factor in this range.
 const GROWTH_RISES_BY: (f64, f64) = (1.05, 2.0);
-/// The share reaches this value after about ten rounds without a queue.
+/// Above this `growth`, the system counts as having spare capacity. That takes about ten rounds
+/// without queueing.
 const GROWTH_WHEN_CLEAR: f64 = 65.0;
 
-/// A trial that is so many times slower than the baseline shows a queue.
+/// A trial that is this many times slower than the baseline shows that the system queues our calls.
 const QUEUED: f64 = 1.1;
-/// A step back to this share of the calls would visibly shorten a queue.
+/// Lowering the limit to this share would visibly reduce the latency, if our load were its cause.
 const HALVED: f64 = 0.55;
 /// Two rounds take equally long if their ratio lies in this range.
 const AS_LONG: std::ops::Range<f64> = 0.85..1.1;
 
-// These four are shares of `BOOKING_TIMEOUT`.
-/// A delay below this is no queue worth avoiding.
+/// This share of `BOOKING_TIMEOUT` is added to each latency, so that tiny delays do not look like
+/// queueing.
 const TINY: f64 = 0.005;
-/// On a system that books within this time, one round at the first limit costs little.
+/// If the baseline is below this share of `BOOKING_TIMEOUT`, an extra round to verify it is cheap.
 const QUICK: f64 = 0.2;
-/// Beyond this, a little more queue would lose calls. An error that takes so long is a timeout.
+/// A latency above this share of `BOOKING_TIMEOUT` risks timeouts. A gateway error that takes this
+/// long counts as a timeout.
 const NEAR_TIMEOUT: f64 = 0.4;
-/// A trial should end within this time even if the system is full already.
+/// A trial is sized to end within this share of `BOOKING_TIMEOUT`, even if the system has no spare
+/// capacity.
 const SAFE: f64 = 0.6;
 
 #[derive(Debug)]
 pub(super) struct Limit {
-    /// About so many calls at once have shown no queue.
+    /// The number of concurrent calls that the system has served without queueing.
     proven: f64,
-    /// So many are tried in this round.
+    /// The number of concurrent calls that this round tries.
     trial: f64,
     phase: Phase,
     /// `BOOKING_TIMEOUT` in seconds.
     timeout: f64,
-    /// How long bookings take without a queue of ours.
+    /// How long bookings take while we do not overload the system.
     baseline: Latency,
     stepped_back: Option<StepBack>,
-    /// The first round after the last step back. Earlier calls were the reason for it, and must not
-    /// count again.
+    /// The number of the first round after the limit last dropped. Losses from earlier rounds must
+    /// not lower it again.
     shrunk_in: u64,
     losses: Losses,
-    /// Whether the last answered send took so long that a queue may be near the timeout.
+    /// Whether the last write with a response was slower than the baseline and near the timeout.
     was_slow: bool,
     incident: Incident,
     round: Round,
@@ -91,9 +90,10 @@ pub(super) struct Limit {
 /// How far the next trial may go.
 #[derive(Debug, Clone, Copy, PartialEq)]
 enum Phase {
-    /// Nothing has shown where the capacity lies, so trials are as large as is safe.
+    /// The system's capacity is unknown, so trials are as large as is safe.
     SlowStart,
-    /// A queue or lost calls have shown it. A trial exceeds the limit by at most this share.
+    /// Queueing or lost calls have shown the capacity. A trial exceeds the limit by at most the
+    /// share `growth`.
     Careful { growth: f64 },
 }
 
@@ -116,26 +116,28 @@ impl Phase {
     }
 }
 
-/// The round before a fall, until the next one is judged.
+/// The state before the limit dropped. The next round compares with it to see whether the drop
+/// helped.
 #[derive(Debug, Clone, Copy)]
 struct StepBack {
     proven: f64,
-    /// Its mean time, if that was the reason.
+    /// The mean latency of that round, if latency caused the drop.
     seconds: Option<f64>,
 }
 
 #[derive(Debug, Default)]
 struct Round {
     number: u64,
-    /// If the round only checks the baseline: the limit that follows if the baseline was right.
+    /// Set if this round only measures the baseline again. It holds the limit to use if the
+    /// baseline is confirmed.
     checks_for: Option<f64>,
     follows_clear_trial: bool,
-    /// Whether the calls under way have reached the trial.
+    /// Whether the number of calls in flight has reached the size of the trial.
     was_full: bool,
-    /// The calls that could have joined the sample.
+    /// How many calls began near the trial's full load, and so could have been sampled.
     near: f64,
-    /// Calls of the sample that are under way. The round waits for them, or only the quick ones
-    /// would count.
+    /// Sampled calls that are still in flight. The round waits for them, because otherwise only the
+    /// quick ones would count.
     open: u32,
     times: Latency,
     slowest: f64,
@@ -146,25 +148,25 @@ impl Round {
         f64::from(self.open) + self.times.count
     }
 
-    /// Whether the trial still needs calls. The first round is the second half of the first calls,
-    /// so it takes the time of one call.
+    /// Whether the trial has yet to reach its size, or to sample enough calls. The first round
+    /// needs only four samples, so that the first eight calls complete it.
     fn is_trying(&self) -> bool {
         !self.was_full || self.sampled() < if self.number == 0 { 4.0 } else { 6.0 }
     }
 }
 
-/// What the limit learns from a call.
+/// How the result of one call is counted. This is decided when the call begins.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Role {
     round: u64,
-    /// So few calls were under way that this one met no queue of ours.
+    /// The call measures the baseline, because few other calls were in flight.
     is_baseline: bool,
     is_sample: bool,
-    /// With this call, more were under way than the limit has proven.
+    /// The call began while the calls in flight exceeded the proven limit.
     is_beyond_proof: bool,
 }
 
-/// A fall of the limit, for the log.
+/// A drop of the limit, for the log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Fall {
     pub(super) from: usize,
@@ -210,21 +212,24 @@ impl Limit {
         }
     }
 
-    /// While a trial waits for its result, further calls keep to the proven limit. So a trial that
-    /// went too far leaves a queue that only gets shorter.
+    /// Returns the current limit. Once the trial's calls have begun, it returns to the proven
+    /// limit, so that a trial that was too large adds no more load.
     pub(super) fn value(&self) -> usize {
         (if self.round.is_trying() { self.trial } else { self.proven }).round() as usize
     }
 
-    /// Whether the last round was a trial that passed, and no queue or loss has shown for many.
+    /// Whether the system seems to have spare capacity: the last trial passed, and many rounds have
+    /// shown no queueing or loss.
     pub(super) const fn sees_no_queue(&self) -> bool {
         self.round.follows_clear_trial
     }
 
-    /// Notes that a call begins, which makes `running` calls. [`Limit::ended`] must follow.
+    /// Records the start of a call. `running` counts the calls in flight, including this one.
+    /// [`Limit::ended`] must follow.
     pub(super) fn began(&mut self, running: usize, may_book: bool) -> Role {
         let (running, trial, round) = (running as f64, self.trial.round(), &mut self.round);
-        // The last third of a trial meets the longest queue. The sample spreads over all of it.
+        // Sample evenly from the last third of the trial's calls, because they would meet the
+        // longest queue.
         let is_near = may_book && running > (trial - 4.0).clamp(trial / 2.0, trial * 2.0 / 3.0);
         round.near += f64::from(is_near);
         let is_due = round.sampled() < (round.near * 3.0 * SAMPLE / trial).min(SAMPLE);
@@ -242,7 +247,8 @@ impl Limit {
         Some(Fall { from, to: self.value(), reason }).filter(|fall| fall.to < from)
     }
 
-    /// Learns whether an incident is over. Unlike [`Limit::ended`], this is also for probes.
+    /// Returns to slow start if this response ends an incident. Unlike [`Limit::ended`], it is also
+    /// called for the probes of circuit breakers.
     pub(super) fn send_ended(&mut self, ending: Ending, now: Duration) {
         let (Ending::Booked(took) | Ending::Answered(took)) = ending else { return };
         let is_quick = took.as_secs_f64() <= NEAR_TIMEOUT * self.timeout;
@@ -250,23 +256,24 @@ impl Limit {
         if self.incident.send_answered(ending == Ending::Booked(took), is_quick, now) {
             self.phase = Phase::SlowStart;
         }
-        // Only the bookings of a rush end a round, so a low limit would outlast a quiet time, a
-        // sold-out sale and a mass cancellation. It climbs by single calls, because a leap to eight
-        // would lose six of them at a proxy that allows two.
+        // Raise a very low limit by one per response, up to the initial limit. Rounds end only
+        // under heavy booking load, so the limit would otherwise stay low. A jump to eight would
+        // lose six calls at a proxy that allows two.
         if self.phase == Phase::SlowStart && self.proven < FIRST && !self.was_slow {
             self.proven = (self.proven + 1.0).min(FIRST);
             self.trial = self.trial.max(self.proven);
         }
     }
 
-    /// Returns a reason if the limit has stepped back.
+    /// Updates the limit with the result of a call. Returns the reason if it lowered the limit.
     fn learn(&mut self, role: Role, ending: Ending, now: Duration) -> Option<Reason> {
         let is_sample = role.is_sample && role.round == self.round.number;
         self.round.open -= u32::from(is_sample);
         self.measure(role, ending, is_sample);
         if role.round >= self.shrunk_in {
             if let Some(reason) = self.loss_of(ending) {
-                // Calls may fail for reasons of their own, unless losses have left only a few turns.
+                // Tolerate a few stray failures, unless earlier losses have already made the limit
+                // very low.
                 let may_be_chance = self.proven >= FIRST / 2.0;
                 if self.incident.call_lost(now)
                     && self.losses.call_lost(reason, self.proven.round(), may_be_chance)
@@ -306,13 +313,13 @@ impl Limit {
                 }
             }
             Ending::Answered(_) | Ending::LookedUp(_) | Ending::Silent => {
-                // A full system may still answer refusals and lookups, so in a rush they excuse no
-                // timeout.
+                // Count these responses as spare capacity only under light load. An overloaded
+                // system may still refuse and look up quickly.
                 if role.is_baseline && ending != Ending::Silent {
                     self.note_room(role);
                 }
-                // Such a turn may end at once. If no booking took its place, the trial would prove
-                // calls that were never under way together.
+                // Make the trial fill up again. This slot was not used for a booking, so the trial
+                // has not yet shown that many concurrent bookings.
                 if role.round == self.round.number && self.round.times.count == 0.0 {
                     self.round.was_full = false;
                 }
@@ -321,15 +328,16 @@ impl Limit {
         }
     }
 
-    /// Answers count in advance only during the trial: a full system loses its calls after all
-    /// others have booked. Only 24 answers of a quiet time count, or they would hide the losses of
-    /// the next rush.
+    /// Credits a successful call against lost calls. It can offset *later* losses only while the
+    /// trial is filling, because an overloaded system times out after its other calls have
+    /// succeeded. Light load earns at most 24 credits, so that it cannot hide the losses of the
+    /// next traffic spike.
     fn note_room(&mut self, role: Role) {
         let load = if role.is_baseline { self.trial.min(FIRST) } else { self.trial };
         self.losses.room_shown(if self.round.is_trying() { STEP * load } else { 0.0 });
     }
 
-    /// `None`: this ending is no sign of a full system.
+    /// Returns why this result suggests an overload, or `None` if it does not.
     fn loss_of(&self, ending: Ending) -> Option<Reason> {
         match ending {
             Ending::GatewayError(took) if took.as_secs_f64() < NEAR_TIMEOUT * self.timeout => {
@@ -343,7 +351,8 @@ impl Limit {
     }
 
     fn fall(&mut self, role: Role, reason: Reason, now: Duration) {
-        // A system that hangs loses calls within the proven limit, and without slow answers first.
+        // Timeouts suggest an overload only if responses were slow before, or the call exceeded the
+        // proven limit. Otherwise the system probably hangs.
         let follows_queue = reason == Reason::Timeouts && (self.was_slow || role.is_beyond_proof);
         self.incident.fell(follows_queue, Duration::from_secs_f64(self.timeout), now);
         self.phase = Phase::Careful { growth: GROWTH_AFTER_LOSS };
@@ -351,8 +360,9 @@ impl Limit {
         self.step_back((self.trial / 2.0).min(self.proven), None);
     }
 
-    /// The first calls of a rush may have waited for this process, which was busy with its callers.
-    /// Then the baseline would hide a queue for good.
+    /// Lowers the baseline and the limit if this round was clearly faster than the baseline. Our
+    /// own process may have been busy during the first measurement, and a baseline that is too high
+    /// would hide queueing permanently.
     fn check_baseline(&mut self, times: Latency, mut enough: f64) {
         if self.baseline.slower_than(times) > QUEUED {
             enough *= times.seconds() / self.baseline.seconds();
@@ -364,11 +374,12 @@ impl Limit {
     fn judge(&mut self, times: Latency) -> Option<Reason> {
         self.follow_slower_system(times);
         let speed = self.baseline.seconds() / times.seconds();
-        // By Little's law, so many calls keep the workers as busy without a queue.
+        // By Little's law, this many concurrent calls give the same throughput without queueing.
         let enough = self.trial * speed.min(1.0);
         let our_step = if self.round.number == 0 { FIRST } else { STEP };
         if speed < 1.0 / (our_step + 1.0) {
-            // No queue of ours explains that. The system has changed, so what we know is void.
+            // Start over. Our trial is too small to explain such a slowdown, so the system itself
+            // has changed.
             (self.baseline, self.phase) = (Latency::default(), Phase::SlowStart);
             self.step_back(self.proven.min(FIRST), None);
             Some(Reason::Slower)
@@ -381,12 +392,14 @@ impl Limit {
         }
     }
 
-    /// Lets the baseline rise only where our queue cannot be the cause. A plain moving average
-    /// would follow the queue, and several processes would push each other into the timeout.
+    /// Raises the baseline, but only if our own load cannot be the cause of the latency. A plain
+    /// moving average would rise with an overload, and several processes would push each other into
+    /// timeouts.
     fn follow_slower_system(&mut self, times: Latency) {
         if let Some(before) = self.stepped_back.take() {
-            // Half as many calls would have shortened a queue. After a smaller step, chance could
-            // hide that, and if the time has grown, another process may be adding to the queue.
+            // If halving the limit left the latency unchanged, the system is simply slower. A
+            // smaller drop proves nothing, and a higher latency may come from another process's
+            // load.
             let is_as_slow =
                 before.seconds.is_some_and(|s| AS_LONG.contains(&(times.seconds() / s)));
             if self.proven <= before.proven * HALVED && is_as_slow {
@@ -419,16 +432,19 @@ impl Limit {
         if is_quicker || (self.phase.step() >= RISK && times.slower_than(self.baseline) <= 1.0) {
             self.baseline.merge(times);
         }
-        // If the system is full already, calls take longer by the same factor.
+        // Find the growth factor that avoids timeouts. Without spare capacity, the latency would
+        // grow by the same factor.
         let safe = SAFE * self.timeout / self.round.slowest;
-        // The first round tries nothing: a system with eight workers passes it too.
+        // The first round does not count as a trial, because a system with exactly eight workers
+        // passes it too.
         let was_trial = self.trial > self.proven.max(FIRST);
         self.next_round(enough.max(self.proven), safe.max(RISK).min(self.phase.step()));
         self.round.follows_clear_trial = was_trial && self.phase.growth() > GROWTH_WHEN_CLEAR;
         self.phase.speed_up(self.margin(times));
     }
 
-    /// Below 1, calls are near the timeout.
+    /// Returns the factor by which the latency can grow until it is near the timeout. Below 1, it
+    /// is near already.
     fn margin(&self, times: Latency) -> f64 {
         NEAR_TIMEOUT * self.timeout / times.seconds()
     }

@@ -1,34 +1,34 @@
-//! Counts lost calls, and says when they are too many for chance. It uses no clock and no network.
+//! Decides when lost calls are too many to be chance. It uses no clock and no network.
 //!
-//! A send is *lost* if it times out or gets 429, 502, 503 or 504. Each leaves a debt that later
-//! answers pay off, so stray failures do not add up.
+//! A write is *lost* if it times out or gets 429, 502, 503 or 504. Each loss adds a debt that later
+//! responses pay off, so stray failures do not add up.
 
 use super::limit::Reason;
 
-/// So many answers make up for one lost call.
+/// The debt per lost call: this many good responses pay it off.
 const LOSS: f64 = 10.0;
-/// So many quick 502, 503 or 504 may be chance.
+/// This many quick 502, 503 or 504 responses are tolerated as chance.
 const STRAY_ERRORS: f64 = 3.0;
 
 #[derive(Debug, Default)]
 pub(super) struct Losses {
-    /// The answers that must still make up for quick errors. It outlasts a round, because a small
-    /// round would forget them.
+    /// The debt from quick 502, 503 and 504 responses. It carries over between rounds, because a
+    /// small round would never collect enough.
     owed_for_errors: f64,
-    /// The answers that must still make up for the timeouts and 429s of this round.
+    /// The debt from this round's timeouts and 429s.
     owed_in_round: f64,
-    /// The answers of this round that count in advance.
+    /// Good responses in this round that offset later timeouts and 429s.
     credit: f64,
 }
 
 impl Losses {
-    /// Any answer makes up for a quick error.
+    /// Pays off one unit of the debt from quick errors.
     pub(super) fn call_answered(&mut self) {
         self.owed_for_errors = (self.owed_for_errors - 1.0).max(0.0);
     }
 
-    /// Notes an answer that a full system would not have given. It makes up for a timeout or a 429.
-    /// Up to `in_advance` such answers excuse later ones.
+    /// Records a response that shows spare capacity. It adds to the credit until that reaches
+    /// `in_advance`. After that, it pays off the debt from timeouts and 429s.
     pub(super) fn room_shown(&mut self, in_advance: f64) {
         if self.credit < in_advance {
             self.credit += 1.0;
@@ -37,8 +37,9 @@ impl Losses {
         }
     }
 
-    /// Counts a lost call, and returns whether there are too many now. A tenth of the `limit` never
-    /// is. With `may_be_chance`, neither are three quick errors, or one timeout or 429.
+    /// Records a lost call, and returns whether the limit should drop. Losses up to a tenth of
+    /// `limit` are always tolerated. With `may_be_chance`, so are three quick errors, or one
+    /// timeout or 429.
     pub(super) fn call_lost(&mut self, reason: Reason, limit: f64, may_be_chance: bool) -> bool {
         let chance = if may_be_chance { LOSS } else { 0.0 };
         let (owed, excused) = match reason {

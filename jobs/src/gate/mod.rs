@@ -1,14 +1,13 @@
-//! The gate: every call of this process to the booking system first waits here for its turn
-//! (`docs/operate/rate-limits.md`).
+//! The concurrency limiter: every call of this process to the booking system first waits here for a
+//! slot (`docs/operate/rate-limits.md`). Metrics and logs call it the `gate`.
 //!
 //! A call that waits here has no effect, and its caller can be told so. A call that waits in the
 //! booking system's queue may time out, and then nobody knows whether it booked.
 //!
-//! `queue` says who goes next, `limit` how many go at once, `pace` how often, and `pause`, the
-//! circuit breakers, who must wait because calls fail.
-//! All are pure; this file adds the clock and the waiting.
-//! No crate fits: those that adapt a limit are layers around a call, but a worker needs its turn
-//! *before* it claims a key and checks its lease.
+//! `queue` chooses the next call, `limit` sets the concurrency, `pace` sets the rate, and
+//! `circuit_breaker` blocks calls after failures. All are pure; this file adds the clock and the
+//! waiting. No crate fits: those that adapt a limit are layers around a call, but a worker needs
+//! its slot *before* it claims a key and checks its lease.
 
 mod counting;
 mod gated;
@@ -52,7 +51,7 @@ const RETRY_WITHIN_S: u64 = 60;
 
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
-/// Clones share everything.
+/// Hands out slots for calls to the booking system. Clones share one queue and one limit.
 #[derive(Debug, Clone)]
 pub struct Gate(Arc<Inner>);
 
@@ -60,7 +59,8 @@ pub struct Gate(Arc<Inner>);
 struct Inner {
     started: Instant,
     waited: Histogram,
-    /// A quarter of `BOOKING_TIMEOUT`.
+    /// A wait from this length on may warn that the limit is too low. It is a quarter of
+    /// `BOOKING_TIMEOUT`.
     long_wait: Duration,
     state: Mutex<State>,
 }
@@ -68,7 +68,7 @@ struct Inner {
 #[derive(Debug)]
 struct State {
     schedule: Schedule<Waiter>,
-    /// When a timer gives turns next.
+    /// When the pending timer fires to hand out slots.
     wakes_at: Option<Duration>,
     is_closed: bool,
     /// How long the last call waited for its turn.
@@ -80,7 +80,7 @@ struct State {
 struct Waiter {
     sender: oneshot::Sender<()>,
     since: Instant,
-    /// See [`Place::keep_through_stop`].
+    /// Whether the waiter stays in the queue during shutdown ([`Place::keep_through_stop`]).
     is_kept: bool,
 }
 
@@ -120,15 +120,16 @@ impl Gate {
         tokio::time::timeout(within, self.line_up(lane, priority).turn()).await.ok()?
     }
 
-    /// The process stops: from now on only calls that settle something wait for their turn, and
-    /// they do not wait for the end of a pause. Kept places stay.
+    /// Begins the shutdown, and dismisses the waiting calls. Two kinds stay: calls that settle a
+    /// key while their circuit breaker lets them through, and places marked by
+    /// [`Place::keep_through_stop`].
     pub fn close(&self) {
         self.change(|state, _| state.is_closed = true);
     }
 
-    /// When a caller who got no turn should come back. Callers spread over a quarter of the time
-    /// that the queue needs: most of it may be about to give up too, and then the booking system
-    /// would stand idle.
+    /// Returns a random `Retry-After` for a caller who got no slot. It spreads over only a quarter
+    /// of the time that the queue needs, because most waiting requests may time out too, which
+    /// would leave the booking system idle.
     #[must_use]
     pub fn retry_after_s(&self) -> u64 {
         let (closed_for, needs) = self.lock().schedule.backlog(self.0.started.elapsed());
@@ -138,13 +139,14 @@ impl Gate {
         )
     }
 
-    /// How long this lane has been paused without an answered probe.
+    /// Returns how long this lane's circuit breaker has been open, or `None` if it is closed.
     pub(crate) fn paused_for(&self, lane: Lane) -> Option<Duration> {
         let since = self.lock().schedule.pauses.since(lane.item, lane.circuit(Priority::New))?;
         Some(self.0.started.elapsed().saturating_sub(since))
     }
 
-    /// How long a pause of its own item still holds this lane back.
+    /// Returns the time until the item's own circuit breaker allows the next probe. It is zero if
+    /// that breaker is closed.
     pub(crate) fn item_held_for(&self, lane: Lane) -> Duration {
         let probe_at =
             self.lock().schedule.pauses.item_probes_at(lane.item, lane.circuit(Priority::New));
@@ -155,7 +157,7 @@ impl Gate {
         self.0.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Changes the state, and gives all turns that have become possible.
+    /// Applies `change` under the lock, and then hands out every slot that has become available.
     fn change<T>(&self, change: impl FnOnce(&mut State, Duration) -> T) -> T {
         let mut state = self.lock();
         let now = self.0.started.elapsed();
@@ -167,7 +169,7 @@ impl Gate {
     fn give_turns(&self, state: &mut State, now: Duration) {
         while let Some((waiter, _)) = state.schedule.next(now) {
             state.last_wait = waiter.since.elapsed();
-            // A place leaves the queue before it drops its receiver.
+            // This cannot fail, because a place leaves the queue before it drops its receiver.
             let _ = waiter.sender.send(());
         }
         if self.is_too_narrow(state) && now >= state.warns_at {
@@ -258,7 +260,7 @@ pub struct Place {
     id: PlaceId,
     since: Instant,
     receiver: oneshot::Receiver<()>,
-    /// `Some` once it has its turn.
+    /// How long the place waited for its slot. `None` while it still waits.
     waited: Option<Duration>,
     call: Option<Call>,
 }
@@ -275,8 +277,8 @@ impl Place {
         self.waited.is_some()
     }
 
-    /// Waits for the turn, and returns false if the process stops first. A caller that stops
-    /// waiting keeps the place.
+    /// Waits for a slot, and returns false if the process shuts down first. Cancelling this future
+    /// keeps the place in the queue.
     pub async fn wait(&mut self) -> bool {
         if !self.has_turn() && !self.receiver.is_terminated() {
             self.waited = (&mut self.receiver).await.ok().map(|()| self.since.elapsed());
@@ -284,12 +286,14 @@ impl Place {
         self.waited.is_some()
     }
 
-    /// Keeps the place although the process stops, also during a pause. A place that the stop has
-    /// dismissed already is given back. Its owner must drop it when the grace ends.
+    /// Keeps this place in the queue during shutdown, even behind an open circuit breaker. If the
+    /// shutdown has dismissed it already, it rejoins. The owner must drop it when the grace period
+    /// ends.
     #[doc(hidden)]
     pub fn keep_through_stop(&mut self) {
         self.gate.clone().change(|state, _| {
-            // Turns are given under this lock, so none is on its way.
+            // Replacing the channel cannot lose a slot, because slots are handed out under this
+            // lock.
             if !self.has_turn() {
                 let (sender, receiver) = oneshot::channel();
                 let waiter = Waiter { sender, since: self.since, is_kept: true };
@@ -299,7 +303,7 @@ impl Place {
         });
     }
 
-    /// As [`Place::wait`].
+    /// Waits for the slot and returns it, or `None` if the process shuts down first.
     pub async fn turn(mut self) -> Option<Turn> {
         self.wait().await.then_some(Turn(self))
     }
@@ -309,7 +313,7 @@ impl Drop for Place {
     fn drop(&mut self) {
         let fall = self.gate.change(|state, now| state.schedule.ended(self.id, self.call, now));
         match fall {
-            // In a rush, every few trials end this way.
+            // Log this without a warning, because it is routine during a traffic spike.
             Some(Fall { from, to, reason: reason @ Reason::Queue }) => {
                 tracing::info!(
                     from,
@@ -336,7 +340,7 @@ impl Drop for Place {
 pub struct Turn(Place);
 
 impl Turn {
-    /// Whether this call goes through a pause, so that it will probably fail.
+    /// Whether this call probes an open circuit breaker, and so will probably fail.
     #[must_use]
     pub fn is_probe(&self) -> bool {
         self.0.gate.lock().schedule.is_probe(self.0.id)
@@ -355,7 +359,8 @@ impl Turn {
     async fn make<R: CallResult>(mut self, call: impl Future<Output = R>, may_book: bool) -> R {
         let place = &mut self.0;
         place.gate.0.waited.observe(place.waited.unwrap_or_default().as_secs_f64());
-        // A call that is dropped half-way has used its turn too.
+        // Record the call before it starts, so that it counts towards the rate even if this future
+        // is dropped.
         place.call = Some(Call { kind: R::KIND, ending: Ending::Silent, requests: 1 });
         let began = Instant::now();
         let (result, traffic) = crate::booking::traffic::of(call).await;

@@ -7,19 +7,20 @@ use super::Rate;
 
 #[derive(Debug)]
 pub(super) struct Pace {
-    /// Between two calls in a rush. Zero without a rate.
+    /// The time between two calls under sustained load. It is zero without a rate.
     interval: Duration,
     /// How far calls may run ahead of the interval after a quiet time.
     burst: Duration,
-    /// When the calls so far are paid for (the generic cell rate algorithm).
+    /// The theoretical arrival time of the generic cell rate algorithm. Each call moves it on by
+    /// `interval`.
     paid_at: Duration,
 }
 
 impl Pace {
     pub(super) fn new(rate: Option<Rate>) -> Self {
         let (interval, burst) = rate.map_or_else(Default::default, |Rate { count, period }| {
-            // A burst and the calls that follow it fit into one period. Two percent are left for
-            // calls that reach the system late.
+            // Allow a burst of 5%, and space the other calls so that the total stays within the
+            // rate. A margin of 2% covers calls that reach the system late.
             let ahead = count.get() / 20;
             let interval = period.mul_f64(1.02) / (count.get() - ahead);
             (interval, interval * ahead)
@@ -36,12 +37,12 @@ impl Pace {
         self.paid_at.saturating_sub(self.burst)
     }
 
-    /// Counts requests, such as those beyond the first that an adapter needed for one call.
+    /// Counts HTTP requests against the rate. One call of an adapter may need several.
     pub(super) fn count(&mut self, requests: u32, now: Duration) {
         self.paid_at = self.paid_at.max(now) + self.interval * requests;
     }
 
-    /// Takes back a turn that made no call, for example because its request was a replay.
+    /// Refunds a slot that made no call, for example because its request turned out to be a replay.
     pub(super) const fn unused(&mut self) {
         self.paid_at = self.paid_at.saturating_sub(self.interval);
     }

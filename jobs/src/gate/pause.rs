@@ -1,18 +1,17 @@
-//! The circuit breakers: they hold calls back while the booking system cannot take them. They use
-//! no clock; times count from the start of the process.
+//! The circuit breakers, which block calls while the booking system cannot take them. They use no
+//! clock; times count from the start of the process.
 //!
-//! An open breaker is a *pause*. It lets single calls through as *probes*, and ends when one is
-//! answered. So a wrong `Retry-After` costs little, and the queue never runs into a system that is
-//! still down.
+//! An open breaker lets single calls through as *probes*, and closes when one gets a response. So a
+//! wrong `Retry-After` costs little, and the queue never runs into a system that is still down.
 //!
 //! The time between probes doubles, up to `BOOKING_TIMEOUT`, or twice that after a 429, and never
 //! exceeds `Retry-After`. After five seconds of 502, for example, probes go out 1, 3 and 7 s after
-//! the fifth failure. "Pending" and "exists" are answers, not failures.
+//! the fifth failure. "Pending" and "exists" are not failures.
 //!
 //! Repetitions of a request have their own probes and count as no further failures, so a few
 //! requests that always fail do not block their item. Failed reads (tickets and refreshes) block
-//! only the reads of their account. For reads and cancellations, only timeouts count as failures in
-//! a row, and they block no new booking.
+//! only the reads of their account. For reads and cancellations, only timeouts count as consecutive
+//! failures, and they block no new booking.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -20,12 +19,13 @@ use std::time::Duration;
 use super::lane::Circuit::{self, Cancellations, FirstSends, Lookups, Reads, Repetitions};
 use super::signal::Ending;
 
-/// So many failures in a row are no chance. Each may leave an unknown outcome.
+/// This many consecutive failures open a breaker. The number is low because each may leave an
+/// unknown outcome.
 const IN_A_ROW: u32 = 5;
-/// A probe without a connection has no effect, so it may be repeated soon.
+/// The wait after a failed connection. It is short because such a call has no effect.
 const RECONNECT_AFTER: Duration = Duration::from_millis(250);
 
-/// One item, or all.
+/// The calls that one breaker covers: a circuit of one item, or of all items if that is `None`.
 type Scope = (Option<u64>, Circuit);
 
 #[derive(Debug)]
@@ -33,8 +33,8 @@ pub(super) struct Pauses {
     /// `BOOKING_TIMEOUT`.
     timeout: Duration,
     pauses: HashMap<Scope, Pause>,
-    /// The failures since the last answer, and the time of the last one. The scope of all items
-    /// counts each item once.
+    /// The number of consecutive failures, and the time of the last one. The scope of all items
+    /// counts each failing item once.
     failures: HashMap<Scope, (u32, Duration)>,
 }
 
@@ -42,7 +42,7 @@ pub(super) struct Pauses {
 struct Pause {
     since: Duration,
     probe_at: Duration,
-    /// Between two probes. It doubles with each.
+    /// The time between two probes. It doubles with each probe.
     gap: Duration,
     is_for_429: bool,
 }
@@ -53,7 +53,8 @@ fn scopes(item: u64, circuit: Circuit) -> [Scope; 2] {
 
 const ALL: &[Circuit] = &[FirstSends, Repetitions, Cancellations, Lookups, Reads];
 
-/// The circuits that open if the system asks a call to wait. Reads never hold back what settles.
+/// Returns the circuits that open when a call is told to wait. A read blocks only other reads, so
+/// that it cannot delay recovery.
 const fn told_to_wait(circuit: Circuit) -> &'static [Circuit] {
     match circuit {
         FirstSends | Repetitions | Cancellations | Lookups => ALL,
@@ -71,7 +72,8 @@ const fn broken_with(circuit: Circuit) -> &'static [Circuit] {
     }
 }
 
-/// The circuits that close if a probe is answered. A lookup proves nothing about sends.
+/// Returns the circuits that close when a probe succeeds. A successful lookup does not prove that
+/// writes work.
 const fn proven_by(circuit: Circuit) -> &'static [Circuit] {
     match circuit {
         FirstSends | Repetitions => ALL,
@@ -94,30 +96,34 @@ impl Pauses {
         self.of(item, circuit).any(|pause| now < pause.probe_at)
     }
 
-    /// When the oldest pause of these calls began.
+    /// Returns when the oldest open breaker for these calls opened.
     pub(super) fn since(&self, item: u64, circuit: Circuit) -> Option<Duration> {
         self.of(item, circuit).map(|pause| pause.since).min()
     }
 
-    /// When the item gets its next probe, if it has a pause of its own.
+    /// Returns when the item's own breaker allows the next probe, if it is open.
     pub(super) fn item_probes_at(&self, item: u64, circuit: Circuit) -> Option<Duration> {
         self.pauses.get(&(Some(item), circuit)).map(|pause| pause.probe_at)
     }
 
-    /// `None`: no pause holds a call back now.
+    /// Returns the earliest time at which an open breaker allows a probe, or `None` if no breaker
+    /// blocks calls now.
     pub(super) fn next_probe(&self, now: Duration) -> Option<Duration> {
         self.pauses.values().map(|pause| pause.probe_at).filter(|at| now < *at).min()
     }
 
-    /// Notes a call that no pause holds. Returns whether it is a probe.
+    /// Records the start of a call that the breakers have let through. Returns whether it is a
+    /// probe.
     pub(super) fn began(&mut self, item: u64, circuit: Circuit, now: Duration) -> bool {
-        // Callers choose the items, so what nobody has needed for a while must take no memory.
+        // Forget idle entries. Callers choose the item codes, so the maps could otherwise grow
+        // without limit.
         self.pauses.retain(|_, pause| now < pause.probe_at + self.timeout);
         self.failures.retain(|_, (_, last)| now < *last + self.timeout * 3);
         let mut is_probe = false;
         for scope in scopes(item, circuit) {
             if let Some(pause) = self.pauses.get_mut(&scope) {
-                // A system that hangs always has a probe under way, which sees it recover.
+                // Cap the gap at the timeout. A hanging system then always has a probe in flight,
+                // which notices its recovery.
                 let longest = if pause.is_for_429 { self.timeout * 2 } else { self.timeout };
                 pause.gap = (pause.gap * 2).min(longest);
                 pause.probe_at = now + pause.gap;
@@ -139,12 +145,13 @@ impl Pauses {
                 for item in [Some(item), None] {
                     let counted = if circuit == Repetitions { FirstSends } else { circuit };
                     self.failures.remove(&(item, counted));
-                    // A call from before the pause proves nothing.
+                    // Only a probe closes a breaker. Any other call began before the breaker
+                    // opened.
                     for circuit in proven_by(circuit).iter().filter(|_| was_probe) {
                         self.pauses.remove(&(item, *circuit));
                     }
-                    // Repetitions that always fail may have kept their pause alive after that of
-                    // the first sends was forgotten.
+                    // Close the breaker for repetitions once first calls work. Requests that always
+                    // fail could otherwise keep it open.
                     if circuit == FirstSends && !self.pauses.contains_key(&(item, FirstSends)) {
                         self.pauses.remove(&(item, Repetitions));
                     }
@@ -176,7 +183,8 @@ impl Pauses {
         }
     }
 
-    /// The next probe comes after `wait` at the latest.
+    /// Opens the breakers because the system is busy or unreachable. The next probe follows after
+    /// `wait` at the latest.
     fn obey(&mut self, (item, circuit): Scope, wait: Duration, is_for_429: bool, now: Duration) {
         let wait = wait.max(RECONNECT_AFTER);
         for circuit in told_to_wait(circuit) {

@@ -1,4 +1,4 @@
-//! Chooses who gets the next turn. It uses no clock and no network.
+//! Chooses the call that gets the next slot. It uses no clock and no network.
 //!
 //! Calls wait in *lanes*, one per account, item and purpose. The account with the fewest calls
 //! under way goes first, and within it the lane with the fewest. So a rush takes only the turns
@@ -10,15 +10,16 @@ use tokio::time::Instant;
 
 use super::{Lane, Priority};
 
-/// After so many turns for settling, one goes to a new request.
+/// After this many consecutive slots for [`Priority::Settling`], one goes to a new request, so that
+/// new requests do not starve.
 const SETTLING_IN_A_ROW: u32 = 3;
 
-/// `W` stands for one who waits.
+/// A fair queue of waiters of type `W`.
 #[derive(Debug)]
 pub(super) struct Queue<W> {
     lanes: HashMap<Lane, LaneState<W>>,
     accounts: HashMap<u64, Account>,
-    /// Orders arrivals and turns.
+    /// A sequence number that rises with each arrival and each slot.
     counter: u64,
     waiting: usize,
     running: usize,
@@ -30,7 +31,7 @@ pub(super) struct Queue<W> {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Share {
     running: usize,
-    /// Its last turn, or its arrival.
+    /// The queue's `counter` at the last slot, or at the arrival. The lowest one wins a tie.
     since: u64,
 }
 
@@ -43,11 +44,11 @@ struct Account {
 #[derive(Debug)]
 struct LaneState<W> {
     share: Share,
-    /// By [`Priority`], in the order of arrival.
+    /// One queue per [`Priority`], each in the order of arrival.
     waiting: [BTreeMap<(Instant, u64), W>; 3],
 }
 
-/// Names a place in the queue, while it waits and during its turn.
+/// Identifies a place, both while it waits and while it has its slot.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct PlaceId {
     pub(super) lane: Lane,
@@ -61,8 +62,8 @@ pub(super) struct PlaceId {
 pub(super) enum Room {
     Unlimited,
     Exactly(usize),
-    /// If a few lanes have taken them all, their calls may hang. Then other lanes get one more
-    /// each, up to half of the limit.
+    /// A soft limit. If a few lanes hold all slots, their calls may be hanging. Other lanes then
+    /// get one extra slot each, up to half of the limit.
     About(usize),
 }
 
@@ -104,7 +105,8 @@ impl<W> Queue<W> {
         id
     }
 
-    /// Replaces the waiter of a place that has had no turn, also if it was dismissed.
+    /// Inserts or replaces the waiter of a place that has no slot yet, even if the place was
+    /// dismissed.
     pub(super) fn put(&mut self, id: PlaceId, waiter: W) {
         let share = Share { running: 0, since: self.counter };
         let state = self.lanes.entry(id.lane).or_insert_with(|| {
@@ -115,7 +117,7 @@ impl<W> Queue<W> {
         self.waiting += usize::from(replaced.is_none());
     }
 
-    /// Does nothing if it does not wait any more.
+    /// Removes a place from the queue, if it still waits.
     pub(super) fn remove(&mut self, id: PlaceId) {
         let Some(state) = self.lanes.get_mut(&id.lane) else { return };
         let removed = state.waiting[id.priority as usize].remove(&(id.arrived, id.number));
@@ -123,7 +125,7 @@ impl<W> Queue<W> {
         self.forget_if_idle(id.lane);
     }
 
-    /// Removes all who may not stay.
+    /// Removes every waiter for which `may_stay` returns false.
     pub(super) fn dismiss(&mut self, may_stay: impl Fn(Lane, Priority, &W) -> bool) {
         for (lane, state) in &mut self.lanes {
             for priority in [Priority::Settling, Priority::New, Priority::Background] {
@@ -137,7 +139,7 @@ impl<W> Queue<W> {
         }
     }
 
-    /// Gives the next turn to a lane that is not held, if there is room.
+    /// Gives a slot to the next waiter that no circuit breaker blocks, if the limit allows it.
     pub(super) fn pop(
         &mut self,
         room: Room,
@@ -167,8 +169,8 @@ impl<W> Queue<W> {
             true => [Priority::Settling, Priority::New],
             false => [Priority::New, Priority::Settling],
         };
-        // The turns beyond the limit are for callers who would otherwise wait behind calls that
-        // hang.
+        // Background calls get no slot beyond the limit. Those slots are for clients who would
+        // otherwise wait behind hanging calls.
         let last = (!is_full).then_some(Priority::Background);
         let (lane, priority) = order.into_iter().chain(last).find_map(first_of)?;
 
@@ -189,7 +191,7 @@ impl<W> Queue<W> {
         Some((waiter, PlaceId { lane, priority, arrived, number }))
     }
 
-    /// Ends a turn that [`Queue::pop`] gave.
+    /// Frees a slot that [`Queue::pop`] handed out.
     pub(super) fn ended(&mut self, lane: Lane) {
         let (Some(state), Some(account)) =
             (self.lanes.get_mut(&lane), self.accounts.get_mut(&lane.account))
@@ -203,7 +205,8 @@ impl<W> Queue<W> {
         self.forget_if_idle(lane);
     }
 
-    /// Callers choose the items, so only lanes in use may take memory.
+    /// Removes an unused lane. Callers choose the item codes, so the map could otherwise grow
+    /// without limit.
     fn forget_if_idle(&mut self, lane: Lane) {
         if self.lanes.get(&lane).is_some_and(|state| {
             state.share.running == 0 && state.waiting.iter().all(BTreeMap::is_empty)

@@ -1,5 +1,5 @@
-//! Gives turns by the queue, the limit, the pace and the pauses together. It uses no clock, so the
-//! tests run minutes of a rush in a moment.
+//! Hands out slots by combining the queue, the limit, the rate and the circuit breakers. It uses no
+//! clock, so tests can simulate minutes of load in a moment.
 //!
 //! A few hanging items cannot block the others. If one item holds all 8 turns, four other items may
 //! each make one call beyond an automatic limit. This holds while at most half as many items as the
@@ -27,18 +27,18 @@ pub(super) struct Schedule<W> {
     /// The turns under way, by the numbers of their places. A probe has no role: it meets the
     /// cause of its pause, which says nothing about the capacity.
     turns: HashMap<u64, Option<Role>>,
-    /// How many of them are for reads and cancellations.
+    /// How many slots are in use for reads and cancellations.
     not_booking: usize,
-    /// A moving average of answered calls.
+    /// The moving average of the latency of calls that got a response.
     call_takes: Duration,
 }
 
-/// What a turn was used for.
+/// The call that was made with a slot.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Call {
     pub(super) kind: Kind,
     pub(super) ending: Ending,
-    /// HTTP requests, if the adapter uses our client.
+    /// How many HTTP requests the call made, if the adapter uses our client.
     pub(super) requests: u32,
 }
 
@@ -80,7 +80,7 @@ impl<W> Schedule<W> {
             && self.queue.running() >= self.limit.value()
     }
 
-    /// Gives the next turn, if anybody may have one now.
+    /// Hands out the next slot, if a waiter may have one now.
     pub(super) fn next(&mut self, now: Duration) -> Option<(W, PlaceId)> {
         if self.queue.waiting() == 0 || now < self.pace.opens_at() {
             return None;
@@ -91,8 +91,8 @@ impl<W> Schedule<W> {
         self.pace.count(1, now);
         let is_probe = self.pauses.began(id.lane.item, id.lane.circuit(id.priority), now);
         self.not_booking += usize::from(is_beside_bookings(id.lane));
-        // If reads or cancellations fill the limit, a few quick bookings among them do not show
-        // that the system can make so many bookings at once.
+        // Do not sample bookings while reads and cancellations hold most slots. A few quick
+        // bookings among them do not prove that the system can make that many concurrently.
         let running = self.queue.running();
         let may_book = id.lane.purpose == Purpose::Send
             && (self.not_booking * 2 <= running || self.queue.has_waiters(id.lane));
@@ -105,7 +105,7 @@ impl<W> Schedule<W> {
         matches!(self.turns.get(&id.number), Some(None))
     }
 
-    /// Ends the wait or the turn of a place in the queue. `None`: it made no call.
+    /// Removes a place from the queue, or frees its slot. `call` is `None` if it made no call.
     pub(super) fn ended(&mut self, id: PlaceId, call: Option<Call>, now: Duration) -> Option<Fall> {
         let Some(role) = self.turns.remove(&id.number) else {
             self.queue.remove(id);
@@ -127,7 +127,8 @@ impl<W> Schedule<W> {
         }
         let was_probe = role.is_none();
         if circuit != turn_of {
-            // The turn of a send was used for a lookup, so the next send is the probe.
+            // A slot for a write was used for a lookup. That did not test writes, so let the next
+            // write probe immediately.
             self.pauses.ended((item, turn_of), was_probe, Ending::Silent, now);
         }
         self.pauses.ended((item, circuit), was_probe && circuit == turn_of, by_pauses, now);
@@ -141,12 +142,13 @@ impl<W> Schedule<W> {
         .filter(|_| self.concurrency == Concurrency::Auto)
     }
 
-    /// When time alone may give a turn next.
+    /// Returns the next time at which the rate or a circuit breaker lets a call through.
     pub(super) fn opens_at(&self, now: Duration) -> Option<Duration> {
         Some(self.pace.opens_at()).filter(|at| now < *at).or_else(|| self.pauses.next_probe(now))
     }
 
-    /// How long the pace or a pause holds calls back, and how long those who wait need after that.
+    /// Returns how long the rate or a circuit breaker still blocks calls, and how long the queue
+    /// then needs to drain.
     pub(super) fn backlog(&self, now: Duration) -> (Duration, Duration) {
         let count = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);
         let per_call = self

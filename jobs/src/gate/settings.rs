@@ -1,4 +1,4 @@
-//! `BOOKING_CONCURRENCY` and `BOOKING_RATE`.
+//! Parses the settings `BOOKING_CONCURRENCY` and `BOOKING_RATE`.
 
 use std::num::{NonZeroU32, NonZeroUsize};
 use std::str::FromStr;
@@ -12,7 +12,7 @@ pub struct GateSettings {
     pub timeout: Duration,
 }
 
-/// How many calls one process makes at once.
+/// How many concurrent calls one process makes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Concurrency {
     Auto,

@@ -1,4 +1,4 @@
-//! What the end of a call says about the load of the booking system.
+//! Classifies the result of a call by what it says about the load of the booking system.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::booking::freshness::Stamp;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Signal {
-    /// The system did its work in this time. A refusal is work too.
+    /// The system responded after this time, with a success or a refusal.
     Answered(Duration),
     /// No response in time, or 502, 503 or 504.
     Failed,
@@ -43,14 +43,14 @@ pub trait CallResult {
     }
 }
 
-/// A [`Signal`] with the differences that the limit and the pauses need.
+/// A finer classification than [`Signal`], which the limit and the circuit breakers need.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Ending {
     Booked(Duration),
-    /// A refusal, a cancellation or "pending". It may be far quicker than a booking, so its time
-    /// says nothing.
+    /// A refusal, a cancellation or "pending". Its latency is not measured, because it may be far
+    /// quicker than a booking.
     Answered(Duration),
-    /// An answered lookup. Sends may still fail.
+    /// A successful lookup. It does not prove that writes work.
     LookedUp(Duration),
     /// No response in time: the system may be full.
     TimedOut,
@@ -59,7 +59,7 @@ pub(super) enum Ending {
     /// Another 5xx, a broken connection, or something else in place of a response, such as a
     /// maintenance page.
     NoUsableResponse,
-    /// One of these three, but it must not hold other calls back.
+    /// A failure that must neither open a circuit breaker nor lower the limit (`counting.rs`).
     Uncounted,
     /// 429, with its `Retry-After`.
     Busy(Duration),
@@ -81,7 +81,8 @@ impl Ending {
     /// `may_book` is false for a cancellation, whose success proves no capacity for bookings.
     pub(super) fn of<R: CallResult>(result: &R, took: Duration, may_book: bool) -> Self {
         let signal = match result.fault() {
-            // A system that says "pending" or "exists" works. So this ends a row of failures.
+            // "Pending" and "exists" come from a working system, so they reset the count of
+            // failures.
             Some(Fault::Undecided | Fault::Exists) => Signal::Answered(took),
             _ => result.signal(took),
         };
@@ -102,9 +103,9 @@ impl Ending {
     }
 }
 
-/// Names the faults that count towards a pause, so that a new one counts only if it is added here.
-/// A maintenance page comes with 200 or a redirect. A 202 or a 4xx may be the word of a system that
-/// works, and so is a lookup that shows several bookings.
+/// Whether this fault counts towards opening a circuit breaker. An unexpected 200 or a redirect
+/// counts, because it may be a maintenance page. A 202, a 4xx or a lookup with several bookings
+/// does not, because a working system may send those.
 fn is_of_a_broken_system(fault: &Fault) -> bool {
     match fault {
         Fault::Disconnected
@@ -120,7 +121,7 @@ impl<T> CallResult for Sent<T> {
 
     fn signal(&self, took: Duration) -> Signal {
         match self {
-            // The adapter refused by itself.
+            // The adapter refused without calling the booking system.
             Self::Refused(refusal) if refusal.status.is_none() => Signal::None,
             Self::Done { .. }
             | Self::Pending { .. }

@@ -1,4 +1,5 @@
-//! Rushes against a simulated booking system, in simulated time, and the waiting itself.
+//! Tests of the limiter: traffic spikes against a simulated booking system, and the waiting for a
+//! slot.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher as _, BuildHasherDefault, DefaultHasher};
@@ -36,7 +37,7 @@ impl<W> Schedule<W> {
         self.queue.push(lane, priority, Instant::now(), waiter);
     }
 
-    /// Gives all turns that are possible.
+    /// Hands out every available slot.
     fn all(&mut self, now: Duration) -> Vec<(W, PlaceId)> {
         std::iter::from_fn(|| self.next(now)).collect()
     }
@@ -55,7 +56,7 @@ impl Schedule<()> {
         self.call(lane(item), Priority::New, ending, now)
     }
 
-    /// Lines up `count` more sends, and gives all turns that are possible.
+    /// Queues `count` more writes, and hands out every available slot.
     fn begin(&mut self, count: usize) -> Vec<((), PlaceId)> {
         (0..count).for_each(|_| self.push(lane("seat"), Priority::New, ()));
         self.all(ms(0))
@@ -67,7 +68,8 @@ impl Schedule<()> {
         }
     }
 
-    /// Books as many of the waiting sends and `count` more as get a turn. Returns the next limit.
+    /// Queues `count` more writes, and completes all that get a slot after `took_ms`. Returns the
+    /// new limit.
     fn batch(&mut self, count: usize, took_ms: u64) -> usize {
         let turns = self.begin(count);
         self.end(&turns, Ending::Booked(ms(took_ms)));
@@ -75,8 +77,8 @@ impl Schedule<()> {
     }
 }
 
-/// Processes whose queues never empty, and a system that serves its queue even if the sender has
-/// gone.
+/// Simulates processes under unlimited demand. Their booking system works through its queue even
+/// after a call has timed out.
 struct Rush {
     processes: Vec<Schedule<()>>,
     /// When each worker is free.
@@ -112,7 +114,7 @@ impl Rush {
         self.processes.push(process);
     }
 
-    /// `takes` gets the number of a call.
+    /// Runs the simulation for `seconds`. `takes` returns the duration of the n-th call.
     fn run(&mut self, seconds: u64, takes: impl Fn(u64) -> Duration) -> Seen {
         let (end, mut seen) = (self.now + Duration::from_secs(seconds), Seen::default());
         loop {
@@ -146,7 +148,7 @@ impl Rush {
     }
 }
 
-/// From half of `mean_ms` to one and a half of it.
+/// Returns call durations that vary between 0.5 and 1.5 times `mean_ms`.
 fn varying(mean_ms: u64) -> impl Fn(u64) -> Duration {
     move |call| {
         ms(mean_ms / 2 + BuildHasherDefault::<DefaultHasher>::default().hash_one(call) % mean_ms)
@@ -168,7 +170,8 @@ fn a_rush_keeps_the_system_busy_and_its_queue_short() {
             start.timed_out + later.timed_out == 0 && later.answered * 100 >= possible * 95,
             "{case}"
         );
-        // The limit stays at 8 unless calls are lost, which is a long queue for one worker.
+        // Exempt a single worker. The limit stays at 8 unless calls are lost, so its queue is
+        // always long.
         assert!(later.slowest < ms(3000 + call_ms * 6) || workers == 1, "{case}");
     }
 }
@@ -198,7 +201,7 @@ fn calls_that_take_almost_the_timeout_are_not_taken_for_a_queue() {
     assert!(rush.processes[0].limit() >= Some(100));
 }
 
-/// The calls beyond the workers cannot end in time, so each of them is lost.
+/// Calls are so slow here that each one without a free worker times out.
 #[test]
 fn a_large_trial_that_goes_too_far_is_not_followed_by_a_larger_one() {
     for workers in (100..1000).step_by(50) {
@@ -353,7 +356,7 @@ fn after_a_calm_time_any_answered_send_raises_a_low_limit_by_one() {
     for answer in [BOOKED, Ending::Answered(ms(1))] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
         schedule.fall(ms(0));
-        // This call lowers nothing, but the calm time begins again.
+        // This loss does not lower the limit again, but it restarts the cooldown.
         schedule.book("seat", Ending::TimedOut, ms(1000));
         let limits = [7900, 8100, 8100, 8100, 8100, 8100].map(|now| {
             assert!(schedule.book("seat", answer, ms(now)));
@@ -423,7 +426,7 @@ fn repetitions_take_no_probe_from_a_new_request_or_a_cancellation() {
     for (first, priority, now) in [
         (lane("seat"), Priority::New, 3000),
         (Lane::of_cancellations("shop", "seat"), Priority::Settling, 3000),
-        // Nobody has needed the pause of the first sends for so long that it is forgotten.
+        // By this time, the unused breaker for first writes has been forgotten.
         (lane("seat"), Priority::New, 15_000),
     ] {
         let mut schedule = Schedule::new(&settings("auto", "off"));
@@ -468,7 +471,7 @@ fn stray_failures_of_a_quiet_day_leave_the_limit_alone() {
         for (one_in, is_stray) in [(15, true), (7, false)] {
             let mut schedule = Schedule::new(&settings("auto", "off"));
             for call in 1..500 {
-                // Chance may also bring two at once.
+                // Also lose two calls in a row, which can happen by chance.
                 let is_lost = call > 50 && call % one_in == 0 || (30..32).contains(&call);
                 schedule.book("seat", if is_lost { Ending::TimedOut } else { answer }, ms(0));
             }
@@ -524,7 +527,8 @@ fn only_bookings_raise_the_limit() {
             schedule.ended(id, call, ms(1));
         }
         assert_eq!(schedule.limit(), Some(limit));
-        // The calls that taught nothing have left room in the round.
+        // The unmeasured calls have not used up the round's sample, so it can still raise the
+        // limit.
         assert_eq!(schedule.batch(0, 1), 24);
     }
 }
@@ -543,7 +547,8 @@ fn a_trial_replaces_refusals_and_does_not_wait_for_lookups() {
     assert_eq!(schedule.all(ms(0)).len(), 1);
 }
 
-/// Each call under way is unknown after a crash, and each call of a jump may get a 429.
+/// Large trials are costly: a crash leaves each call in flight unknown, and each extra call may get
+/// a 429.
 #[test]
 fn trials_stay_small_once_a_queue_has_shown() {
     let mut rush = Rush::new(1, 4);
@@ -590,7 +595,8 @@ fn the_check_of_the_baseline_ignores_earlier_losses_and_never_raises_the_limit()
     assert!((24..72).contains(&schedule.limit().unwrap()), "{:?}", schedule.limit());
 }
 
-/// A trial is over before its whole queue has formed, so its time may be that of half its calls.
+/// A trial may end before its queue has fully formed. Half as many calls can then take just as
+/// long, although the system is not slower.
 #[test]
 fn half_of_a_trial_that_takes_as_long_is_no_proof_of_a_slower_system() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
@@ -598,7 +604,7 @@ fn half_of_a_trial_that_takes_as_long_is_no_proof_of_a_slower_system() {
     assert!(limits[2] * 2 <= limits[1] && limits[3] < limits[2], "{limits:?}");
 }
 
-/// Another process may have joined the rush, so the queue grew although this one stepped back.
+/// A higher latency after halving proves nothing, because another process may have added load.
 #[test]
 fn half_the_calls_prove_a_slower_system_only_if_they_take_no_longer() {
     for (took, is_proof) in [(7500, true), (9000, false)] {
@@ -612,7 +618,7 @@ fn half_the_calls_prove_a_slower_system_only_if_they_take_no_longer() {
 fn the_search_begins_anew_only_if_no_queue_of_ours_explains_the_time() {
     let mut schedule = Schedule::new(&settings("auto", "off"));
     assert_eq!([200, 200, 2000, 2000].map(|took| schedule.batch(100, took)), [24, 72, 8, 23]);
-    // One worker needs eight times as long for the last of the first eight calls.
+    // With one worker, the eighth concurrent call takes eight times as long as the baseline.
     let mut schedule = Schedule::new(&settings("auto", "off"));
     assert!((0..30).all(|_| schedule.batch(1, 1000) == 8));
     for (turn, place) in schedule.begin(8).into_iter().zip(1..) {
@@ -638,7 +644,7 @@ fn the_limit_recovers_from_lost_calls_although_calls_are_near_the_timeout() {
     assert!(rush.processes[0].limit() >= Some(100), "{:?}", rush.processes[0].limit());
 }
 
-/// The order in which these get their turns, one at a time.
+/// Returns the order in which these waiters get the only slot.
 fn order(waiting: &[(&'static str, &'static str, Priority)]) -> String {
     let mut schedule = Schedule::new(&settings("1", "off"));
     for (account, item, priority) in waiting {
@@ -716,7 +722,8 @@ fn several_items_that_hang_leave_a_turn_too() {
     assert_eq!(schedule.all(ms(0)).into_iter().map(|(item, _)| item).collect::<String>(), "xy");
 }
 
-/// When calls begin in the first `seconds`, if somebody always waits. `respond` gets that time.
+/// Returns the start times of all calls in the first `seconds`, with a queue that never empties.
+/// `respond` gives the result for each start time.
 fn beginnings(
     rate: &str,
     seconds: u64,

@@ -1,5 +1,5 @@
-//! The cleanup job: deletes expired keys in bounded batches with pauses, until none is left or the
-//! time is up. At the same pace, it looks for bookings that finished orders have left.
+//! The cleanup job: deletes expired keys in small batches with pauses, until none is left or the
+//! time is up. It also looks for active bookings of closed orders.
 
 use std::time::Duration;
 
@@ -15,17 +15,19 @@ use tokio_util::sync::CancellationToken;
 
 use crate::process::boot_clock::{BootInstant, millis};
 
-/// Less than the minute between two runs, so that a job that stands still shows soon.
+/// The time limit of a run. It is below the minute between two runs, so that monitoring soon
+/// notices a stuck job.
 pub const TIME_LIMIT: Duration = Duration::from_secs(50);
 
-/// Events of webhooks can be sent again for a week. By then, the last attempt was days ago.
+/// How long webhook events are kept, so that an operator can resend them. The automatic attempts
+/// end days earlier.
 const KEEP_EVENTS_MS: i64 = 7 * 86_400_000;
 
 #[derive(Debug, Clone)]
 pub struct DeleteExpiredKeys {
     pub keys: Keys,
-    /// Keys per statement. Other writers may have to wait for one statement. Rows of the other
-    /// tables are smaller, so ten times as many.
+    /// Keys to delete per statement, which may block other writers. The other tables have smaller
+    /// rows, and use ten times this number.
     pub batch: u64,
     /// Shortest pause between two batches, for other users of the database.
     pub pause: Duration,
@@ -82,8 +84,8 @@ impl DeleteExpiredKeys {
         Ok(deleted)
     }
 
-    /// Deletes batches until one is not `full`, or the time is up. On a busy service more rows
-    /// expire during every pause, so no batch is ever empty.
+    /// Deletes batches until one has fewer than `full` rows, or the time is up. Waiting for an
+    /// empty batch would never end on a busy service, where rows expire during every pause.
     async fn in_batches<F: Future<Output = Result<u64, StoreError>>>(
         &self,
         full: u64,

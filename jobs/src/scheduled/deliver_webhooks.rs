@@ -19,29 +19,29 @@ use crate::process::boot_clock::{BootInstant, millis};
 use crate::process::metrics::Metrics;
 use crate::webhooks::{Answer, CALL_TIMEOUT, Receiver, Verdict};
 
-/// Calls to one webhook at once. A receiver that hangs occupies only its own.
+/// The most concurrent calls per webhook, so that a hanging receiver cannot block the others.
 const CALLS: usize = 16;
 /// How often a run looks for events while calls are under way.
 const TAKE_AGAIN: Duration = Duration::from_secs(1);
-/// An event that was taken comes up again after this time, unless its answer is noted.
+/// An event that was taken becomes due again after this time, unless its result was stored.
 const HOLD: Duration = CALL_TIMEOUT.saturating_mul(2);
-/// One statement looks at this many events for those that wait for an earlier one.
+/// The batch size for postponing events that must wait for an earlier one.
 const POSTPONE_AT_ONCE: u32 = 500;
-/// The pauses between the attempts for one event, in seconds: the schedule of the specification.
+/// The pauses between the attempts for one event, in seconds, as Standard Webhooks recommends.
 const PAUSES_S: [i64; 9] = [5, 300, 1800, 7200, 18_000, 36_000, 50_400, 72_000, 86_400];
 
-/// Clones share the connections.
+/// The webhook job. Clones share their HTTP connections.
 #[derive(Debug, Clone)]
 pub struct DeliverWebhooks {
     pub(super) db: Database,
     metrics: Metrics,
-    /// After this long a run takes no more events, and leaves calls that hang to themselves.
+    /// After this time a run takes no more events, and lets hanging calls finish in the background.
     pub(super) time_limit: Duration,
     /// The webhooks that this process has called, by their ids.
     called: Arc<Mutex<HashMap<i64, Called>>>,
 }
 
-/// Numbers of attempts.
+/// How many deliveries of a run succeeded and failed.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct DeliveryReport {
     pub delivered: u64,
@@ -101,8 +101,8 @@ impl DeliverWebhooks {
         }
     }
 
-    /// Takes events that are due, and starts their calls. If it `postpones`, it first moves those
-    /// out of the way that wait for an earlier event.
+    /// Takes the events that are due, and starts their calls. With `postpones`, it first postpones
+    /// the events that must wait for an earlier one.
     async fn take(&self, calls: &mut Calls, postpones: bool) -> Result<(), StoreError> {
         for webhook in webhook::due(&self.db).await? {
             let id = webhook.id;
@@ -110,7 +110,8 @@ impl DeliverWebhooks {
                 || webhook::postpone_waiting(&self.db, id, POSTPONE_AT_ONCE, millis(HOLD));
             while postpones && postpone().await? > u64::from(POSTPONE_AT_ONCE / 2) {}
             let Called { receiver, free } = self.called(webhook);
-            // A batch costs the database no more than a single event.
+            // Wait until half of the permits are free, because taking a batch costs the database no
+            // more than taking one event.
             if free.available_permits() < CALLS / 2 {
                 continue;
             }
@@ -131,7 +132,8 @@ impl DeliverWebhooks {
         Ok(())
     }
 
-    /// The connections to a webhook, with what has changed since the last call, such as its secret.
+    /// Returns the client for a webhook. It reuses the connections, but takes the current settings,
+    /// such as a new secret.
     fn called(&self, webhook: Webhook) -> Called {
         let mut called = self.called.lock().unwrap_or_else(PoisonError::into_inner);
         let before = called.get(&webhook.id);
@@ -147,7 +149,7 @@ impl DeliverWebhooks {
         now
     }
 
-    /// Notes an answer, and all others that have come meanwhile, in one commit.
+    /// Stores this result, and all others that have arrived meanwhile, in one commit.
     async fn note(
         &self,
         ended: Result<(Event, Answer), JoinError>,
@@ -207,8 +209,8 @@ impl DeliverWebhooks {
     }
 }
 
-/// What follows after the failed attempt with this number. The receiver wants to be left alone for
-/// `busy_s`.
+/// Decides whether and when to retry after this failed attempt. `busy_s` is the receiver's
+/// `Retry-After`.
 fn after_failure(attempt: i64, busy_s: i64) -> Next {
     let pause_s = usize::try_from(attempt - 1).ok().and_then(|retry| PAUSES_S.get(retry));
     pause_s.map_or(Next::GiveUp, |pause_s| Next::Again {
@@ -217,7 +219,7 @@ fn after_failure(attempt: i64, busy_s: i64) -> Next {
 }
 
 impl DeliveryReport {
-    /// For the log; `None` if nothing was due.
+    /// Summarises the run for the log. Returns `None` if nothing was due.
     #[must_use]
     pub fn sentence(&self) -> Option<String> {
         (*self != Self::default())

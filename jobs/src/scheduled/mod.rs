@@ -23,10 +23,11 @@ use scheduler::{ScheduledJob, Scheduler};
 
 /// After this long a run of the release job takes no more keys.
 pub(crate) const RELEASE_TIME_LIMIT: Duration = Duration::from_secs(60);
-/// The same for the webhook job.
+/// After this long a run of the webhook job takes no more events.
 const WEBHOOK_TIME_LIMIT: Duration = Duration::from_secs(60);
 
-/// No run takes longer. The others wait for calls to the booking system or to webhooks.
+/// The longest run that monitoring expects of the release job and the webhook job, which wait for
+/// HTTP calls.
 const LONGEST_RUN: Duration = Duration::from_secs(300);
 const LONGEST_CLEANUP: Duration =
     delete_expired_keys::TIME_LIMIT.saturating_add(Duration::from_secs(10));
@@ -83,7 +84,7 @@ pub fn webhook_job(
     ScheduledJob::webhooks(DeliverWebhooks::new(db, metrics, WEBHOOK_TIME_LIMIT), worker, stop)
 }
 
-/// Starts the jobs by their schedules. Webhooks have that of the release job.
+/// Starts the jobs on their schedules. The webhook job uses the schedule of the release job.
 ///
 /// # Errors
 /// [`JobSchedulerError`]: a schedule is not a cron expression.
@@ -109,7 +110,8 @@ mod tests {
     use super::*;
     use crate::process::schedule::utc_now;
 
-    /// Otherwise a cleanup that runs only at night would seem to stand still all day.
+    /// The threshold for a stuck job follows its schedule. Otherwise a nightly cleanup would look
+    /// stuck all day.
     #[test]
     fn a_job_is_overdue_only_if_it_should_have_run() {
         let hours_ago = |hours: i64| (utc_now() - chrono::Duration::hours(hours)).hour();
@@ -129,7 +131,7 @@ mod tests {
         for job in [scheduler::RELEASE, scheduler::WEBHOOKS] {
             assert!(!nightly.is_overdue(job, 300_000) && nightly.is_overdue(job, 320_000), "{job}");
         }
-        // Twice a minute and a run.
+        // The threshold is two intervals of a minute, plus the longest run.
         let usual = patience("0 * * * * *".into());
         assert!(
             !usual.is_overdue(scheduler::CLEANUP, 110_000)

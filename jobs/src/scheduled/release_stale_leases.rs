@@ -1,6 +1,6 @@
-//! The release job: takes over lapsed keys, rechecks unknown ones, runs the final check of released
-//! ones, cancels what closed orders and withdrawn reservations have booked, sends the requests that
-//! only got their 202, and looks up those that wait for approval.
+//! The release job. It takes over stale leases, rechecks unknown keys, and runs the final check of
+//! released ones. It also cancels the bookings of closed orders and withdrawn reservations, sends
+//! accepted requests, and looks up those that wait for approval.
 //!
 //! Any number of processes may run it at once, because the statement that selects a batch also
 //! leases or postpones it. If a run dies, the leases lapse and the next run goes on. The job has no
@@ -25,54 +25,55 @@ use crate::process::boot_clock::{BootInstant, millis};
 
 /// How often a run takes keys that have become due while others are under way.
 const TAKE_AGAIN: Duration = Duration::from_secs(1);
-/// While more keys are due, a run waits this long for several calls to end: a batch costs the
-/// database no more than a single key.
+/// While more keys are due, a run waits this long for several calls to end before it takes more.
+/// Taking a batch costs the database no more than taking one key.
 const COLLECT: Duration = Duration::from_millis(50);
 
 /// A closed order whose cancellation did not get through is checked again after this time, or after
 /// `LEASE` if that is shorter.
 const CHECK_ORDER_AGAIN_MS: i64 = 10_000;
 
-/// The keys that have waited for approval for long share one lookup in this time.
+/// The least time between two lookups for keys that have long waited for approval.
 const WAITING_TURN: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Clone)]
 pub struct ReleaseStaleLeases {
     pub settler: Settler,
-    /// `RECOVERY_CALLS`: number of keys under way at once.
+    /// `RECOVERY_CALLS`: how many keys a run works on concurrently.
     pub calls: usize,
     /// After this long a run takes no more keys, and finishes those that it has.
     pub time_limit: Duration,
 }
 
-/// Numbers of keys.
+/// How many keys a run took, and how they ended.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct ReleaseReport {
     pub taken_over: u64,
     pub rechecked: u64,
     pub final_checks: u64,
-    /// Including late bookings.
+    /// Keys that got a final response, including late bookings that a final check found.
     pub completed: u64,
     pub released: u64,
     pub unclaimed: u64,
-    /// Nobody knows yet.
+    /// Keys whose outcome is still unknown.
     pub unknown: u64,
 }
 
-/// Keeps one kind of work from taking every slot of a run.
+/// Limits each kind of work, so that none can use all of `RECOVERY_CALLS`.
 struct Shares {
     keys: Arc<Slots>,
-    /// Half of the slots. The cancellations of an order may wait long for their turn.
+    /// Cancellations get at most half of `RECOVERY_CALLS`, because they may wait long for a slot.
     orders: Arc<Semaphore>,
-    /// One slot, for the keys that have waited for approval for long.
+    /// One permit for all keys that have long waited for approval.
     waiting: Arc<Semaphore>,
-    /// They may always be due, and must not make the run end out of time.
+    /// When the run stops taking keys that wait for approval. Some may always be due, and they must
+    /// not make the run exceed its time limit.
     waiting_until: BootInstant,
 }
 
 enum Done {
     Settled(Ended),
-    /// The slot of the waiting keys is free again.
+    /// The recheck of a key that waits for approval has ended, so the next one may start.
     Waited(Ended),
     FinalChecked(Option<Transition>),
     OrderChecked,
@@ -148,7 +149,8 @@ impl ReleaseStaleLeases {
         let system = self.settler.gated_booking(Priority::Settling);
         follower.check_origin(self.settler.keys().db(), &followed, &*system).await?;
         let mut settings = config::settle_settings(&followed.booking, &followed.keys);
-        // The adapter keeps the timeout that it got at the start.
+        // Never shorten the in-flight window, because the adapter still uses the timeout that it
+        // got at startup.
         let timeout_ms = &mut settings.timing.booking_timeout_ms;
         *timeout_ms = self.settler.settings().timing.booking_timeout_ms.max(*timeout_ms);
         let retry_for = followed.retry_accepted_for.unwrap_or(self.settler.retry_for());
@@ -179,7 +181,7 @@ impl ReleaseStaleLeases {
         let room = |running: &JoinSet<Done>| {
             Some(full.saturating_sub(running.len()) as u64).filter(|left| *left > 0)
         };
-        // A single slot is needed for everything else first.
+        // With `RECOVERY_CALLS=1`, check approvals last, so that they cannot starve recovery.
         if self.calls > 1 {
             self.take_waiting(shares, running).await?;
         }
@@ -251,7 +253,8 @@ impl ReleaseStaleLeases {
         }));
     }
 
-    /// Starts the recheck of one key that has waited for approval for long, if their slot is free.
+    /// Starts the recheck of one key that has long waited for approval, unless such a recheck is
+    /// running.
     async fn take_waiting(
         &self,
         shares: &Shares,
@@ -305,7 +308,7 @@ impl ReleaseStaleLeases {
 }
 
 impl ReleaseReport {
-    /// For the log; `None` if no key was due.
+    /// Summarises the run for the log. Returns `None` if no key was due.
     #[must_use]
     pub fn sentence(&self) -> Option<String> {
         let Self { taken_over, rechecked, final_checks, completed, released, unclaimed, unknown } =
@@ -367,7 +370,8 @@ mod tests {
         }
     }
 
-    /// Otherwise a worker that has lost a key to a later run would still seem to hold it.
+    /// Each batch needs a new token. Otherwise a worker that has lost a key to a later run would
+    /// still seem to hold it.
     #[test]
     fn each_batch_has_its_own_token() {
         assert_ne!(token(), token());

@@ -10,7 +10,7 @@ use crate::key::{Event, StoredResponse};
 use crate::lifecycle::Lease;
 use crate::tables::reservation::{FIELDS, Reservation};
 
-/// A response that shares its statement with others: it belongs to a lease and changes no existing
+/// A final response that can be stored in a batch, because it has a lease and changes no existing
 /// reservation.
 pub struct Completion {
     pub lease: Lease,

@@ -22,12 +22,12 @@ pub struct Insert {
 }
 
 impl Insert {
-    /// Whether the batch must ask before it commits.
+    /// Whether the batch must check this claim's [`CommitDecision`] before it commits.
     pub(super) const fn asks(&self) -> bool {
         self.decision.is_asked_by_batches
     }
 
-    /// Deletes the inserted keys again whose callers were refused meanwhile.
+    /// Before the commit, deletes the inserted keys whose clients have got an error meanwhile.
     pub(super) async fn undo_refused(
         tx: &Transaction<'_>,
         rows: &[&Self],
@@ -79,11 +79,12 @@ impl Insert {
 }
 
 statement!(INSERT_CREATIONS as BatchSql<10>, insert_if(["true"; 2].map(String::from)));
-// A batch with an order. Its other rows have null there, which matches no reservation.
+// Inserts a batch that contains at least one order. The other rows have a null order number, which
+// matches no reservation.
 //
-// PostgreSQL reads the reservations as they were when the statement began, but meets the keys as
-// they are now. A key that was unsettled then may be completed and deleted by now, so it stops the
-// insert as well.
+// PostgreSQL reads reservations from the statement's snapshot, but detects conflicts with the
+// current keys. A key in that snapshot may have booked and been deleted since, so it must stop the
+// insert too.
 statement!(INSERT_ORDERS as BatchSql<10>, {
     let had_no_key = "(SELECT 1 FROM idempotency_key WHERE digest = new_digest) IS NULL";
     let is_new = format!("{} AND {had_no_key}", has_no_reservation("batch.account", "new_order"));

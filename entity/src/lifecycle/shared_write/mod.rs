@@ -24,11 +24,11 @@ pub(super) enum SharedWrite {
     Renew(Renewal),
 }
 
-/// What a write did.
+/// The result of one write in a batch.
 pub(super) enum Written {
     /// The key that a claim found or made.
     Claimed(Option<Box<Record>>),
-    /// What became of a write that needs a lease.
+    /// Whether a completion or a renewal still held its lease.
     Leased(Transition),
 }
 
@@ -65,7 +65,8 @@ impl Queues {
 }
 
 impl Keys {
-    /// How many writes have joined a queue so far. A test waits for it, so that they share a batch.
+    /// Counts the writes that have been queued so far. Tests wait for this number to get several
+    /// writes into one batch.
     #[doc(hidden)]
     #[must_use]
     pub fn shared_writes(&self) -> u64 {
@@ -117,7 +118,7 @@ impl Batched for SharedWrite {
     }
 }
 
-/// The rows by kind.
+/// The writes of one batch, grouped by statement.
 struct Batch<'a> {
     claims: Vec<&'a Insert>,
     completions: Vec<&'a Completion>,
@@ -146,8 +147,8 @@ impl<'a> Batch<'a> {
 
     async fn write(&self, session: &impl WriteBatches) -> Result<Done, StoreError> {
         let backend = session.backend();
-        // A worker may renew its lease while its response waits in the same batch. After the
-        // response, the renewal would find no lease.
+        // Run the renewals first. A worker's renewal and response may be in the same batch, and
+        // storing the response ends the lease.
         let batches = [
             (!self.renewals.is_empty()).then(|| Renewal::batch(backend, &self.renewals)),
             (!self.claims.is_empty()).then(|| Insert::batch(backend, &self.claims)),
@@ -159,8 +160,8 @@ impl<'a> Batch<'a> {
             |is_empty: bool| if is_empty { Vec::new() } else { stored.next().unwrap_or_default() };
         Ok(Done {
             renewed: Lease::read_all(&rows_for(self.renewals.is_empty()))?,
-            // A claim whose row is unreadable gets nothing here, reads the row again, and reports
-            // the error. The others go on.
+            // Skip an unreadable row, so that it does not fail the batch. Its own claim reads it
+            // again and reports the error.
             claimed: rows_for(self.claims.is_empty())
                 .iter()
                 .filter_map(|row| Record::read(row).ok())

@@ -25,8 +25,8 @@ impl Renewal {
 statement!(RENEW as BatchSql<3>, {
     let columns =
         [("leased_digest", Kind::Bytes), ("leased_token", Kind::Text), ("lease_ms", Kind::Number)];
-    // A worker that marks its key unknown leaves its token there, but no deadline. Its last renewal
-    // may arrive after that.
+    // Require `lease_until_ms`, so that a delayed renewal cannot lease a key that its worker has
+    // marked unknown. That key still has the worker's token.
     let template = format!(
         " UPDATE idempotency_key SET lease_until_ms = {{now}} + lease_ms \
          FROM batch WHERE digest = leased_digest AND lease_token = leased_token \

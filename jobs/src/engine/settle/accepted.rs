@@ -1,15 +1,15 @@
-//! A 202 is a promise: the request is sent although its process stops or dies, or the booking
-//! system is away for a while (`docs/reference/http-api.md#accepted-requests`).
+//! The state of an accepted request (202). The service sends it even if its process dies, or the
+//! booking system is down for a while (`docs/reference/http-api.md#accepted-requests`).
 //!
-//! While nothing can have had an effect, the key is marked as not sent, so any worker may send it.
-//! A worker commits "sending" at its turn. A request with a free turn is never marked. Once a send
-//! may have had an effect, the mark stays away. The key then only says that its caller has a 202, so
-//! that the release job sends it again where that is safe.
+//! While no call can have had an effect, the key is marked as not sent, so any worker may send it.
+//! The worker removes the mark once it has a slot, before it calls. A request that gets a slot
+//! immediately is not marked. After a call that may have had an effect, the mark never returns, and
+//! the release job repeats the call only where that is safe.
 //!
 //! `accepted_policy.rs` decides, and `unsent.rs` carries the decisions out.
 //!
-//! Three facts are kept apart: whether the caller has a 202 ([`Acceptance`]), whether the database may
-//! hold the mark (`may_be_marked`), and whether the mark would be true ([`Effects`]).
+//! Three facts are kept apart: whether the caller has a 202 ([`Acceptance`]), whether the database
+//! may hold the mark (`may_be_marked`), and whether the mark would be true ([`Effects`]).
 
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -24,43 +24,45 @@ use super::slots::Slots;
 use crate::booking::adapter::Fault;
 use crate::process::boot_clock::BootInstant;
 
-/// The release job takes a key again after this time, so it does not spin on one that cannot go.
+/// The delay before the release job takes an unsent key again. It prevents a busy loop on a key
+/// that cannot be sent yet.
 pub(super) const LEAVE_FOR: Duration = Duration::from_secs(1);
-/// While a promise runs, the pause between rechecks doubles only this often. A longer one would use
+/// How often the pause between rechecks may double for an accepted request. Longer pauses would use
 /// up `RETRY_ACCEPTED_FOR`.
 const MOST_DOUBLINGS: i64 = 4;
 
-/// Decides once whether the caller of a request gets a 202, or hears that nothing was done. The
-/// request and its worker each have a clone.
+/// Resolves the race between a request that wants to respond with 202 and its worker that wants to
+/// give up. Each has a clone, and the first to ask decides.
 #[doc(hidden)]
 #[derive(Debug, Clone, Default)]
 pub struct Acceptance(pub(super) Arc<OnceLock<bool>>);
 
 impl Acceptance {
-    /// Returns false if the worker is giving the key up, so that a 202 would be untrue.
+    /// Decides that the caller gets a 202. Returns false if the worker has already decided to give
+    /// the key up.
     #[must_use]
     pub fn accept(&self) -> bool {
         *self.0.get_or_init(|| true)
     }
 
-    /// False while it is still open.
+    /// Whether the caller gets a 202. Returns false while that is undecided.
     #[must_use]
     pub fn is_accepted(&self) -> bool {
         self.0.get() == Some(&true)
     }
 
-    /// Returns whether the caller has a 202. If not, it never gets one.
+    /// Returns whether the caller has a 202, and rules out a later one if not.
     fn decide(&self) -> bool {
         *self.0.get_or_init(|| false)
     }
 }
 
-/// What a request or the release job hands to its worker.
+/// The state with which a request or the release job starts a worker.
 #[doc(hidden)]
 #[derive(Debug, Default)]
 pub struct Promise {
     pub acceptance: Acceptance,
-    /// The mark was written, whether or not that was acknowledged.
+    /// We have tried to write the mark *not sent*, so the database may hold it.
     may_be_marked: bool,
     slots: Option<Arc<Slots>>,
 }
@@ -70,8 +72,8 @@ impl Promise {
         Self { slots: Some(slots), ..Self::default() }
     }
 
-    /// Marks a key that was claimed for the first time, and still waits for its turn. Returns false
-    /// if the mark is not stored `until` then.
+    /// Accepts the request and marks its new key as not sent, while it waits for a slot. Returns
+    /// false if the mark is not stored by `until`.
     pub async fn mark(&mut self, keys: &Keys, lease: &Lease, until: Instant) -> bool {
         self.may_be_marked = self.acceptance.accept();
         let mark = Mark::NotSent { has_failed: false, leave_for_ms: None };
@@ -79,10 +81,11 @@ impl Promise {
     }
 }
 
-/// What the workers of a process share about their promises.
+/// The state for accepted requests that all workers of a process share.
 #[derive(Debug, Default)]
 pub(super) struct Promises {
-    /// The process stops, and a send that began now might not end within the grace.
+    /// Fires during shutdown, once a new call might outlast the grace period. Workers then leave
+    /// their unsent keys to other processes.
     pub(super) hand_over: CancellationToken,
     pub(super) looked_up: LookedUp,
 }
@@ -91,7 +94,7 @@ pub(super) struct Promises {
 #[derive(Debug)]
 pub(super) struct AcceptedRequest {
     pub(super) acceptance: Acceptance,
-    /// The mark was written, whether or not that was acknowledged.
+    /// We have tried to write the mark *not sent*, so the database may hold it.
     pub(super) may_be_marked: bool,
     pub(super) effects: Effects,
     /// Counts the writes of the mark, so that a delayed one cannot undo a later one.
@@ -101,13 +104,15 @@ pub(super) struct AcceptedRequest {
     /// The fault of the last call, if `RETRY_ACCEPTED_FOR` is over.
     pub(super) given_up_for: Option<Fault>,
     pub(super) last_fault: Option<Fault>,
-    /// A lookup has found nothing, in this attempt or while the key had its mark.
+    /// A lookup has found no booking, in this attempt or since the key was marked as not sent.
     pub(super) is_looked_up: bool,
     /// The release job may send the request although no caller waits.
     pub(super) is_promised: bool,
-    /// The worker checks a refusal. If it left its slot now, the request would be sent again.
+    /// The worker is verifying a refusal, and must keep its recovery permit. If it stopped now, the
+    /// next worker would repeat the call.
     pub(super) keeps_slot: bool,
-    /// The worker gave up its slot while its item had a short pause.
+    /// The worker gave up its recovery permit although its item's circuit breaker will soon allow a
+    /// probe.
     pub(super) has_left_short_pause: bool,
     pub(super) slots: Option<Arc<Slots>>,
 }
@@ -133,7 +138,7 @@ impl AcceptedRequest {
         }
     }
 
-    /// Returns whether the caller has a 202. If not, it never gets one.
+    /// Returns whether the caller has a 202, and rules out a later one if not.
     pub(super) fn decide_202(&self) -> bool {
         self.acceptance.decide()
     }
@@ -142,27 +147,31 @@ impl AcceptedRequest {
         self.give_up_at.is_some()
     }
 
-    /// A lookup has shown something under this reference.
+    /// Records that a lookup found a trace of this request, so the key must never be marked as not
+    /// sent.
     pub(super) const fn saw_effect(&mut self) {
         self.effects = Effects::Any;
     }
 
-    /// The booking system has the request, and the database knows that.
+    /// Records that the request waits for approval. The statement that stored this has removed the
+    /// mark *not sent*.
     pub(super) const fn has_arrived(&mut self) {
         (self.effects, self.may_be_marked) = (Effects::Any, false);
     }
 
-    /// The adapter has returned before its request.
+    /// Records that the last call certainly had no effect.
     pub(super) const fn sent_nothing(&mut self) {
         self.effects = self.effects.without_last_send();
     }
 
-    /// A booking system that has the request and still decides about it has not failed.
+    /// Whether an attempt without an outcome counts towards `RETRY_ACCEPTED_FOR`. It does not while
+    /// the booking system is still deciding.
     pub(super) fn is_failing(&self) -> bool {
         self.acceptance.is_accepted() && self.last_fault != Some(Fault::Undecided)
     }
 
-    /// The number of rechecks from which the pause until the next one follows.
+    /// Returns how often to double the pause before the next recheck. The number is capped while
+    /// `RETRY_ACCEPTED_FOR` runs.
     pub(super) fn doublings(&self, recheck_count: i64) -> i64 {
         let is_running =
             self.is_failing() && self.give_up_at.is_some_and(|at| !at.left().is_zero());

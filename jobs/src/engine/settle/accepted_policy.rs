@@ -1,6 +1,6 @@
-//! Decides what a worker does for a caller who is not there: one who has a 202
-//! (`docs/reference/http-api.md#accepted-requests`), or who has cancelled the order. As in
-//! `policy.rs`, these functions are pure, and the model check calls them.
+//! Decides what a worker does when no caller waits: after a 202
+//! (`docs/reference/http-api.md#accepted-requests`), or after the order was cancelled. These
+//! functions are pure, and the model checker calls them.
 
 use std::time::Duration;
 
@@ -12,16 +12,16 @@ use crate::booking::adapter::{Fault, FaultClass};
 /// What the calls under a key may have done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Effects {
-    /// Nothing, so the key may be marked as not sent.
+    /// No call has had an effect, so the key may be marked as not sent.
     None,
-    /// Nothing, unless the last send has.
+    /// Only the last call may have had an effect.
     OfLastSend,
     /// A booking or a hold may exist.
     Any,
 }
 
 impl Effects {
-    /// A send begins.
+    /// Returns the state after another call has begun.
     pub(super) const fn with_send(self) -> Self {
         match self {
             Self::None => Self::OfLastSend,
@@ -29,7 +29,7 @@ impl Effects {
         }
     }
 
-    /// That send certainly did nothing.
+    /// Returns the state after the last call has turned out to have no effect.
     pub(super) const fn without_last_send(self) -> Self {
         match self {
             Self::None | Self::OfLastSend => Self::None,
@@ -38,15 +38,16 @@ impl Effects {
     }
 }
 
-/// Who wants the booking of a creation. Changes and cancellations are always wanted.
+/// The facts that decide whether a new booking is still wanted. Changes and cancellations always
+/// are.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct SendConditions {
-    /// Why the worker has the key, with `ON_ABSENT` as it is set.
+    /// Whether a request or the release job started the worker, with the configured `ON_ABSENT`.
     pub trigger: Trigger,
     /// The key is marked as not sent.
     pub is_marked: bool,
-    /// This is the first attempt, or its caller has a 202 and the worker found the key marked, or
-    /// within `RETRY_ACCEPTED_FOR`.
+    /// The booking may be sent although no caller waits. That holds for the first attempt, and for
+    /// an accepted request that is marked as not sent or within `RETRY_ACCEPTED_FOR`.
     pub is_promised: bool,
     /// The shop has cancelled the order since the claim.
     pub is_closed: bool,
@@ -54,55 +55,59 @@ pub struct SendConditions {
     pub order_has_reservation: bool,
 }
 
-/// What becomes of a send or a confirmation.
+/// Whether to make a booking call or a confirmation, and what to do instead.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Verdict {
     Go,
-    /// There is no booking, and nobody asks for one.
+    /// Release the key, because nothing is booked and nobody wants the booking any more.
     Release,
     /// Store the refusal of a request that was cancelled before it was sent.
     Withdraw,
-    /// Cancel the hold, and then store that refusal.
+    /// Cancel the hold, and then store the refusal of a cancelled request.
     CancelHold,
     Stop,
 }
 
 impl SendConditions {
-    /// `policy.rs` says which step is safe, as if the booking were wanted. This says whether it is.
+    /// Decides whether the booking is still wanted for `step`. `policy.rs` has already decided that
+    /// the step is safe.
     #[must_use]
     pub fn verdict(&self, step: Step, situation: &Situation, timing: &Timing) -> Verdict {
         let is_unwanted = self.is_closed || self.order_has_reservation;
-        // With lookups, a send follows only an absence that is trusted.
+        // With lookups, `policy.rs` proposes a call only after a trusted "not found", so nothing is
+        // booked.
         let is_absent = situation.capabilities.lookup || situation.may_unclaim();
         match (step, self.trigger) {
             (Step::LookUp | Step::Release | Step::Stop, _) => Verdict::Go,
             (Step::Send, _) if self.is_marked && self.is_closed => Verdict::Withdraw,
             (_, Trigger::Request) => Verdict::Go,
             (Step::Confirm, _) if !is_unwanted => Verdict::Go,
-            // A confirmation that arrives after the cancellation could revive the hold.
+            // Cancel the hold only after the in-flight window. A delayed confirmation could
+            // otherwise revive it.
             (Step::Confirm, _) if situation.refusal_is_trusted(timing) => Verdict::CancelHold,
             (Step::Confirm, _) => Verdict::Stop,
             (_, Trigger::Recovery { rebook }) if !is_unwanted && (rebook || self.is_promised) => {
                 Verdict::Go
             }
             _ if is_absent => Verdict::Release,
-            // Only a repetition can settle the unknown send. The booking of a closed order is
-            // cancelled afterwards, but a second booking of an order would stand.
+            // Only repeating the call can reveal the outcome. That is fine for a closed order,
+            // whose booking is cancelled afterwards. But stop if the order has a reservation,
+            // because it would then have two bookings.
             _ if self.order_has_reservation => Verdict::Stop,
             _ => Verdict::Go,
         }
     }
 }
 
-/// How long a request with a 202 waits after the booking system has not accepted our call. The
-/// gate does not pause for that, because a request without a 202 should fail at once.
+/// Returns how long an accepted request waits after an error such as 401 or 404. No circuit breaker
+/// opens for these errors, because other requests should fail immediately.
 pub(super) fn pause_after(fault: &Fault, failing_for: Duration) -> Option<Duration> {
     (fault.is_not_accepted()
         || matches!(fault, Fault::Status { status: 401 | 403..=405 | 407, .. }))
     .then(|| (failing_for / 2).clamp(Duration::from_secs(1), Duration::from_secs(15)))
 }
 
-/// What a worker knows about its promise at one moment.
+/// The facts that decide whether a worker retries an accepted request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct RetryContext {
     pub origin: Origin,
@@ -130,7 +135,7 @@ pub enum AfterNoEffect {
 /// How an attempt without an outcome ends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Stop {
-    /// As for a request without a 202.
+    /// End the attempt by the usual rules, as for a request without a 202.
     AsUsual,
     Unclaim,
     /// Mark the key as not sent, and leave it to the release job.
@@ -138,15 +143,16 @@ pub enum Stop {
 }
 
 impl RetryContext {
-    /// Call it only if no earlier send has an unknown outcome.
+    /// Chooses the step after a call without an effect. Call it only if no earlier call has an
+    /// unknown outcome.
     #[must_use]
     pub fn after_no_effect(&self, why: &Fault) -> AfterNoEffect {
         // Only a key in progress can be unclaimed.
         if self.origin == Origin::Recheck {
             return AfterNoEffect::Stop;
         }
-        // A token is replaced, and a gateway finds its route again. A request that our own files
-        // cannot build stays wrong.
+        // Retry after a rejected token or a missing route, which somebody may soon fix. Do not
+        // retry a request that the mapping cannot build.
         let may_pass = why.class() != FaultClass::Misconfigured || why.is_not_accepted();
         if !self.has_202 || self.is_overdue || !may_pass {
             return AfterNoEffect::Unclaim;
@@ -159,14 +165,14 @@ impl RetryContext {
         }
     }
 
-    /// Whether the release job repeats the lookup before a first send at once, instead of in a
-    /// later run.
+    /// Whether the release job waits out a 429 for the lookup of an unsent request, instead of
+    /// leaving it to a later run.
     pub(super) fn looks_up_again(&self) -> bool {
         self.may_wait && self.stop() == Stop::HandOver
     }
 
-    /// Whether a recheck waits out a 429 for its send. The next recheck would begin with a lookup,
-    /// which uses up the call that a rate limit allows.
+    /// Whether a recheck waits out a 429 and repeats its booking call. The next recheck would begin
+    /// with a lookup, which could use up the rate limit again.
     pub(super) const fn sends_again(&self) -> bool {
         self.has_202 && self.may_wait && !self.is_overdue
     }
@@ -179,8 +185,8 @@ impl RetryContext {
         match self.is_overdue {
             false => Stop::HandOver,
             true if self.origin == Origin::First => Stop::Unclaim,
-            // The lookups have failed. The mark may come from a restored backup, so without an
-            // answer nobody may say that nothing was booked.
+            // Do not unclaim: the lookups have failed, and the mark *not sent* may come from a
+            // restored backup. A booking may therefore exist.
             true => Stop::AsUsual,
         }
     }
@@ -208,7 +214,8 @@ mod tests {
     #[test]
     fn a_send_without_an_effect_is_repeated_only_for_a_202_within_its_time() {
         use AfterNoEffect::{LineUp, MarkAndLineUp, Stop, Unclaim};
-        // When the booking system is busy, does not accept us, and when the mapping is wrong.
+        // Each row expects three results: for a busy system, for a rejected call, and for a wrong
+        // mapping.
         for (facts, expected) in [
             (REQUEST, [MarkAndLineUp, MarkAndLineUp, Unclaim]),
             (RetryContext { effects: Effects::Any, ..REQUEST }, [LineUp, LineUp, Unclaim]),

@@ -1,5 +1,5 @@
-//! Works on a key whose request the booking system has, and about which it still decides. Only
-//! lookups go out, and the cancellation if somebody withdraws the request.
+//! Works on a key whose request waits for approval in the booking system. The worker only makes
+//! lookups, and cancels the booking if somebody withdraws the request.
 //!
 //! `approval_policy.rs` decides, and this file carries the decisions out.
 
@@ -29,7 +29,7 @@ pub(super) enum ApprovalOutcome {
     /// The change is refused, and the old booking is gone too.
     Lost,
     Withdrawn,
-    /// The booking system has made a hold of it, which waits for our confirmation.
+    /// The booking system has turned the request into a hold, which we must confirm.
     Held,
     /// Nothing is decided yet.
     Waits,
@@ -78,7 +78,8 @@ impl<'a, 'b> Approval<'a, 'b> {
             pending = pending.filter(|_| is_shown);
         }
         if self.attempt.situation().may_unclaim() {
-            // A backup does not know of the send, or an operator has released the key.
+            // A pending booking proves that a call was made, so record one. The key lacks it after
+            // a restore, or after an operator's release.
             self.attempt.record_call(Some(BootInstant::now()));
         }
         loop {
@@ -113,7 +114,8 @@ impl<'a, 'b> Approval<'a, 'b> {
         let Some(mut row) = row.or_else(|| self.attempt.waiting.as_deref().cloned()) else {
             return Break(ApprovalOutcome::Waits);
         };
-        // A withdrawal that is requested after this read finds the key waiting or completed.
+        // Store that the key waits before reading the withdrawal. A later withdrawal then finds the
+        // key waiting or completed, and is not lost.
         self.store(row.clone(), false).await?;
         let Some(requested_at_ms) = self.withdrawal_request().await else {
             return Break(ApprovalOutcome::Waits);
@@ -152,7 +154,8 @@ impl<'a, 'b> Approval<'a, 'b> {
         let obstacle = match next {
             Next::AskPerson => Some(Obstacle::OtherValues),
             Next::Withdraw => self.is_overdue(requested_at_ms).then_some(Obstacle::NotWithdrawn),
-            // The key stays listed between two withdrawals with an unknown outcome.
+            // Keep the obstacle while a withdrawal has an unknown outcome, so that the key stays
+            // listed for operators.
             _ if row.withdrawn_at_ms.is_some() => self.attempt.marks.obstacle,
             _ => (is_missing && is_long).then_some(Obstacle::Vanished),
         };
@@ -176,7 +179,8 @@ impl<'a, 'b> Approval<'a, 'b> {
         requested_at_ms.is_some_and(|at_ms| self.attempt.now_ms() - at_ms >= QUICK_FOR_MS)
     }
 
-    /// Without a lookup, no withdrawal goes out.
+    /// Records a failed lookup. A withdrawal cannot be sent without a lookup, so an overdue one is
+    /// listed for an operator.
     async fn after_failed_lookup(&mut self) {
         self.attempt.lookup_failed = true;
         if self.is_overdue(self.withdrawal_request().await.flatten()) {
@@ -185,13 +189,14 @@ impl<'a, 'b> Approval<'a, 'b> {
         }
     }
 
-    /// `None`: the lookup was inconclusive.
+    /// Classifies a lookup for `approval_policy.rs`. Returns `None` if it was inconclusive.
     pub(super) fn read(&self, found: Lookup, stamp: Stamp) -> Option<(Seen, Option<Booking>)> {
         let Attempt { before, waiting, .. } = &*self.attempt;
         let has_other_id = |booking: &Booking| {
             waiting.as_ref().is_some_and(|row| !is_same_id(&row.booking_id, &booking.booking_id))
         };
-        // The search may still show the booking before this change, or the one that it has replaced.
+        // Check that the booking results from this change. A lagging search may show an earlier
+        // version, or the booking that the change replaced.
         let is_ours = |booking: &Booking| {
             before.as_ref().is_none_or(|old| {
                 let is_replaced =
@@ -245,13 +250,15 @@ impl<'a, 'b> Approval<'a, 'b> {
         if let Some(values) = stored.and_then(|json| serde_json::from_str(json).ok()) {
             (adjusted.quantity, adjusted.starts_at, adjusted.ends_at) = values;
         }
-        // A worker of 0.8.0 stores any quantity.
+        // Restrict the stored adjustment again, because a worker of 0.8.0 may have stored any
+        // quantity.
         let adjusted = self.allowed_adjustment(adjusted);
         let (mut others, unadjusted) =
             (shown.differences(self.details), shown.differences(&adjusted));
         others.retain(|field| *field != "note");
         let context = self.attempt.context(self.request);
-        // A manager may approve a new quantity for another hour, or a move for fewer people.
+        // Compare the fields that we did not change too. A manager may approve a new quantity for
+        // another hour, or a move for fewer people.
         let set = context.members_to_set(self.details);
         let end_follows =
             set.contains(&"starts_at") && !self.attempt.settler.booking().habits().sets_end;
@@ -270,13 +277,15 @@ impl<'a, 'b> Approval<'a, 'b> {
         }
     }
 
-    /// The row of this key, once a call has shown that this booking stands.
+    /// Returns the key's row in `waiting_key` for this active booking, and builds one if there is
+    /// none.
     fn row_for(&self, booking: &Booking) -> Model {
         let booking_id = booking.booking_id.clone();
         match self.attempt.waiting.as_deref().cloned() {
             Some(row) if is_same_id(&row.booking_id, &booking_id) => row,
-            // No response has named this booking. A withdrawal stays marked, because a search that
-            // lags may show the cancelled one again.
+            // The booking has a new id that no response has named, so clear `answered_until_ms`.
+            // Keep the withdrawal's mark, because a lagging search may show the cancelled booking
+            // again.
             Some(row) => Model { booking_id, answered_until_ms: None, ..row },
             None => {
                 let since_ms = self.attempt.now_ms();
@@ -325,7 +334,8 @@ impl<'a, 'b> Approval<'a, 'b> {
             self.store(row, false).await?;
             return Break(ApprovalOutcome::Waits);
         }
-        // The request has used the key's reference, and a stored refusal must not answer a later call.
+        // Use a new idempotency key for each withdrawal. The reference is in use already, and a
+        // reused key could replay an earlier refusal.
         let (facts, key) = (self.facts(Stamp::at(now_ms), true), uuid::Uuid::now_v7().to_string());
         match self.attempt.cancel(turn, self.request, &key).await.0 {
             Sent::Done { result, .. } if !result.was_absent => {
@@ -340,7 +350,8 @@ impl<'a, 'b> Approval<'a, 'b> {
             Sent::NoEffect(why) => self.attempt.log_unknown("cancel", &why),
             _ => {}
         }
-        // After a refusal, the booking may have been decided a moment ago.
+        // After a refusal, look again immediately, because the booking may just have been approved
+        // or declined.
         let is_refused = row.refused_wish_ms == requested_at_ms;
         self.store(row, false).await?;
         Continue(is_refused)
@@ -349,7 +360,8 @@ impl<'a, 'b> Approval<'a, 'b> {
     /// Stores the row and the time of the last send, unless they are stored. With `is_answer`, the
     /// response to every send has named the booking.
     async fn store(&mut self, row: Model, is_answer: bool) -> ControlFlow<ApprovalOutcome> {
-        // A worker of an earlier release may have noted a failure since.
+        // Write even an unchanged row if the key has a failure time, to clear it. A worker of an
+        // earlier release may have set it.
         let was_at_risk = self.attempt.marks.first_failure_ms_ago.take().is_some();
         if !was_at_risk
             && self.attempt.last_sent_ms_ago().is_none()

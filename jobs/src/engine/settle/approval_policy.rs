@@ -1,5 +1,4 @@
-//! Decides about a key whose request the booking system has, and about which it still decides
-//! (`docs/api/approvals.md`).
+//! Decides the next step for a key whose request waits for approval (`docs/api/approvals.md`).
 //!
 //! No step here sends the request again or releases the key. Like `policy.rs`, these functions use
 //! no clock, no network and no database, and the model check runs them.
@@ -7,11 +6,12 @@
 use super::policy::{Situation, Timing};
 use crate::booking::freshness::{Stamp, Writes};
 
-/// For so long after a key has begun to wait, or somebody has withdrawn it, it is looked up often.
+/// For this long after the start of the wait, or after a withdrawal, lookups use the short pause.
 pub const QUICK_FOR_MS: i64 = 60_000;
 const QUICK_PAUSE_MS: i64 = 3_000;
 const SLOW_PAUSE_MS: i64 = 45_000;
-/// A person is told after this time, or this long before the start.
+/// A waiting key is listed for an operator after this time, or `BEFORE_START_MS` before its booking
+/// starts.
 const PATIENCE_MS: i64 = 86_400_000;
 const BEFORE_START_MS: i64 = 3_600_000;
 
@@ -19,21 +19,21 @@ const BEFORE_START_MS: i64 = 3_600_000;
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Seen {
     Pending,
-    /// It is pending under another id, and may be the booking of an earlier request.
+    /// A booking is pending under another id, and may belong to an earlier request.
     PendingUntold,
-    /// It stands with the requested values.
+    /// The booking is active with the requested values.
     Booked,
-    /// It stands, but shows no value that tells the change from what was before.
+    /// The booking is active, but the lookup cannot tell whether the change was applied.
     BookedUntold,
-    /// It stands with the values before the change.
+    /// The booking is active with the values from before the change.
     BookedAsBefore,
-    /// It stands with values that nobody here has asked for.
+    /// The booking is active with values that we did not request.
     BookedOtherwise,
-    /// Nothing stands, and the booking with the stored id is refused, cancelled or expired.
+    /// No booking is active, and the one with the stored id is refused, cancelled or expired.
     Ended,
-    /// The same for a change, if that booking is cancelled or expired.
+    /// The booking that we asked to change is cancelled or expired.
     Lost,
-    /// It is refused with the values of the change.
+    /// The booking has the values of our change, and was declined.
     Declined,
     Absent,
 }
@@ -47,7 +47,7 @@ impl Seen {
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub enum Next {
     Wait,
-    /// Wait, and tell a person.
+    /// Keep waiting, and list the key for an operator.
     AskPerson,
     Confirm,
     /// Store an ordinary refusal. A reservation stays as it is.
@@ -56,29 +56,30 @@ pub enum Next {
     LoseSlot,
     /// Cancel the booking in the booking system.
     Withdraw,
-    /// Store the refusal that says so. A reservation is cancelled with it.
+    /// Store the refusal of a withdrawn request. For a change, also cancel the reservation.
     EndWithdrawn,
 }
 
-/// What is known about a waiting key at the time that a lookup speaks for.
+/// The facts about a key that waits for approval, at the time of a lookup's data.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 pub struct Waiting {
     pub is_change: bool,
-    /// Somebody wants it cancelled, and the booking system has not refused that.
+    /// Somebody has asked to withdraw the request, and the booking system has not refused that.
     pub is_unwanted: bool,
     pub writes: Writes,
     pub stamp: Stamp,
 }
 
 impl Waiting {
-    /// Whether an end of the booking, or a refusal to cancel it, is the last word.
+    /// Whether none of our calls can still arrive. Only then is an ended booking, or a refused
+    /// withdrawal, final.
     #[must_use]
     pub fn is_final(self) -> bool {
         self.writes.answered_at_ms.is_some() || self.writes.have_arrived(self.stamp)
     }
 
-    /// A change may have replaced this booking, and the search may not show that yet. So nobody
-    /// cancels it, and the key keeps the id that it has.
+    /// Whether a lagging search may be showing the booking that our change has replaced. The worker
+    /// must then neither cancel it nor store its id.
     pub(super) fn may_be_predecessor(self, seen: Seen) -> bool {
         self.is_change
             && !self.writes.have_arrived(self.stamp)
@@ -104,7 +105,8 @@ impl Waiting {
             _ if self.may_be_predecessor(seen) => Next::Wait,
             Seen::Lost => Next::LoseSlot,
             Seen::Ended if self.is_final() => Next::Refuse,
-            // Staff may have moved it out of the search, so it may be approved at any time.
+            // Keep waiting. Staff may have moved the booking out of the search's range, and may
+            // still approve it.
             Seen::Ended | Seen::Absent => Next::Wait,
             Seen::Booked if is_current => Next::Confirm,
             Seen::BookedUntold if is_late && is_current => Next::Confirm,
@@ -115,16 +117,16 @@ impl Waiting {
         }
     }
 
-    /// The step after the booking system has cancelled the booking for us. Another send may still
-    /// make a second one.
+    /// Returns the step after our withdrawal has succeeded. The key keeps waiting while a delayed
+    /// call could still make another booking.
     #[must_use]
     pub fn after_cancelled(self) -> Next {
         if self.is_final() { Next::EndWithdrawn } else { Next::Wait }
     }
 }
 
-/// When the release job looks again: after a pause, or when the wait after the last send is over, or
-/// an absence has lasted for `ABSENT_AFTER`.
+/// Returns the time until the next lookup. That is the usual pause, unless the in-flight window
+/// ends sooner, or the booking will have been missing for `ABSENT_AFTER` by then.
 #[must_use]
 pub fn next_look_in_ms(
     is_quick: bool,
@@ -138,7 +140,7 @@ pub fn next_look_in_ms(
     wait_left_ms.into_iter().chain(absence_left_ms).filter(|ms| *ms > 0).fold(pause, i64::min)
 }
 
-/// When a key that has waited `since_ms` goes on the list for a person.
+/// Returns when to list a key for an operator, if it has waited for approval since `since_ms`.
 #[must_use]
 pub fn list_at_ms(since_ms: i64, starts_at_ms: Option<i64>) -> i64 {
     let near = starts_at_ms.map_or(i64::MAX, |start| start - BEFORE_START_MS);

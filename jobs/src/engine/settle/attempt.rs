@@ -32,25 +32,28 @@ pub(super) struct Attempt<'a> {
     /// it.
     pub(super) before: Option<Arc<Reservation>>,
     pub(super) started: BootInstant,
-    /// `ANSWER_WITHIN` counts from here: from the claim, or from the turn at `place`.
+    /// The start of `ANSWER_WITHIN`: the claim, or the moment at which `place` got its slot.
     answer_from: BootInstant,
-    /// The place at the gate that the request took before its claim.
+    /// The place in the limiter's queue that the request took before its claim.
     pub(super) place: Option<Place>,
-    /// A request that lines up again goes before those that came after this time.
+    /// When the request first queued. It keeps this position if it has to queue again.
     pub(super) arrived: Instant,
     pub(super) accepted: AcceptedRequest,
     /// When this attempt began its last call that may have had an effect. It guards against a
     /// second booking, so only [`Attempt::record_call`] sets it.
     last_sent: Option<BootInstant>,
-    /// The latest reference that replaced a spent one.
+    /// The booking's current reference, if the original one was replaced, for example after its
+    /// hold expired.
     pub(super) replacement_reference: Option<String>,
     /// The marks of the key, as the attempt found them or has written them since.
     pub(super) marks: Marks,
-    /// The row of a request that waits for approval. It is on the heap, because most have none.
+    /// The key's row in `waiting_key`, if it waits for approval. It is boxed because most attempts
+    /// have none.
     pub(super) waiting: Option<Box<waiting_key::Model>>,
     /// Why the call had no effect, once the attempt has tried to unclaim the key.
     pub(super) unclaimed_for: Option<Fault>,
-    /// The last lookup of a waiting key failed, so its run of the release job must not look healthy.
+    /// The last lookup failed. The release job then counts the key as unknown, even if it waits for
+    /// approval.
     pub(super) lookup_failed: bool,
     pub(super) pauses: u32,
 }
@@ -65,8 +68,8 @@ impl<'a> Attempt<'a> {
         promise: Promise,
     ) -> Self {
         let LeasedKey { lease, origin, record, before } = leased;
-        // The clock starts after the claim returned, so the ages that `situation` returns are never
-        // too large.
+        // Start the clock after the claim has returned. `situation` then underestimates ages, and
+        // never ends the in-flight window early.
         let started = BootInstant::now();
         Self {
             settler,
@@ -92,12 +95,14 @@ impl<'a> Attempt<'a> {
     }
 
     /// Records a call that may have had an effect, or may still have one. The statement that ends
-    /// the attempt stores its time. After a crash, the end of the lease takes its place.
+    /// the attempt stores its time. After a crash, the next worker uses the end of the lease
+    /// instead.
     pub(super) fn record_call(&mut self, latest_start: Option<BootInstant>) {
         self.last_sent = self.last_sent.max(latest_start);
     }
 
-    /// The key now has the time of the last call. Storing it again would void `answered_until_ms`.
+    /// Records that the time of the last call is stored, so that it is not stored again. A second
+    /// write would shift it, and it would no longer match `answered_until_ms`.
     pub(super) fn call_was_stored(&mut self, maybe_sent_until_ms: Option<i64>) {
         Arc::make_mut(&mut self.record).maybe_sent_until_ms = maybe_sent_until_ms;
         self.last_sent.take();
@@ -107,14 +112,16 @@ impl<'a> Attempt<'a> {
         self.last_sent.map(BootInstant::elapsed_ms)
     }
 
-    /// Whether the response to every call has named the pending booking.
+    /// Whether every call got a response that named the pending booking, so that none is still in
+    /// flight.
     pub(super) fn is_answered(&self) -> bool {
         let answered_until_ms = self.waiting.as_ref().and_then(|row| row.answered_until_ms);
         self.last_sent.is_none()
             && answered_until_ms.is_some_and(|at| Some(at) == self.record.maybe_sent_until_ms)
     }
 
-    /// Whether lookups can tell what the booking system has decided.
+    /// Whether this attempt can wait for approval. That needs lookups, and never applies to a
+    /// cancellation.
     pub(super) fn awaits_decisions(&self) -> bool {
         self.record.operation != Operation::Cancel
             && (self.settings().capabilities.lookup || self.waiting.is_some())
@@ -132,7 +139,7 @@ impl<'a> Attempt<'a> {
         &self.settings().timing
     }
 
-    /// The database's clock, at most.
+    /// Returns a lower bound for the database's current time.
     pub(super) fn now_ms(&self) -> i64 {
         self.record.now_ms + self.started.elapsed_ms()
     }
@@ -141,8 +148,8 @@ impl<'a> Attempt<'a> {
     /// by our own since.
     pub(super) fn situation(&self) -> Situation {
         let mut capabilities = self.settings().capabilities;
-        // A request under an earlier reference may still be under way, and only repetitions under
-        // the same reference are recognised.
+        // Do not rely on deduplication after the reference was replaced. The booking system would
+        // not recognise a call under the old reference as the same request.
         capabilities.idempotent &= self.replacement_reference.is_none();
         let recorded =
             Situation::of(&self.record, self.started.elapsed_ms(), capabilities, self.timing());
@@ -152,15 +159,16 @@ impl<'a> Attempt<'a> {
         }
     }
 
-    /// Waits for a turn at the gate. Minutes may pass, so everything that depends on the time is
-    /// decided afterwards.
+    /// Waits for a slot from the concurrency limiter. Minutes may pass, so check the lease and the
+    /// in-flight window afterwards.
     pub(super) async fn turn(&mut self, kind: Kind) -> Option<Turn> {
         if let Some(place) = self.place.take() {
             let turn = self.turn_of(place, kind).await;
             self.answer_from = BootInstant::now();
             return turn;
         }
-        // A lookup may wait beyond `ANSWER_WITHIN`. Without it, a refusal could not be stored.
+        // Only a write must start within `ANSWER_WITHIN`. A lookup may wait longer, because a
+        // refusal cannot be stored without it.
         let left = self
             .answer_left_ms()
             .filter(|_| kind == Kind::Send)
@@ -172,7 +180,7 @@ impl<'a> Attempt<'a> {
     }
 
     pub(super) fn item(&self) -> Item {
-        // The key of a cancellation has no item.
+        // Prefer the reservation's item, because the stored request of a cancellation has none.
         let code = match &self.before {
             Some(before) => before.details.item_code.clone(),
             None => representation::stored_details(&self.record)
@@ -192,7 +200,8 @@ impl<'a> Attempt<'a> {
         self.begin_send().await.then_some(turn)
     }
 
-    /// Every send is preceded by this, at its turn. Returns false if nothing may be sent.
+    /// Removes the mark *not sent* and checks the lease. Call it before every write, once the slot
+    /// is granted. Returns false if nothing may be sent.
     pub(super) async fn begin_send(&mut self) -> bool {
         let may_send = self.remove_mark().await && self.has_time_to_send().await;
         if may_send {
@@ -245,7 +254,8 @@ impl<'a> Attempt<'a> {
         {
             return outcome;
         }
-        // An unknown key would wait far longer than this pause, and its caller would get an event.
+        // Only end the lease if the circuit breaker will soon allow a probe. Marking the key
+        // unknown would delay it far longer, and send a webhook event.
         if self.origin == Origin::TakeOver && self.accepted.has_left_short_pause {
             return self.end_lease_in(LEAVE_FOR).await;
         }

@@ -16,7 +16,8 @@ use crate::booking::{Context, Refusal, lookups};
 use crate::gate::{CallResult as _, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
-/// What a key asks for. A creation has no `named` and no `history`, and a change has no `extras`.
+/// The request of a key, as adapters need it. Creations leave `named` and `history` empty, and
+/// changes leave `extras` empty.
 #[derive(Clone, Copy)]
 pub(super) struct Request<'a> {
     /// `None` for a cancellation.
@@ -25,16 +26,17 @@ pub(super) struct Request<'a> {
     /// The fields that the `PATCH` names.
     pub(super) named: &'a [&'static str],
     pub(super) history: Option<&'a ChangeHistory>,
-    /// See [`Writes::goes_back`].
+    /// Whether the change may return to values that the booking had earlier
+    /// ([`Writes::goes_back`]).
     pub(super) goes_back: bool,
 }
 
-/// A call that books, confirms, changes or cancels, after its reply.
+/// A finished call that books, confirms, changes or cancels.
 pub(super) struct Write {
     /// The situation in which the call began.
     pub(super) before: Situation,
-    /// An adapter may first ask for availability, so this can be later than the start of the call.
-    /// `None`: an earlier attempt made the call.
+    /// The latest time at which the write can have been sent. An adapter may make other requests
+    /// first, so this can be after the call began. `None` if an earlier attempt made the call.
     pub(super) latest_start: Option<BootInstant>,
     /// When the reply came, by the database's clock.
     pub(super) ended_ms: i64,
@@ -49,7 +51,8 @@ impl Attempt<'_> {
 
     pub(super) fn writes(&self, request: Request<'_>) -> Writes {
         let (before, row) = (self.before.as_deref(), self.waiting.as_deref());
-        // Without the history, the claim of this key is the latest time of an earlier change.
+        // Without a history, assume that the previous change happened as late as possible: at the
+        // claim of this key.
         let claimed_at_ms = before.filter(|it| it.version > 1).map(|_| self.record.created_at_ms);
         let restores = before.is_some_and(|before| request.details == Some(&before.details));
         Writes {
@@ -63,7 +66,8 @@ impl Attempt<'_> {
             called_at_ms: self.situation().unknown_send_age_ms.map(|age| self.now_ms() - age),
             answered_at_ms: row.filter(|_| self.is_answered()).map(|row| row.since_ms),
             withdrawn_at_ms: row.and_then(|row| row.withdrawn_at_ms),
-            // The system may have rounded the new values to earlier ones.
+            // Adjusted values count as going back, because the system may have rounded them to
+            // those of an earlier version.
             goes_back: request.goes_back
                 || (claimed_at_ms.is_some() && row.is_some_and(|row| row.adjusted.is_some())),
             had_values: restores
@@ -94,8 +98,8 @@ impl Attempt<'_> {
         self.live_lease.left() > self.settings().connect_timeout
     }
 
-    /// Reads the reply to a call that has an effect. Every such call of a worker ends here, so none
-    /// with an unknown outcome goes unrecorded.
+    /// Logs and classifies the response to a write. Every write of a worker passes through here, so
+    /// each unknown outcome is recorded.
     pub(super) fn end_write<T>(
         &mut self,
         name: &'static str,
@@ -104,7 +108,8 @@ impl Attempt<'_> {
     ) -> (Sent<T>, Write) {
         report::call(self, name, send_entry(&reply), began);
         let is_late = before.refusal_is_trusted(self.timing());
-        // An earlier copy had its time. What a lookup shows now is what the booking will show.
+        // Treat this as a refusal, which a lookup then verifies. The booking still does not show
+        // our change, and the in-flight window of the earlier call is over.
         if matches!(reply, Sent::Unknown(Fault::NotShown))
             && self.record.operation != Operation::Create
             && (before.capabilities.lookup && is_late && !before.may_unclaim())
@@ -137,8 +142,8 @@ impl Attempt<'_> {
         self.end_write("cancel", began, reply)
     }
 
-    /// Lists the key for a person while calls show an obstacle. A call that fails otherwise shows
-    /// nothing, and a waiting key has obstacles of its own.
+    /// Stores the obstacle that `fault` reveals, or clears it after a successful call. Other
+    /// failures change nothing. For a key that waits for approval, only `approval.rs` clears it.
     pub(super) async fn store_obstacle_of(&mut self, fault: Option<&Fault>) {
         let obstacle = fault.and_then(Fault::obstacle);
         if obstacle.is_some() || (fault.is_none() && self.waiting.is_none()) {
@@ -152,8 +157,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Waits until a second has passed since a write, if the system sends `Age`. A cache would keep
-    /// an earlier lookup, perhaps for minutes, and nothing would prove that its copy follows the write.
+    /// Waits until a second after a write, if the system sends `Age`. An earlier lookup could not
+    /// prove that it includes the write, and a cache might keep serving it for minutes.
     pub(super) async fn delay_lookup_after(&mut self, written_at_ms: i64) {
         if !self.settler.booking().habits().delays_lookups {
             return;

@@ -1,8 +1,8 @@
-//! Change or cancel a reservation.
+//! Changes or cancels a reservation.
 //!
-//! Repeating either has no further effect, so a worker simply sends an inconclusive request again
-//! under its key. But a system that decides later may begin anew with each change, so there a worker
-//! looks first.
+//! Repeating either has no further effect, so after an unknown outcome the worker sends the call
+//! again under the same key. A system with approvals may restart the approval for each change, so
+//! there the worker looks the booking up first.
 
 use std::sync::Arc;
 
@@ -31,8 +31,8 @@ use crate::engine::representation;
 use crate::gate::{CallResult as _, Kind};
 use crate::process::boot_clock::{BootInstant, millis};
 
-/// How long the refusal of a cancellation waits for a `DELETE` to hear it, if the release job has
-/// checked it. Otherwise its caller would only ever begin another cancellation.
+/// How long a refused cancellation is kept for the next `DELETE`, if the release job verified it.
+/// Without this, each retry would start a new cancellation and never see the refusal.
 const UNHEARD_REFUSAL_MS: i64 = 300_000;
 
 struct Change<'a, 'b> {
@@ -53,7 +53,8 @@ struct Update<'a> {
 }
 
 impl Update<'_> {
-    /// Whether an earlier version had the new values, or is not known.
+    /// Whether the change may return to the values of an earlier version. It assumes so if the
+    /// history is incomplete.
     async fn may_go_back(self, db: &Database) -> bool {
         let (old, new) = (&self.before.details, self.details);
         let has_values = |version: &Version| {
@@ -74,9 +75,9 @@ enum Round {
     Ended(Outcome),
     /// Nothing more can be done now.
     Stop,
-    /// It had no effect, and waits for another turn.
+    /// The call had no effect. The worker sends it again with its next slot.
     LinedUp,
-    /// Sending it again may tell.
+    /// The outcome is unknown, and repeating the call may reveal it.
     Inconclusive,
     /// No lookup can settle this key, so an operator may have to.
     Undecidable,
@@ -92,7 +93,8 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
     }
     let (before, details) = (attempt.before.clone(), representation::stored_details(&record));
     let update = match (&before, &details) {
-        // Only some adapters need the reservation, and they send nothing without it.
+        // A cancellation goes on even if the reservation could not be read. Adapters that need it
+        // send nothing then.
         _ if record.operation == Operation::Cancel => None,
         (Some(before), Ok(details)) => Some(Update { before, details }),
         (_, Err(error)) => return attempt.stop_unreadable(error).await,
@@ -108,7 +110,8 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
     }
     let goes_back = match update.filter(|update| update.before.version > 1) {
         Some(_) if history.is_some_and(|history| history.overwrote_edit()) => true,
-        // Without a lag, knowing the answer would save a second at most.
+        // If lookups do not lag, assume that the change goes back and skip the read. That delays it
+        // by a second at most.
         Some(update) => habits.lags_for.is_zero() || update.may_go_back(db).await,
         None => false,
     };
@@ -145,8 +148,8 @@ impl Change<'_, '_> {
         }
     }
 
-    /// Finds out what has become of an earlier send, if the system decides later. `None`: the change
-    /// may be sent.
+    /// In a system with approvals, looks up the result of an earlier call before repeating it.
+    /// Returns `None` if the change may be sent.
     async fn instead_of_send(&mut self) -> Option<Round> {
         let (update, attempt) = (self.update?, &mut *self.attempt);
         if attempt.waiting.is_some() {
@@ -164,13 +167,15 @@ impl Change<'_, '_> {
         }
         let Some(turn) = attempt.turn(Kind::Lookup).await else { return Some(Round::Stop) };
         let (found, stamp) = attempt.look_up(turn, self.request).await;
-        // The lookup of the adapter tells the cause of these, before it sends.
+        // Go on to the call. The adapter makes its own lookup before it sends, and reports why the
+        // booking is missing.
         if matches!(found, Lookup::Unknown(Fault::Missing | Fault::NotListedYet)) {
             return None;
         }
         let writes = attempt.writes(self.request);
         match Approval::new(attempt, self.request, update.details).read(found, stamp) {
-            // A pending booking with the old values may have been pending all along.
+            // Wait only if the pending booking shows our change. One with the old values may have
+            // been pending before.
             Some((Seen::Pending, Some(booking))) if self.shows_change(&booking) => {
                 Some(self.wait(update, Some(booking), None).await)
             }
@@ -236,7 +241,8 @@ impl Change<'_, '_> {
                 self.wait(update, Some(booking), Some((&write, is_shown))).await
             }
             (Sent::Declined, Some(update)) => self.lose_slot(update, false).await,
-            // No change is sent to a booking that is pending, so the supplier decides about ours.
+            // The pending change must come from our earlier call, because the adapter sends no
+            // change to a pending booking. Wait for its approval.
             (Sent::NoEffect(Fault::EarlierChangeUndecided), Some(update))
                 if attempt.awaits_decisions() && !write.is_conclusive =>
             {
@@ -245,7 +251,8 @@ impl Change<'_, '_> {
             }
             (Sent::NoEffect(Fault::StoreFirst(before)), _) => {
                 attempt.accepted.sent_nothing();
-                // Two replicas may disagree about that for as long as one lags.
+                // Pause to avoid a busy loop, because a lagging replica may make the booking
+                // alternate between pending and approved.
                 if attempt.marks.before_change == BeforeChange::Pending {
                     tokio::time::sleep(std::time::Duration::from_millis(250)).await;
                 }
@@ -276,8 +283,8 @@ impl Change<'_, '_> {
                 attempt.log_unknown("change", &why);
                 Round::Undecidable
             }
-            // Sending it again would change nothing, and would postpone the moment from which a
-            // lookup decides.
+            // Wait out the in-flight window instead of repeating the call. A repetition would
+            // change nothing and restart that window.
             (Sent::Unknown(Fault::NotShown), _) if attempt.settings().capabilities.lookup => {
                 Round::Ended(attempt.mark_unknown(attempt.timing().settles_after_ms()).await)
             }
@@ -286,11 +293,11 @@ impl Change<'_, '_> {
         }
     }
 
-    /// The refusal may answer a copy of our request, or a repetition of one that was applied. The
-    /// booking itself decides.
+    /// Verifies a refusal with a lookup. The system may have applied the change, and refused only a
+    /// duplicate of our call.
     async fn refused_or_applied(&mut self, refusal: Refusal, write: &Write) -> Round {
         let is_first = write.before.may_unclaim();
-        // Nothing was ever sent, so nothing was applied.
+        // The adapter refused without a call, and there was no earlier one, so no lookup is needed.
         if refusal.status.is_none() && is_first {
             return Round::Refused(refusal);
         }
@@ -300,9 +307,11 @@ impl Change<'_, '_> {
         let is_outdated = found == Lookup::Unknown(Fault::Outdated);
         let decides_later = self.attempt.settler.booking().habits().decides_later;
         match (found, self.update) {
-            // An earlier call may have ended with the booking. The next round finds that out.
+            // The booking is gone, perhaps because an earlier call of ours was declined. The next
+            // iteration finds that out.
             (Lookup::Lost, _) if decides_later && !is_first => Round::Inconclusive,
-            // A system may refuse a copy because it still decides about the first.
+            // Wait for approval. The system may have refused a duplicate because our first call is
+            // still pending.
             (Lookup::Pending(booking), Some(update))
                 if self.shows_change(&booking) || (!is_first && refusal.status.is_some()) =>
             {
@@ -344,7 +353,8 @@ impl Change<'_, '_> {
 
     async fn store_cancellation(&mut self, applied: &Applied) -> Outcome {
         let attempt = &mut *self.attempt;
-        // After a request of ours, a system that deletes its bookings shows none.
+        // Write an audit entry if the booking was missing before we sent any cancellation. After an
+        // earlier call of ours, a missing booking is expected.
         if applied.was_absent && attempt.situation().may_unclaim() && !audit_absence(attempt).await
         {
             return attempt.stop().await;
@@ -378,7 +388,8 @@ impl Change<'_, '_> {
         let repeats_changes = attempt.settler.booking().habits().repeats_changes;
         let delay = attempt.situation().delays_next_change_ms(attempt.timing(), repeats_changes);
         let busy_for_ms = delay.filter(|_| !attempt.is_answered());
-        // An earlier release may have claimed the key, without the reference.
+        // Take the order number from the reservation, because a key that an earlier release claimed
+        // may lack it.
         let client_reference = before.details.client_reference.clone();
         let new_id = applied.booking_id.filter(|id| !is_same_id(id, &before.booking_id));
         let after = Reservation {
@@ -401,8 +412,8 @@ impl Change<'_, '_> {
         outcome
     }
 
-    /// The key of a refused cancellation expires immediately, unless its caller has not heard of it.
-    /// So the next cancellation is a new request.
+    /// Stores a refusal. For a cancellation the key expires immediately, so that the next `DELETE`
+    /// is a new request. If no caller has seen the refusal (`is_unheard`), it is kept for a while.
     async fn store_refusal(&mut self, refusal: Refusal, is_unheard: bool) -> Outcome {
         let Attempt { settler, record, lease, .. } = &*self.attempt;
         let base = &settler.settings().public_base;
@@ -422,7 +433,7 @@ impl Change<'_, '_> {
                 "The reservation was cancelled while this change waited for approval.",
                 Operation::Cancel.as_str(),
             ),
-            // Receivers take this operation for a booking that the booking system has ended.
+            // Webhook receivers know `refreshReservation` as a cancellation by the booking system.
             false => (
                 "The booking system declined this change, and has given up the old booking with it. \
                  The reservation is cancelled.",
@@ -447,8 +458,9 @@ fn applied(booking: Booking) -> Round {
     Round::Applied(Applied::to(Some(booking.booking_id)))
 }
 
-/// Tells the audit log that a reservation is cancelled although its booking was not found. That
-/// comes first, so a crash leaves two entries rather than none. Returns false if it is not stored.
+/// Writes an audit entry for the cancellation of a reservation whose booking was not found. Returns
+/// false if that fails. It precedes the cancellation, so a crash leaves two entries rather than
+/// none.
 async fn audit_absence(Attempt { settler, record, .. }: &Attempt<'_>) -> bool {
     let reservation = &record.reservation_id;
     tracing::warn!(%reservation, "cancelling a reservation whose booking was not found");

@@ -24,12 +24,12 @@ pub const REFUSALS: &str = "refusals";
 pub const CONFLICTS: &str = "conflicts";
 /// Keys that became `outcome_unknown`.
 pub const UNKNOWN: &str = "unknown outcomes";
-/// How such keys ended.
+/// Keys that left `outcome_unknown`, by result.
 pub const SETTLED: &str = "unknown outcomes settled";
 /// Requests with a 202 that were given up.
 pub(crate) const BROKEN_PROMISES: &str = "broken promises";
 
-/// Clones share the numbers.
+/// The counters that are not stored yet. Clones share them.
 #[derive(Debug, Clone, Default)]
 pub struct Counts(Arc<Mutex<BTreeMap<String, i64>>>);
 
@@ -42,7 +42,8 @@ impl Counts {
         }
     }
 
-    /// `was_unknown`: the key was `outcome_unknown` before.
+    /// Counts the outcome of an attempt. `was_unknown` is true if the key was `outcome_unknown`
+    /// before.
     pub(crate) fn ended(&self, operation: Operation, outcome: &Outcome, was_unknown: bool) {
         let (name, result) = match outcome {
             Outcome::Completed(response) if response.is_success() => match operation {

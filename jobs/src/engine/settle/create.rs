@@ -31,12 +31,13 @@ struct Creation<'a, 'b> {
     details: &'b Details,
     request: Request<'b>,
     timing: &'a Timing,
-    /// The policy decides as if the booking were wanted. `wanted.rs` checks that before each call.
+    /// The trigger for `policy.rs`, which assumes that the booking is still wanted. `wanted.rs`
+    /// checks that before each call.
     trigger_if_wanted: Trigger,
     /// No booking exists under the current reference, and no earlier request can still make one: a
     /// lookup showed this, or the reference is new.
     absent: bool,
-    /// This attempt has replaced a spent reference.
+    /// This attempt has replaced a reference that cannot be used again.
     has_new_reference: bool,
     /// The booking system answered a repetition of the current reference with 5xx.
     is_doubted: bool,
@@ -83,7 +84,8 @@ pub(super) async fn run(attempt: &mut Attempt<'_>) -> Outcome {
     }
 }
 
-/// Only a system that makes holds can spend a reference, and only a lookup can tell that.
+/// Whether a 5xx may mean that the reference cannot be used again. That happens only in systems
+/// with holds, and recovery from it needs lookups.
 fn may_doubt(attempt: &Attempt<'_>) -> bool {
     attempt.settler.booking().habits().holds && attempt.settings().capabilities.lookup
 }
@@ -101,7 +103,7 @@ impl Creation<'_, '_> {
     }
 
     async fn take(&mut self, step: Step) -> Next {
-        // Whatever the other rules say, a key that waits is neither sent again nor released.
+        // A key that waits for approval is never sent again or released, whatever `step` says.
         if self.attempt.waiting.is_some() && !matches!(step, Step::Confirm | Step::Stop) {
             return self.wait(None, None).await;
         }
@@ -121,9 +123,11 @@ impl Creation<'_, '_> {
         let Some(turn) = self.attempt.turn(Kind::Lookup).await else { return Continue(Step::Stop) };
         let began = self.attempt.situation();
         let (mut found, stamp) = self.attempt.look_up(turn, self.request).await;
-        // A request may have arrived since the time that the result speaks for.
+        // Judge the result by the time of its data. A cached response may be older than our last
+        // call.
         let began = began.as_of(stamp);
-        // A restored database may not know of the call.
+        // Distrust a cached "not found" even if we know of no call, because a restored database may
+        // have lost one.
         if found == Lookup::NotFound && began.may_unclaim() && !stamp.may_allow_first_call() {
             found = Lookup::Unknown(Fault::Cached);
         }
@@ -156,8 +160,8 @@ impl Creation<'_, '_> {
             Lookup::Pending(booking) => self.wait(Some(booking), None).await,
             Lookup::Held => Continue(Step::Confirm),
             Lookup::Spent => self.after_spent(began),
-            // The supplier cancelled the hold, or one of our workers did after its confirmation was
-            // refused.
+            // The supplier or one of our workers cancelled the hold. Wait out the in-flight window,
+            // because a delayed confirmation may still book.
             Lookup::Refused(_) | Lookup::HoldCancelled
                 if !began.refusal_is_trusted(self.timing) =>
             {
@@ -188,14 +192,14 @@ impl Creation<'_, '_> {
         }
     }
 
-    /// Waits for the turn of a send or a confirmation, or returns the next step. The order may be
-    /// cancelled during the wait.
+    /// Waits for a slot, and then checks again that the booking is wanted, because the order may
+    /// have been cancelled meanwhile. If no call may be made, it returns the step to take instead.
     async fn turn_if_wanted(&mut self, step: Step) -> Result<Turn, Step> {
         let turn = self.attempt.turn(Kind::Send).await.ok_or(Step::Stop)?;
         match wanted::verdict(self.attempt, step, self.details).await {
             Verdict::Go if self.attempt.begin_send().await => Ok(turn),
             Verdict::Go | Verdict::Stop => Err(Step::Stop),
-            // `take` carries these out.
+            // Return the same step, so that `take` gets this verdict again and acts on it.
             Verdict::Release | Verdict::Withdraw | Verdict::CancelHold => Err(step),
         }
     }
@@ -217,7 +221,8 @@ impl Creation<'_, '_> {
         if !before.may_send(self.absent) {
             return Continue(Step::Stop);
         }
-        // `absent` is also set for a new reference, which was never used.
+        // Tell the adapter whether the system may know this reference. `absent` suggests so, unless
+        // the reference is new.
         let was_sent = self.attempt.record.maybe_sent_until_ms.is_some();
         let used_before = (self.absent || was_sent) && !self.has_new_reference;
         let was_absent = std::mem::take(&mut self.absent);
@@ -253,7 +258,8 @@ impl Creation<'_, '_> {
             Sent::Unknown(why) => {
                 self.attempt.call_failed(&why);
                 let is_5xx = matches!(why, Fault::Status { status: 500.., .. });
-                // The supplier knows the reference, and only a cache says that its hold is gone.
+                // The supplier may be rejecting a reference that it knows: it responded to a reuse
+                // with 5xx, or only a cached lookup says that the hold is gone.
                 if (used_before && is_5xx) || why == Fault::Outdated {
                     self.doubt_reference().await;
                 }
@@ -262,7 +268,7 @@ impl Creation<'_, '_> {
         }
     }
 
-    /// From now on, no worker asks for a booking under the current reference.
+    /// Marks the current reference as doubted, so that no worker books under it again.
     async fn doubt_reference(&mut self) {
         let attempt = &*self.attempt;
         if may_doubt(attempt) {
@@ -273,7 +279,7 @@ impl Creation<'_, '_> {
     }
 
     async fn refused_or_booked(&mut self, refusal: Refusal, write: Write) -> Next {
-        // Nothing was ever sent, so there is nothing to find.
+        // The adapter refused without a call, and there was no earlier one, so no lookup is needed.
         if refusal.status.is_none() && write.before.may_unclaim() {
             return self.reject(&refusal).await;
         }
@@ -289,7 +295,8 @@ impl Creation<'_, '_> {
         }
     }
 
-    /// The reply may answer a copy of our request, and no lookup tells. So it counts as no reply.
+    /// Stops, and records the call as having an unknown outcome. Its response may belong to a
+    /// duplicate of our call, and no lookup has ruled that out.
     fn stop_in_doubt(&mut self, write: &Write) -> Next {
         self.attempt.record_call(write.latest_start);
         Continue(Step::Stop)
@@ -362,7 +369,7 @@ impl Creation<'_, '_> {
             Lookup::Unknown(why) => why,
             _ if !stamp.may_settle_call(writes.called_at_ms, writes.window_ms) => Fault::Outdated,
             Lookup::Held => return self.cancel_hold(refusal).await,
-            // A copy of our confirmation has booked, or a worker of 0.7.0 has.
+            // The hold was confirmed after all, by a duplicate of our call or by a worker of 0.7.0.
             Lookup::Found(_) | Lookup::Pending(_) => return Continue(Step::LookUp),
             _ => return self.reject(refusal).await,
         };
@@ -371,8 +378,9 @@ impl Creation<'_, '_> {
         Continue(Step::Stop)
     }
 
-    /// Commits a new reference before it is used, so every later worker finds it. One attempt does
-    /// this once: a supplier that refuses every reference must not get one hold after the other.
+    /// Commits a new reference before it is used, so that every later worker finds it. Each attempt
+    /// does this at most once, so a supplier that rejects every reference cannot cause endless
+    /// holds.
     async fn store_new_reference(&mut self) -> Step {
         if std::mem::replace(&mut self.has_new_reference, true) {
             return Step::Stop;
@@ -418,7 +426,8 @@ pub(crate) fn booked(
     (details, extras): (Details, Extras),
     booking: Booking,
 ) -> (Arc<StoredResponse>, Effect) {
-    // Booking systems shorten texts.
+    // Warn if the booking differs from the request. Ignore the note, because booking systems
+    // shorten texts.
     let mut others = booking.shown.differences(&details);
     others.retain(|member| *member != "note");
     if !others.is_empty() {

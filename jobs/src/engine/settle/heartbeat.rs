@@ -14,16 +14,18 @@ use crate::process::boot_clock::{BootInstant, millis};
 pub(super) struct LiveLease {
     lease: Lease,
     length: Duration,
-    /// By our own clock, counted from before the claim or renewal was sent.
+    /// When the lease ends by our own clock. It counts from before the claim or renewal was sent,
+    /// so it is never too late.
     deadline: watch::Sender<BootInstant>,
-    /// The worker has begun to store its outcome. From now on that statement tells who owns the
-    /// key.
+    /// Set once the worker begins to store its outcome. A failed renewal no longer stops the worker
+    /// then, because its own commit may have ended the lease.
     closed: AtomicBool,
 }
 
 impl LiveLease {
     pub(super) fn new(leased: &LeasedKey, claim_sent_at: BootInstant, length: Duration) -> Self {
-        // An unknown key has a lease during a recheck without being in progress.
+        // During a recheck the record shows no remaining lease, because the key is not
+        // `in_progress`. Use the full length then.
         let left_ms = leased.record.lease_left_ms().unwrap_or_else(|| millis(length));
         let deadline = watch::Sender::new(claim_sent_at.plus_ms(left_ms));
         Self { lease: leased.lease.clone(), length, deadline, closed: AtomicBool::new(false) }
@@ -34,13 +36,13 @@ impl LiveLease {
     pub(super) async fn renew_until_lost(&self, keys: &Keys) {
         let pause = (self.length / 12).max(Duration::from_millis(10));
         loop {
-            // In short steps, because the clock of `sleep` stands still while the machine is
+            // Sleep in short steps, because the clock of `sleep` stops while the machine is
             // suspended.
             while self.closed.load(Ordering::Relaxed) || self.left() > self.length * 2 / 3 {
                 sleep(pause).await;
             }
-            // The database counts the new lease from some moment during the statement, never from
-            // an earlier one.
+            // Take the time before the statement, so that our deadline is never later than the
+            // database's.
             let sent = BootInstant::now();
             match keys.renew(&self.lease, millis(self.length)).await {
                 Ok(Transition::Applied) => {
@@ -60,8 +62,8 @@ impl LiveLease {
         self.deadline.borrow().left()
     }
 
-    /// Whether more than `least` is left. A slow claim may leave too little; then this waits for
-    /// the renewal, until the lease is over.
+    /// Whether more than `least` of the lease is left. If not, as after a slow claim, it waits for
+    /// a renewal until the lease ends.
     pub(super) async fn has_left(&self, least: Duration) -> bool {
         // Listen first, so that no renewal is missed.
         let mut renewed = self.deadline.subscribe();

@@ -7,7 +7,7 @@ use entity::lifecycle::{ClaimMode, ClaimResult, NewKey};
 use super::*;
 use crate::process::boot_clock::skip_for_test;
 
-/// So long that only a moved clock makes a renewal due.
+/// The lease is so long that a renewal is due only when a test advances the clock.
 const LEASE: Duration = Duration::from_secs(3600);
 
 /// A leased key in a database of its own.
@@ -125,8 +125,7 @@ async fn a_lost_lease_stops_its_worker() {
     assert_eq!(leased.beside(&leased.lost_lease(), std::future::pending::<()>()).await, None);
 }
 
-/// A renewal was under way when the worker began to store its outcome. The statement that stores it
-/// tells who owns the key.
+/// A renewal that fails after the worker has begun to store its outcome must not stop that worker.
 #[tokio::test]
 async fn a_late_renewal_does_not_interrupt_a_worker_that_stores_its_outcome() {
     let leased = leased().await;

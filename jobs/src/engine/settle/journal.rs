@@ -1,8 +1,8 @@
-//! Writes the attempt journal beside the work. For an attempt, an entry costs one send on a
-//! channel; one statement stores hundreds.
+//! Writes the call log in the background. Workers put entries on a channel, and one statement
+//! stores hundreds.
 //!
-//! If the channel is full or the database does not answer, entries are dropped and the work goes
-//! on: the journal is evidence, not state.
+//! If the channel is full or the database is unavailable, entries are dropped and the work goes on.
+//! Recovery never depends on the call log.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -60,16 +60,16 @@ impl Journal {
         &self.counts
     }
 
-    /// Notes the end of a creation without an effect under its order number, if it has one. It
-    /// leaves no key, and somebody who asks about it may know only that number.
+    /// Logs a creation that had no effect under its order number, if it has one. Its key is
+    /// deleted, so operators can find it only by that number.
     pub(super) fn log_order(&self, account: &str, request: &[u8], end: Entry) {
         if let Ok(Details { client_reference: Some(order), .. }) = serde_json::from_slice(request) {
             self.log(Entry { unclaimed: Some(KeyDigest::of_unsent_order(account, &order)), ..end });
         }
     }
 
-    /// A creation has waited for its turn in vain. It had no attempt, but during an outage most
-    /// orders end this way.
+    /// Logs a creation that got no slot. It made no attempt, but operators must find it, because
+    /// most orders end this way during an outage.
     #[doc(hidden)]
     pub fn log_no_turn(&self, account: &str, request: &[u8]) {
         let end = Entry {
@@ -128,11 +128,11 @@ async fn write(
     }
 }
 
-/// Leaves out the call of a first attempt that succeeded at once. The end of the attempt tells as
-/// much, and gets the status of the call.
+/// Saves a row for each first attempt that succeeded with one call. It drops the call's entry, and
+/// copies its status to the attempt's entry.
 fn without_plain_calls(entries: Vec<Entry>) -> Vec<Entry> {
     let mut kept: Vec<Option<Entry>> = Vec::with_capacity(entries.len());
-    // Where the calls of the first attempts are that have not ended.
+    // The positions in `kept` of the calls of each unfinished first attempt.
     let mut calls: HashMap<String, Vec<usize>> = HashMap::new();
     for mut entry in entries {
         if entry.attempt == 1 && entry.what != "attempt" {
@@ -157,11 +157,11 @@ const ASKED_FIRST: &str = "asked first";
 /// The result of a call, as the journal and the metrics show it.
 #[derive(Debug)]
 pub(super) struct CallEntry {
-    /// One of a few names.
+    /// The label for metrics, from a small fixed set.
     pub(super) class: &'static str,
-    /// The class, and why a call was inconclusive.
+    /// The text for the call log: the class, and the cause if the call was inconclusive.
     pub(super) result: String,
-    /// The HTTP status, if it says more.
+    /// The HTTP status, if one applies.
     pub(super) status: Option<u16>,
 }
 
@@ -170,7 +170,8 @@ impl CallEntry {
         Self { class, result: class.into(), status }
     }
 
-    /// The console and earlier releases read these words, so they are those of [`Unknown`].
+    /// Builds the entry for an unknown outcome. It keeps the wording of [`Unknown`], because the
+    /// console and earlier releases parse it.
     fn unknown(why: &Fault) -> Self {
         let words = match (why, Unknown::from(why.clone())) {
             (_, Unknown::Status(status)) => return Self::new("unknown", Some(status)),

@@ -1,18 +1,19 @@
-//! The marked keys that this process has looked up and then left unsent. Another lookup would tell
-//! nothing new, and at a rate limit it would use up the call that the send needs.
+//! Remembers the unsent keys that this process has already looked up. A second lookup would show
+//! nothing new, and could use up the rate limit before the booking call.
 //!
-//! That lookup guards against the mark of a restored backup. So this is never stored: a restore
-//! stops every process.
+//! The first lookup is needed because a restored backup may wrongly mark a key as not sent. So this
+//! list lives only in memory, and the restart after a restore clears it.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use crate::process::boot_clock::BootInstant;
 
-/// Another process may have taken the key.
+/// Entries expire after this time, because another process may have taken the key and would never
+/// remove them.
 const FORGET_AFTER_MS: i64 = 600_000;
 
-/// By reference.
+/// The time of each key's lookup, by reference.
 #[derive(Debug, Default)]
 pub(super) struct LookedUp(Mutex<HashMap<String, BootInstant>>);
 
@@ -23,7 +24,8 @@ impl LookedUp {
         keys.insert(reference.to_owned(), BootInstant::now());
     }
 
-    /// Returns whether it was remembered, and forgets it, because this attempt may send.
+    /// Returns whether the key was looked up. It removes the entry, because this attempt may send
+    /// the booking.
     pub(super) fn take(&self, reference: &str) -> bool {
         self.lock().remove(reference).is_some_and(|since| since.elapsed_ms() < FORGET_AFTER_MS)
     }

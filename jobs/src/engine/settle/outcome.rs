@@ -20,19 +20,19 @@ pub enum Outcome {
     Unclaimed(NoEffect),
     /// There is no booking, and the same request may run again.
     Released,
-    /// Nobody knows yet. The release job goes on.
+    /// The outcome is still unknown. The release job continues with the key.
     Pending,
     /// Another worker has the key. Its record tells the result.
     LeaseLost,
 }
 
-/// An outcome, with the cause that [`Outcome::Unclaimed`] has no room for.
+/// An [`Outcome`] with further details. That enum is public, and cannot gain fields.
 #[doc(hidden)]
 #[derive(Debug)]
 pub struct Ended {
     pub outcome: Outcome,
     pub unclaimed_for: Option<Fault>,
-    /// The outcome is pending only because the booking system still decides.
+    /// The outcome is pending only because the request waits for approval.
     pub is_waiting: bool,
 }
 
@@ -50,7 +50,7 @@ impl Outcome {
     pub(super) const COMPLETED: &str = "completed";
     pub(super) const UNCLAIMED: &str = "unclaimed";
 
-    /// For logs, the journal and metrics.
+    /// Returns the outcome's name in logs, metrics and the call log.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -89,7 +89,7 @@ impl Cancelled {
         }
     }
 
-    /// `None` unless the booking certainly stands.
+    /// Returns why the cancellation failed, or `None` if it succeeded or may still succeed.
     pub(crate) fn failure(&self) -> Option<Failure> {
         let (cause, detail) = match self {
             Self::Done | Self::Pending => return None,

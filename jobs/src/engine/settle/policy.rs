@@ -39,7 +39,7 @@ pub struct Timing {
 }
 
 impl Timing {
-    /// How long after its beginning a request can still take effect in the booking system.
+    /// Returns the in-flight window: how long after its start a call can still take effect.
     #[must_use]
     pub const fn settles_after_ms(&self) -> i64 {
         self.booking_timeout_ms.saturating_add(self.absent_after_ms)
@@ -66,7 +66,8 @@ pub enum Step {
     Send,
     /// Turn the hold into a booking.
     Confirm,
-    /// Note a new reference, because the last one is spent. Then send the booking under it.
+    /// Store a new reference, because the last one cannot be used again. Then book under the new
+    /// one.
     NewReference,
     /// There is no booking: release the key.
     Release,
@@ -96,7 +97,8 @@ pub enum Reading {
 }
 
 impl Reading {
-    /// Both flags come from the [`Situation`] in which the call began.
+    /// Classifies the response to a write. Both flags come from the [`Situation`] in which the call
+    /// began.
     #[must_use]
     pub const fn of<T>(reply: &Sent<T>, refusal_is_trusted: bool, may_unclaim: bool) -> Self {
         match reply {
@@ -120,8 +122,8 @@ pub struct Situation {
 }
 
 impl Situation {
-    /// A booking system that has forgotten our key no longer deduplicates, so this capability ends
-    /// with the age of the reference.
+    /// Builds the situation. It switches deduplication off once the reference is so old that the
+    /// booking system may forget it before a new call arrives.
     #[must_use]
     pub fn new(
         capabilities: Capabilities,
@@ -136,7 +138,7 @@ impl Situation {
         Self { capabilities, unknown_send_age_ms }
     }
 
-    /// What the record of a key says, `since_ms` after it was read.
+    /// Builds the situation from a record that was read `since_ms` ago.
     #[must_use]
     pub fn of(record: &Record, since_ms: i64, capabilities: Capabilities, timing: &Timing) -> Self {
         let age_of = |at_ms: i64| record.now_ms - at_ms + since_ms;
@@ -148,7 +150,8 @@ impl Situation {
         )
     }
 
-    /// Turns the situation in which a lookup began into the one that its result speaks for.
+    /// Moves the situation back from the start of a lookup to the time of its data, which is
+    /// earlier for a cached response.
     #[doc(hidden)]
     #[must_use]
     pub fn as_of(self, stamp: Stamp) -> Self {
@@ -156,9 +159,9 @@ impl Situation {
         Self { unknown_send_age_ms: self.unknown_send_age_ms.map(|age| age - earlier_ms), ..self }
     }
 
-    /// How long the next change of the reservation has to wait: an earlier copy of this one may
-    /// still arrive. Without deduplication it would undo the next one, and so it would in a booking
-    /// system that `repeats_changes`.
+    /// Returns how long the reservation's next change must wait, because a delayed call of this one
+    /// could undo it. Deduplication makes the wait unnecessary, unless the system applies repeated
+    /// changes again (`repeats_changes`).
     #[must_use]
     pub fn delays_next_change_ms(&self, timing: &Timing, repeats_changes: bool) -> Option<i64> {
         let age = self
@@ -179,8 +182,8 @@ impl Situation {
         !self.may_still_arrive(timing)
     }
 
-    /// Whether "no connection", 401, 403, 404, 405 or 429 proves that there is no booking. That is
-    /// so only if nothing was sent before.
+    /// Whether no call under this key has an unknown outcome. Only then does a call without an
+    /// effect, such as a failed connection or a 429, prove that nothing is booked.
     #[must_use]
     pub const fn may_unclaim(&self) -> bool {
         self.unknown_send_age_ms.is_none()
@@ -200,9 +203,9 @@ impl Situation {
         !self.may_still_arrive(timing)
     }
 
-    /// Whether sending now can make no second booking. Ask immediately before the send, because the
-    /// booking system may have forgotten our key meanwhile. `absent`: a lookup since the last send
-    /// found nothing, and that was certain.
+    /// Whether a booking call now cannot book twice. Ask immediately before the call, because the
+    /// booking system may have forgotten our key meanwhile. `absent` means that a lookup after the
+    /// in-flight window found nothing.
     #[must_use]
     pub const fn may_send(&self, absent: bool) -> bool {
         self.unknown_send_age_ms.is_none() || self.capabilities.idempotent || absent
@@ -240,9 +243,9 @@ impl Situation {
         }
     }
 
-    /// The step after the reference turned out to be spent: its hold has expired. A confirmation
-    /// that may still arrive could revive the hold, so nothing is booked anew until then. Call it
-    /// on the situation in which the call began.
+    /// Returns the step after the reference's hold has expired. A delayed confirmation could revive
+    /// that hold, so nothing is booked until the in-flight window is over. Call it on the situation
+    /// in which the call began.
     #[must_use]
     pub fn after_spent(&self, trigger: Trigger, timing: &Timing) -> Step {
         match trigger {
@@ -252,9 +255,9 @@ impl Situation {
         }
     }
 
-    /// As [`Situation::after_not_found`]. A reference `is_doubted` if the booking system answered
-    /// its repetition with 5xx. Some suppliers refuse a used reference that way, so it counts as
-    /// spent. But that request may also take effect, so its replacement waits as for a confirmation.
+    /// Like [`Situation::after_not_found`], but replaces a reference that `is_doubted`: the system
+    /// responded with 5xx when we reused it. Some suppliers reject used references that way. That
+    /// call may also have booked, so the replacement waits for the in-flight window.
     #[doc(hidden)]
     #[must_use]
     pub fn after_absent(&self, is_doubted: bool, trigger: Trigger, timing: &Timing) -> Step {
@@ -289,9 +292,9 @@ impl Situation {
         }
     }
 
-    /// When the release job asks again about an unknown key: as soon as time alone settles it,
-    /// otherwise after a pause that doubles with each recheck. `None`: only an operator can settle
-    /// it.
+    /// Returns the time until the next recheck of an unknown key: the rest of the in-flight window,
+    /// or else a pause that doubles with each recheck. `None` means that only an operator can
+    /// settle the key.
     #[must_use]
     pub fn next_check_in_ms(&self, timing: &Timing, recheck_count: i64) -> Option<i64> {
         if !self.capabilities.reveal_outcomes() {
@@ -315,14 +318,14 @@ pub fn pause_ms(attempt: i64, pauses: u32) -> u64 {
     100 << (pauses.min(5) + u32::try_from(attempt.clamp(1, 8) - 1).unwrap_or(0)).min(7)
 }
 
-/// How long a retry waits before its first call about an unknown send. Otherwise each retry of an
-/// impatient caller would cost a lookup. The first takeover asks at once.
+/// Returns how long a retry waits after taking over a key with an unknown outcome. This keeps an
+/// impatient client from causing a flood of lookups. The first takeover does not wait.
 #[must_use]
 pub fn pause_before_takeover(attempt: i64) -> Duration {
     Duration::from_millis(if attempt <= 2 { 0 } else { pause_ms(attempt, 0) })
 }
 
-/// 1 s, 2 s, 4 s, ... 5 min.
+/// Returns the pause before a recheck: 1 s, 2 s, 4 s, and so on up to 5 min.
 #[must_use]
 pub fn backoff_ms(recheck_count: i64) -> i64 {
     let doublings = u32::try_from(recheck_count.clamp(0, 9)).unwrap_or(9);

@@ -31,7 +31,8 @@ struct Unchecked {
 
 #[derive(Serialize, Deserialize)]
 struct RefusedCall {
-    /// Only the next attempt may check it, because a worker of any release may send again.
+    /// The attempt that was refused. Only the very next one may verify the refusal, because any
+    /// worker in between may have called again.
     attempt: i64,
     ended_ms: i64,
     unknown_send_age_ms: Option<i64>,
@@ -40,13 +41,14 @@ struct RefusedCall {
 /// A check that an earlier attempt has left unfinished.
 pub(super) enum Inherited {
     Refusal(Refusal, Write),
-    /// That attempt may have cancelled the hold because of this refusal.
+    /// An earlier attempt may have cancelled the hold because of this refusal.
     HoldCancellation(Refusal),
 }
 
-/// Returns `None` if the booking system offers no lookup. While the caller waits, an inconclusive
-/// lookup is repeated. The release job repeats it after a 429, for as long: at a rate limit, the
-/// write has just used up the call that the lookup needs.
+/// Looks up the booking after a refused write. Returns `None` if the system has no lookups.
+///
+/// An inconclusive lookup is repeated while the caller waits. The release job also repeats it after
+/// a 429, because the write may just have used up the rate limit.
 pub(super) async fn check(
     attempt: &mut Attempt<'_>,
     request: Request<'_>,
@@ -73,7 +75,8 @@ pub(super) async fn check(
                 attempt.log_unknown("look up", why);
                 why.clone()
             }
-            // Only our request can have made it.
+            // Trust a new booking however old the lookup is, because only our request can have made
+            // it.
             Lookup::Found(_) | Lookup::Pending(_) | Lookup::Held if creates => return Some(found),
             _ if !stamp.may_check_refusal(write.ended_ms, creates) => Fault::Outdated,
             Lookup::Found(booking) | Lookup::Pending(booking)
@@ -88,7 +91,7 @@ pub(super) async fn check(
         let job_waits = attempt.trigger != Trigger::Request
             && (why.is_429() || is_soon_over)
             && began.elapsed() < attempt.settings().answer_within;
-        // After a 429, the gate holds the next lookup back.
+        // Sleep only for an outdated lookup. After a 429, the circuit breaker delays the next one.
         if job_waits && is_soon_over {
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
@@ -98,7 +101,7 @@ pub(super) async fn check(
     }
 }
 
-/// Leaves the check to the next attempt. This one must end without another write.
+/// Stores the refusal for the next attempt to verify. This attempt must make no further write.
 pub(super) async fn hand_over(attempt: &Attempt<'_>, refusal: Refusal, write: &Write) {
     attempt.log_unknown("look up", &Fault::Outdated);
     let call = RefusedCall {

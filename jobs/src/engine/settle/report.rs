@@ -12,7 +12,7 @@ use crate::booking::adapter::{Fault, FaultClass};
 use crate::process::boot_clock::BootInstant;
 use crate::process::telemetry::REQUEST_ID;
 
-/// Operators filter these lines by their target.
+/// The log target of these lines. It must not change, because operators filter by it.
 const TARGET: &str = "jobs::engine::settle::attempt";
 
 pub(super) fn call(attempt: &Attempt<'_>, name: &'static str, call: CallEntry, began: BootInstant) {
@@ -27,7 +27,8 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
     settler.metrics().attempt_ended(record.operation, outcome.name(), trigger);
     let was_unknown = *origin == Origin::Recheck && attempt.waiting.is_none();
     settler.counts().ended(record.operation, outcome, was_unknown);
-    // A decision may take days, and the lookup is in the journal.
+    // Do not log each recheck of a key that waits for approval. That may take days, and the call
+    // log has the lookups.
     if *origin == Origin::Recheck && attempt.goes_on_waiting(outcome) {
         return;
     }
@@ -52,7 +53,8 @@ pub(super) fn end(attempt: &Attempt<'_>, outcome: &Outcome) {
     }
 }
 
-/// The caller may succeed with a retry. If all callers fail, an operator must learn why.
+/// Logs, with a rate limit, why a call had no effect, so that an operator can find the cause if all
+/// requests fail.
 fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
     let is_mapping = attempt.settler.booking().habits().is_mapping;
     let text = match (why.class(), why) {
@@ -65,7 +67,8 @@ fn log_unclaimed(attempt: &Attempt<'_>, why: &Fault) {
         (_, Fault::NotAccepted { status: 407 }) => {
             "the proxy refuses our calls; check the user and the password in BOOKING_PROXY"
         }
-        // Only a rule of a mapping says this of a request that the system has understood.
+        // 400 and 422 count as "not accepted" only by a rule in a mapping, so advise checking the
+        // item.
         (_, Fault::NotAccepted { status: 400 | 422 }) => {
             "the booking system does not accept the request; check the item and the secrets. \
              `reservation-ctl booking check --book ITEM` shows its response"

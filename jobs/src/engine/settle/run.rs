@@ -34,8 +34,8 @@ impl Settler {
         self.run_claim(leased, claim_sent_at, trigger, None, Promise::default()).await.outcome
     }
 
-    /// As [`Settler::run`]. The first call uses the `place`, and waits for its turn however long
-    /// that takes: its caller may have got a 202.
+    /// Like [`Settler::run`], but the first call uses `place` in the limiter's queue. It waits for
+    /// that slot without a timeout, because the caller may have got a 202.
     #[doc(hidden)]
     pub async fn run_claim(
         &self,
@@ -74,15 +74,15 @@ impl Settler {
         let is_waiting = attempt.goes_on_waiting(&outcome) && !attempt.lookup_failed;
         let ended = Ended { outcome, unclaimed_for: attempt.unclaimed_for.take(), is_waiting };
         if attempt.record.operation == Operation::Cancel {
-            // On the heap, so that the future of a booking does not grow by it.
+            // Box this future, so that it does not enlarge the future of every booking.
             Box::pin(self.store_if_failed(&attempt.record.reservation_id, Cancelled::of(&ended)))
                 .await;
         }
         ended
     }
 
-    /// Returns the `end` of a cancellation, once a failure is in the history of its reservation. A
-    /// crash just before loses the note, and nothing else.
+    /// Records a failed cancellation in the reservation's history, and returns `end` unchanged. A
+    /// crash just before loses only that entry.
     pub(in crate::engine) async fn store_if_failed(&self, id: &str, end: Cancelled) -> Cancelled {
         if let Some(failure) = end.failure()
             && let Err(error) = failed_cancellation::store(self.keys().db(), id, failure).await
@@ -96,7 +96,8 @@ impl Settler {
 /// Reads what earlier attempts have stored, and does the work of the key's operation.
 async fn work(attempt: &mut Attempt<'_>) -> Outcome {
     if attempt.origin != Origin::First {
-        // A worker that does not know the marks must not send: it could leave one behind.
+        // Stop if the marks cannot be read. A call could otherwise leave the key marked as not
+        // sent, and the next worker would book again.
         let Some(marks) = attempt.repeat(|| attempt.settler.keys().marks(&attempt.record)).await
         else {
             return Outcome::Pending;
@@ -131,7 +132,8 @@ async fn work(attempt: &mut Attempt<'_>) -> Outcome {
         && attempt.origin == Origin::TakeOver
         && !attempt.situation().may_unclaim()
     {
-        // The lease keeps further retries out meanwhile.
+        // Slow down a client that retries quickly. Our lease keeps its further retries out during
+        // the pause.
         let pause = policy::pause_before_takeover(attempt.record.attempt)
             .min(attempt.settings().answer_within / 4);
         if !pause.is_zero() {

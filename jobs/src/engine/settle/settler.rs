@@ -39,11 +39,11 @@ pub struct SettleSettings {
     pub rebook: bool,
 }
 
-/// Settles keys. Clones share everything.
+/// Runs the workers that settle keys. Clones share the database, the adapter and the limiter.
 #[derive(Debug, Clone)]
 pub struct Settler(Arc<Inner>, Arc<Settings>);
 
-/// [`SettleSettings`] is released, so it cannot gain a field.
+/// [`SettleSettings`] plus newer settings. That struct is public, and cannot gain a field.
 #[derive(Debug)]
 struct Settings {
     settle: SettleSettings,
@@ -58,7 +58,7 @@ struct Inner {
     journal: Journal,
     metrics: Metrics,
     health: Health,
-    /// For attempts that had no effect.
+    /// Limits the rate of log lines about calls that had no effect.
     unclaimed_logs: LogLimiter,
     tasks: TaskTracker,
     promises: Promises,
@@ -91,7 +91,7 @@ impl Settler {
         Self(inner, Arc::new(Settings { settle: settings, retry_accepted_for }))
     }
 
-    /// Shares everything but the settings.
+    /// Returns a clone with other settings.
     pub(crate) fn with_settings(
         &self,
         settle: SettleSettings,
@@ -105,8 +105,8 @@ impl Settler {
         self.1.retry_accepted_for
     }
 
-    /// The process stops in `time_left`. Requests with a 202 are served as long as a call can end
-    /// in that time. Then their workers leave them to other processes.
+    /// Begins a shutdown that ends in `time_left`. Workers send accepted requests while a call can
+    /// still finish in time, and then leave them to other processes.
     pub(crate) fn stop_within(&self, time_left: Duration) {
         self.gate().close();
         let call = Duration::from_millis(self.settings().timing.booking_timeout_ms.unsigned_abs());
@@ -136,7 +136,6 @@ impl Settler {
         &self.1.settle
     }
 
-    /// What the workers of this process have done.
     #[must_use]
     pub fn metrics(&self) -> &Metrics {
         &self.0.metrics
@@ -148,7 +147,7 @@ impl Settler {
         &self.0.health
     }
 
-    /// For `jobs report`.
+    /// Returns the counters for `jobs report`.
     #[must_use]
     pub fn counts(&self) -> &Counts {
         self.0.journal.counts()
@@ -177,7 +176,8 @@ impl Settler {
         self.0.gate.gated(Arc::clone(&self.0.booking), priority, self.settings().answer_within)
     }
 
-    /// Only a worker with a turn may call it.
+    /// Returns the adapter without the concurrency limiter. Get a slot before each call to the
+    /// booking system.
     pub(in crate::engine) fn booking(&self) -> &Arc<dyn Adapter> {
         &self.0.booking
     }

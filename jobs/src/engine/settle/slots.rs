@@ -1,5 +1,6 @@
-//! A run of the release job has `RECOVERY_CALLS` slots. The keys of paused items may wait in only
-//! a quarter of them, so that the keys of other items still get one.
+//! A run of the release job works on `RECOVERY_CALLS` keys concurrently, and each holds one
+//! *recovery permit*. Keys behind an open circuit breaker may hold only a quarter of the permits,
+//! so that they cannot block other items.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -11,7 +12,8 @@ use tokio::time::sleep;
 use crate::gate::{Gate, Kind, Lane};
 use crate::process::boot_clock::{BootInstant, millis};
 
-/// The release job does not begin to wait for a longer pause of one item.
+/// The release job waits for an item's circuit breaker only if its next probe is due within this
+/// time.
 pub(crate) const SHORT_PAUSE: Duration = Duration::from_secs(2);
 const LOOK_EVERY: Duration = Duration::from_millis(250);
 
@@ -22,9 +24,11 @@ pub(crate) type Item = (String, String);
 pub(crate) struct Slots {
     gate: Gate,
     for_paused: Semaphore,
-    /// When the run stops taking keys. No key may hold up the next run.
+    /// When the run stops taking keys. Blocked keys stop waiting then, so that they do not delay
+    /// the next run.
     until: BootInstant,
-    /// The item codes whose keys had to leave, each with one of its accounts.
+    /// The item codes whose keys were put back because of an open circuit breaker, each with one
+    /// account that uses it.
     paused: Mutex<HashMap<String, String>>,
 }
 
@@ -38,7 +42,8 @@ impl Slots {
         }
     }
 
-    /// The item codes whose keys would have to leave again if the run took them now.
+    /// Returns the item codes that the run should skip, because their circuit breakers would block
+    /// the keys again.
     pub(crate) fn items_to_pass_over(&self) -> Vec<String> {
         let may_wait = match self.for_paused.available_permits() {
             0 => Duration::ZERO,
@@ -55,8 +60,9 @@ impl Slots {
         !self.until.left().is_zero()
     }
 
-    /// Returns when a key that waits for its turn has to give up its slot, with the rest of the
-    /// pause. It `needs` only a lookup, or a send too.
+    /// Completes when a key behind an open circuit breaker must give up its permit, and returns the
+    /// time until the next probe. `needs` says whether the key needs only a lookup, or also a
+    /// write.
     pub(crate) async fn must_leave(&self, (account, code): &Item, needs: Kind) -> Duration {
         let mut permit = None;
         loop {
@@ -73,7 +79,8 @@ impl Slots {
         }
     }
 
-    /// A key leaves. Returns whether its item is paused.
+    /// Records that a key is put back, so that the run can skip its item. Returns whether the
+    /// item's circuit breaker blocks calls.
     pub(super) fn leaves(&self, (account, code): &Item) -> bool {
         let is_paused = !self.held_for(account, code, Kind::Send).is_zero();
         if is_paused {

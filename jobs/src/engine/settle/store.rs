@@ -39,8 +39,8 @@ impl Attempt<'_> {
         self.finalize(response, Effect::Refused).await
     }
 
-    /// The booking system did nothing, so the key is deleted. If the acknowledgement is lost, this
-    /// looks like a lost lease. So does the 202 of a duplicate, of which the worker did not know.
+    /// Deletes the key, because its call had no effect. It also returns `LeaseLost` if the
+    /// acknowledgement was lost, or if a duplicate got a 202 that this worker did not know of.
     pub(super) async fn unclaim(&mut self, why: Fault) -> Outcome {
         self.unclaimed_for = Some(why.clone());
         let knows_202 = self.accepted.decide_202();
@@ -50,7 +50,8 @@ impl Attempt<'_> {
         ended(stored, outcome)
     }
 
-    /// There is no booking. With lookup the release becomes final only after a final check.
+    /// Releases the key, because nothing is booked. With lookups, the release becomes final only
+    /// after a final check.
     pub(super) async fn release(&mut self) -> Outcome {
         let final_check =
             self.settings().capabilities.lookup.then(|| self.timing().settles_after_ms());
@@ -60,13 +61,15 @@ impl Attempt<'_> {
         let stored = self.store(release).await;
         self.tell_if_broken(&Outcome::Released).await;
         match stored {
-            // A duplicate may have got a 202 meanwhile. The next worker reads it.
+            // The release may have failed because a duplicate got a 202 meanwhile. End the lease,
+            // so that the next worker sends the request.
             Some(Transition::NotApplied) if !knows_202 => self.end_lease().await,
             stored => ended(stored, Outcome::Released),
         }
     }
 
-    /// The release job tries a change again after `least_pause_ms` at the earliest.
+    /// Marks the key `outcome_unknown`, and schedules its recheck. A change is rechecked after
+    /// `least_pause_ms` at the earliest.
     pub(super) async fn mark_unknown(&mut self, least_pause_ms: i64) -> Outcome {
         let (situation, now_ms) = (self.situation(), self.now_ms());
         let next_check = match (&self.waiting, self.record.operation) {
@@ -106,8 +109,8 @@ impl Attempt<'_> {
         ended(stored, Outcome::Pending)
     }
 
-    /// `None` if the database does not answer before the lease is over. Then the lease lapses, and
-    /// another worker takes over.
+    /// Stops the heartbeat and runs the attempt's last statement. Returns `None` if the database is
+    /// unavailable until the lease ends. Another worker then takes over.
     pub(super) async fn store<F>(&self, statement: impl FnMut() -> F) -> Option<Transition>
     where
         F: Future<Output = Result<Transition, StoreError>>,
@@ -116,7 +119,8 @@ impl Attempt<'_> {
         self.repeat(statement).await
     }
 
-    /// Repeats a statement until the database answers.
+    /// Retries a statement while the database is unavailable. Returns `None` once the lease ends,
+    /// or after any other error.
     pub(super) async fn repeat<T, F>(&self, statement: impl FnMut() -> F) -> Option<T>
     where
         F: Future<Output = Result<T, StoreError>>,
@@ -130,8 +134,8 @@ impl Attempt<'_> {
         let answer = statement
             .retry(backoff)
             .when(|error| matches!(error, StoreError::Unavailable(_)))
-            // The lease also runs while a statement is under way. A statement that has begun is
-            // never cut short.
+            // Stop retrying if the lease would end during the pause. A running statement is never
+            // cancelled.
             .adjust(|_, pause| pause.filter(|pause| *pause < self.live_lease.left()))
             .notify(|error, _| {
                 self.settler.health().outcome_not_stored();
@@ -146,7 +150,8 @@ impl Attempt<'_> {
     }
 }
 
-/// `outcome`, if it was stored.
+/// Returns `outcome` if it was stored, `LeaseLost` if another worker has the key, and `Pending` if
+/// the database failed.
 pub(super) fn ended(stored: Option<Transition>, outcome: Outcome) -> Outcome {
     match stored {
         Some(Transition::Applied) => outcome,

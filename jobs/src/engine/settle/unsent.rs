@@ -21,11 +21,12 @@ use crate::engine::representation;
 use crate::gate::{Kind, Place, Priority, Turn};
 use crate::process::boot_clock::{BootInstant, millis};
 
-/// The job passes over the keys of a paused item, so they may be due sooner.
+/// The delay for a key behind an open circuit breaker. It can be short, because the job skips that
+/// item while the breaker blocks it.
 const LEAVE_PAUSED_FOR: Duration = Duration::from_millis(250);
 
 impl Attempt<'_> {
-    /// Takes the promise of an earlier attempt over.
+    /// Restores the state of an accepted request from the marks of earlier attempts.
     pub(super) fn inherit_promise(&mut self) {
         if self.origin == Origin::AfterRelease {
             return;
@@ -33,14 +34,15 @@ impl Attempt<'_> {
         let (promises, retry_for) = (self.settler.promises(), self.settler.retry_for());
         let is_marked = self.marks.is_unsent && self.record.maybe_sent_until_ms.is_none();
         self.accepted.is_looked_up = promises.looked_up.take(&self.record.reference) && is_marked;
-        // An earlier version wrote only the mark.
+        // The mark *not sent* implies a 202, because an earlier release did not store
+        // `accepted_at_ms`.
         if !self.marks.is_accepted && !is_marked {
             return;
         }
         let has_202 = self.accepted.acceptance.accept();
         let left_ms = self.marks.first_failure_ms_ago.map(|ago| millis(retry_for) - ago);
         self.accepted.give_up_at = left_ms.map(|ms| BootInstant::now().plus_ms(ms));
-        // A marked key gets one try, however late it is.
+        // A key that is marked as not sent gets one more call even after `RETRY_ACCEPTED_FOR`.
         self.accepted.is_promised =
             is_marked || (has_202 && left_ms.unwrap_or(millis(retry_for)) > 0);
         if is_marked {
@@ -51,8 +53,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Waits at this place for the turn. `None`: the process stops, the release job needs the
-    /// slot, or the promise is given up.
+    /// Waits until `place` gets its slot. Returns `None` if the process shuts down, the release job
+    /// needs the permit back, or the accepted request is given up.
     pub(super) async fn turn_of(&mut self, place: Place, kind: Kind) -> Option<Turn> {
         let is_marked = self.accepted.may_be_marked;
         tokio::select! {
@@ -71,7 +73,8 @@ impl Attempt<'_> {
     }
 
     async fn must_leave_slot(&self, kind: Kind) -> Duration {
-        // A marked key is looked up only for its send.
+        // For an unsent key, check the breaker for writes even before a lookup, because the lookup
+        // only prepares the write.
         let needs = if self.accepted.may_be_marked { Kind::Send } else { kind };
         match self.accepted.slots.as_ref().filter(|_| !self.accepted.keeps_slot) {
             Some(slots) => slots.must_leave(&self.item(), needs).await,
@@ -79,8 +82,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Returns when a pause of the gate ends the promise. Only probes go out during a pause, so
-    /// most requests never fail by themselves.
+    /// Completes once the circuit breaker has blocked this request for `RETRY_ACCEPTED_FOR`. A
+    /// blocked request makes no call, so no failure of its own would ever end it.
     async fn pause_lasts_too_long(&self) -> Fault {
         let (gate, lane) = (self.settler.gate(), self.lane(Kind::Send));
         loop {
@@ -94,8 +97,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Lines up for the next call. The first send of a marked key is a new request, whoever sends
-    /// it: it keeps its order of arrival, and its failure counts towards a pause.
+    /// Queues for the next call. The booking call of an unsent key counts as a new request: it
+    /// keeps its order of arrival, and its failure can open a circuit breaker.
     pub(super) fn line_up(&self, kind: Kind) -> Place {
         let (gate, lane) = (self.settler.gate(), self.lane(kind));
         if kind == Kind::Lookup || !self.accepted.may_be_marked {
@@ -106,8 +109,8 @@ impl Attempt<'_> {
         place
     }
 
-    /// Commits "sending" if the key may be marked. Returns false if nothing may be sent: the key is
-    /// lost or cancelled, its order is closed, or the database does not answer.
+    /// Removes the mark *not sent*, if the key may have it. Returns false if nothing may be sent:
+    /// the lease is lost, the request or its order is cancelled, or the database is unavailable.
     pub(super) async fn remove_mark(&mut self) -> bool {
         if self.accepted.may_be_marked {
             if self.write_mark(Mark::Sending).await != Some(Transition::Applied) {
@@ -118,7 +121,7 @@ impl Attempt<'_> {
         true
     }
 
-    /// A call of this attempt has failed.
+    /// Records a failed call. The first one starts `RETRY_ACCEPTED_FOR`.
     pub(super) fn call_failed(&mut self, why: &Fault) {
         let end = BootInstant::now().plus_ms(millis(self.settler.retry_for()));
         let end = *self.accepted.give_up_at.get_or_insert(end);
@@ -126,16 +129,16 @@ impl Attempt<'_> {
         self.accepted.last_fault = Some(why.clone());
     }
 
-    /// The booking system has the request and may decide for days, so an earlier failure puts the
-    /// promise at risk no more.
+    /// Stops `RETRY_ACCEPTED_FOR`, because the booking system has the request and may take days to
+    /// decide.
     pub(super) async fn found_undecided(&mut self) {
         if self.accepted.is_failing() && self.accepted.give_up_at.take().is_some() {
             self.repeat(|| self.settler.keys().forget_failure(&self.lease)).await;
         }
     }
 
-    /// Acts on a send without an effect, when no earlier one may have had any. Returns the outcome
-    /// of the attempt, or `None` if it has lined up again.
+    /// Handles a call without an effect, if no earlier call has an unknown outcome. Returns the
+    /// attempt's outcome, or `None` if the worker should call again.
     pub(super) async fn after_no_effect(&mut self, why: Fault) -> Option<Outcome> {
         self.call_failed(&why);
         self.accepted.sent_nothing();
@@ -154,10 +157,11 @@ impl Attempt<'_> {
             AfterNoEffect::LineUp => {}
         }
         if self.trigger != Trigger::Request {
-            // It got 429, so the gate holds its next turn back.
+            // The release job gets here only after a 429, so the circuit breaker delays its next
+            // call.
             return None;
         }
-        // The gate does not hold the queue back for every kind of failure.
+        // Pause before queueing again, because some failures open no circuit breaker.
         let usual = Duration::from_millis(policy::pause_ms(1, self.pauses));
         let pause = sleep(self.own_pause().unwrap_or(usual));
         self.pauses += 1;
@@ -166,15 +170,15 @@ impl Attempt<'_> {
         None
     }
 
-    /// The pause after the last call, if the gate makes none for its fault.
+    /// Returns the pause after a failure that opens no circuit breaker, such as a 401.
     fn own_pause(&self) -> Option<Duration> {
         let (fault, left) = (self.accepted.last_fault.as_ref()?, self.accepted.give_up_at?.left());
         let pause = pause_after(fault, self.settler.retry_for().saturating_sub(left))?;
         Some(pause.mul_f64(rand::random_range(1.0..1.25)).min(left))
     }
 
-    /// If a key whose caller has no 202 cannot be unclaimed, a duplicate has got one, or the lease
-    /// is lost. In the second case, the statements that follow change nothing either.
+    /// Unclaims the key. If that fails, a duplicate may have got a 202, so the worker treats the
+    /// request as accepted. If the lease was lost instead, the following statements change nothing.
     async fn unclaim_or_leave_to_job(&mut self, why: Fault) -> Outcome {
         let outcome = self.unclaim(why.clone()).await;
         if outcome != Outcome::LeaseLost || self.accepted.decide_202() {
@@ -209,7 +213,8 @@ impl Attempt<'_> {
         }
     }
 
-    /// Call [`super::accepted::AcceptedRequest::decide_202`] first if the key may be given up.
+    /// Collects the facts for `accepted_policy.rs`. If the key may be given up, call
+    /// [`super::accepted::AcceptedRequest::decide_202`] first.
     pub(super) fn retry_context(&self) -> RetryContext {
         let got_429 = self.accepted.last_fault.as_ref().is_some_and(Fault::is_429);
         RetryContext {
@@ -233,15 +238,16 @@ impl Attempt<'_> {
         }
         self.live_lease.close();
         let has_failed = self.accepted.give_up_at.is_some();
-        // A process that stops may be replaced by one with a new token.
+        // Only the release job adds the longer pause. A request's worker hands over at shutdown,
+        // and the next process may have working credentials.
         let own_pause = self.own_pause().filter(|_| self.trigger != Trigger::Request);
         let leave_for = own_pause.unwrap_or(if is_paused { LEAVE_PAUSED_FOR } else { LEAVE_FOR });
         let mark = Mark::NotSent { has_failed, leave_for_ms: Some(millis(leave_for)) };
         store::ended(self.write_mark(mark).await, Outcome::Pending)
     }
 
-    /// Follows the statement that gives a key up, which also stores a broken promise. Its row
-    /// tells, because a statement whose acknowledgement was lost looks like a lost lease.
+    /// Logs and counts an accepted request if the last statement gave it up. It reads
+    /// `broken_promise` to find out, because a lost acknowledgement looks like a lost lease.
     pub(super) async fn tell_if_broken(&self, outcome: &Outcome) {
         let is_open = || broken_promise::is_open_for(self.settler.keys().db(), &self.record);
         if self.accepted.decide_202() && self.repeat(is_open).await == Some(true) {

@@ -9,7 +9,8 @@ use super::accepted_policy::{SendConditions, Verdict};
 use super::attempt::Attempt;
 use super::policy::{Step, Trigger};
 
-/// An order that is closed after this read gets its booking cancelled.
+/// Checks whether the booking is still wanted before `step`. If the order is closed after this
+/// check, its booking is cancelled later.
 pub(super) async fn verdict(attempt: &Attempt<'_>, step: Step, details: &Details) -> Verdict {
     if !matches!(step, Step::Send | Step::NewReference | Step::Confirm) {
         return Verdict::Go;
@@ -29,8 +30,9 @@ async fn conditions(attempt: &Attempt<'_>, details: &Details) -> Option<SendCond
         is_closed: false,
         order_has_reservation: false,
     };
-    // The claim of a request has checked its order, and a cancellation withdraws a marked key.
-    // It cannot withdraw one whose send is under way and then fails.
+    // Skip the reads for a request that has not failed yet, because its claim has checked the
+    // order. After a failure, read again: a cancellation during that call could not withdraw the
+    // key.
     let is_current = attempt.trigger == Trigger::Request && !attempt.accepted.has_failed();
     let Some(number) = details.client_reference.clone().filter(|_| !is_current) else {
         return Some(conditions);
@@ -46,7 +48,8 @@ async fn conditions(attempt: &Attempt<'_>, details: &Details) -> Option<SendCond
     Some(conditions)
 }
 
-/// The latest closing of the order, if it counts for this key.
+/// Returns when the order was last closed. For an ordinary key, only a closing after its claim
+/// counts.
 async fn closed_at_ms(attempt: &Attempt<'_>, order: &OrderId) -> Option<Option<i64>> {
     let closed = attempt.repeat(|| attempt.settler.keys().closed_order(order)).await?;
     let at_ms = closed.map(|closed| closed.last_closed_at_ms.unwrap_or(closed.closed_at_ms));
@@ -54,8 +57,8 @@ async fn closed_at_ms(attempt: &Attempt<'_>, order: &OrderId) -> Option<Option<i
     Some(at_ms.filter(|at_ms| is_key_of_order || *at_ms >= attempt.record.created_at_ms))
 }
 
-/// The latest request to withdraw this waiting key. The check of a closed order makes one for a
-/// change, and for a creation the closing is one by itself.
+/// Returns when somebody last asked to withdraw this waiting request. For a creation, closing its
+/// order counts too. For a change, the check of the closed order stores a withdrawal.
 pub(super) async fn withdrawal_requested_at_ms(
     attempt: &Attempt<'_>,
     details: &Details,

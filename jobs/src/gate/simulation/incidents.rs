@@ -1,4 +1,4 @@
-//! The whole gate during and after incidents of the booking system.
+//! Simulates the limiter during and after failures of the booking system.
 
 use rand::rngs::Xoshiro256PlusPlus as Dice;
 use rand::{RngExt as _, SeedableRng as _};
@@ -8,15 +8,15 @@ use super::seeds;
 use super::world::Takes::About;
 use super::world::{Caller, Failure, GUEST, Seen, WIDE, Wish, World, evenly};
 
-/// The mean time from their arrival to their answer.
+/// Returns the mean time from arrival to final response for the selected callers.
 fn mean_wait(world: &World, seen: &Seen, is_meant: impl Fn(&Caller) -> bool) -> f64 {
     let meant = world.callers.iter().zip(&seen.answered_at).filter(|(caller, _)| is_meant(caller));
     let waits: Vec<_> = meant.map(|(caller, at)| at - caller.comes_at).collect();
     waits.iter().sum::<f64>() / waits.len() as f64
 }
 
-/// Draws a system of the population, and callers that it can serve until `until`. Also returns the
-/// mean time of a booking.
+/// Draws a random booking system, and a load until `until` that it can serve. Also returns its mean
+/// time per booking.
 fn ordinary_day(seed: u64, dice: &mut Dice, until: f64) -> (World, f64) {
     let System { workers, takes, refuses, .. } = System::draw(seed, seed.is_multiple_of(2));
     let call_time = (0..100).map(|_| takes.draw(dice)).sum::<f64>() / 100.0;
@@ -41,8 +41,8 @@ fn ordinary_day(seed: u64, dice: &mut Dice, until: f64) -> (World, f64) {
     (world, call_time)
 }
 
-/// At least 19 of 20 runs must meet the goal. `judge` returns a wait, its yardstick and the time of
-/// a call.
+/// Asserts that 95% of the seeds meet the goal. `judge` returns the measured wait, the baseline
+/// wait, the duration of a call, and a description.
 fn nearly_all(what: &str, judge: impl Fn(u64) -> (f64, f64, f64, String)) {
     let meets_goal = |seed: &u64| {
         let (wait, yardstick, call_time, case) = judge(*seed);
@@ -123,8 +123,8 @@ fn a_failure_stays_where_it_is() {
     });
 }
 
-/// Over 20 seeds: the mean time at which the last of these callers is answered, counted from the
-/// first one's arrival, and the mean number of unknown outcomes.
+/// Returns two means over 20 seeds: the time to serve all selected callers, and the number of
+/// unknown outcomes.
 fn served(what: &str, world: &World, is_meant: impl Fn(&Caller) -> bool) -> (f64, f64) {
     let (mut seconds, mut unknown) = (0.0, 0.0);
     for seed in seeds().take(20) {
@@ -161,8 +161,8 @@ fn callers_go_at_full_speed_after_an_outage() {
     }
 }
 
-/// A rolling deploy, and other times in which only some calls fail. A new process answers these
-/// callers after 2 s.
+/// Covers outages in which only some calls fail, such as a rolling deploy. For comparison, a new
+/// process serves these callers in 2 s.
 #[test]
 #[ignore = "slow"]
 fn callers_go_at_full_speed_soon_after_a_partial_outage() {
@@ -183,7 +183,8 @@ fn callers_go_at_full_speed_soon_after_a_partial_outage() {
     }
 }
 
-/// A floor for the limit, or a quick return after every fall, would fail here.
+/// A proxy allows very few concurrent calls. This test would fail if the limit had a minimum, or
+/// recovered quickly after every drop.
 #[test]
 #[ignore = "slow"]
 fn a_tight_proxy_is_used_and_leaves_few_unknown_outcomes() {
@@ -211,7 +212,8 @@ fn a_tight_proxy_is_used_and_leaves_few_unknown_outcomes() {
     }
 }
 
-/// Tickets that the proxy refuses take a turn, but no place at the proxy.
+/// A ticket read that the proxy refuses still occupies a slot, which must not make the proxy look
+/// larger than it is.
 #[test]
 #[ignore = "slow"]
 fn tickets_do_not_hide_a_tight_proxy() {
@@ -227,7 +229,7 @@ fn tickets_do_not_hide_a_tight_proxy() {
     }
 }
 
-/// The load that the system served a moment ago must not excuse its errors for long.
+/// The limit must drop soon after a proxy lowers its capacity, however many calls succeeded before.
 #[test]
 #[ignore = "slow"]
 fn a_proxy_that_becomes_tight_is_kept_to() {
@@ -242,7 +244,7 @@ fn a_proxy_that_becomes_tight_is_kept_to() {
     }
 }
 
-/// Here the limit is seldom full, and the errors come one by one.
+/// The limit must also drop under light load, where the proxy's errors are rare.
 #[test]
 #[ignore = "slow"]
 fn a_tight_proxy_is_kept_to_on_an_ordinary_day() {

@@ -1,6 +1,6 @@
-//! Judges the rule for the limit on many booking systems that work.
+//! Compares the adaptive limit with the best fixed limit, on many healthy booking systems.
 //!
-//! The yardstick is the best fixed limit, which knows the number of workers.
+//! The fixed limit is the baseline. It equals the system's number of workers.
 
 use std::num::NonZeroUsize;
 
@@ -16,11 +16,11 @@ use Load::{AfterQuiet, Burst, Steady, TwoSales};
 #[derive(Debug, Clone, Copy)]
 enum Load {
     Burst(usize),
-    /// 1,500 callers at once for what is sold out, and 200 for something else after 30 s.
+    /// 1,500 simultaneous callers for a sold-out item, and 200 for another item 30 s later.
     TwoSales,
     /// Calls per second, and for how many seconds.
     Steady(f64, f64),
-    /// Single calls for 100 s, and then so many per second for three minutes.
+    /// Single calls for 100 s, and then this many calls per second for three minutes.
     AfterQuiet(usize),
 }
 
@@ -28,7 +28,7 @@ enum Load {
 pub(super) struct System {
     pub(super) workers: usize,
     pub(super) takes: Takes,
-    /// From this second on, calls take another time.
+    /// The second at which the duration of calls changes, and their new duration.
     later: Option<(f64, Takes)>,
     /// The share of calls that it refuses at once.
     pub(super) refuses: f64,
@@ -87,7 +87,7 @@ impl System {
         }
     }
 
-    /// Whether the rule was quick enough, and the share of calls that it lost.
+    /// Returns whether the adaptive limit met the time goal, and the share of calls that it lost.
     fn judge(&self, seed: u64) -> (bool, f64) {
         let seen = self.run(seed, Auto);
         let share = NonZeroUsize::new(self.workers.div_ceil(self.processes)).unwrap();
@@ -95,7 +95,8 @@ impl System {
         let ratio = seen.seconds / best.seconds;
         let is_quick = match (self.workers, self.load) {
             (WIDE, Steady(..) | AfterQuiet(_)) => ratio <= 1.1 && seen.median_wait < 10.0,
-            // The first burst must wait for the search, so the ratio counts its rounds.
+            // Allow a larger ratio on an unlimited system, because the limit needs several rounds
+            // to grow to the size of the burst.
             (WIDE, _) => ratio <= 8.0,
             _ => ratio <= 1.2,
         };
@@ -170,12 +171,12 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
         slows(quick, Between(6.9, 7.1), 10.0),
         slows(Between(1.5, 2.5), Between(4.0, 6.0), 20.0),
     ];
-    // The first eight calls come close to the timeout, as on a slow system with spare workers. Only
-    // lost calls tell the two apart.
+    // These systems are hard to judge. Their first eight calls nearly time out, as on a slow system
+    // with spare workers, and only lost calls show the difference.
     let deceptive =
         [system(2, Between(1.0, 3.0), Burst(200)), system(8, Between(5.9, 6.1), Burst(200))];
-    // Its slow rounds look like the queue of a full system. Fewer lost calls there come first, so
-    // these callers sometimes wait longer than the goal.
+    // This system's random slow rounds look like an overload. We prefer avoiding lost calls, so its
+    // callers sometimes wait longer than the goal.
     let uneven = steady(Between(2.0, 9.0), 10.0);
     let waits: Vec<_> = (1000..1050).map(|seed| uneven.run(seed, Auto).median_wait).collect();
     let quick_starts = waits.iter().filter(|wait| **wait < 10.0).count();
@@ -187,7 +188,8 @@ fn typical_systems_are_used_in_full_and_lose_few_calls() {
     for (systems, may_lose) in [(&usual[..], 0.02), (&deceptive[..], 0.07)] {
         for system in systems {
             let runs: Vec<_> = (1000..1010).map(|seed| system.judge(seed)).collect();
-            // Chance may look like a queue, or hide one.
+            // Tolerate three bad runs in ten, because random latencies can mimic or hide an
+            // overload.
             let good = runs.iter().filter(|(is_quick, lost)| *is_quick && *lost < may_lose).count();
             assert!(good >= 7, "{good} of 10: {system:?}");
         }

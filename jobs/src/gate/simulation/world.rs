@@ -51,7 +51,7 @@ impl Takes {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Wish {
     Booking,
-    /// It is refused at once.
+    /// A booking that the system refuses immediately.
     SoldOut,
     Cancellation,
     Ticket,
@@ -70,7 +70,7 @@ pub(super) struct Caller {
 pub(super) const GUEST: Caller =
     Caller { comes_at: 0.0, wish: Wish::Booking, account: "shop", item: "show", fails: None };
 
-/// So many callers, evenly over this time.
+/// Returns `count` callers whose arrivals are spread evenly over `time`.
 pub(super) fn evenly(count: usize, time: Range<f64>, caller: Caller) -> Vec<Caller> {
     let at = |n: usize| time.start + (time.end - time.start) * n as f64 / count as f64;
     (0..count).map(|n| Caller { comes_at: at(n), ..caller }).collect()
@@ -89,7 +89,7 @@ pub(super) enum Failure {
     RateLimit,
     /// Calls take from half of `BOOKING_TIMEOUT` to one and a half of it.
     BrownOut,
-    /// The proxy allows only so many calls at once.
+    /// The proxy allows only this many concurrent calls.
     Narrow(usize),
 }
 
@@ -97,19 +97,18 @@ pub(super) enum Failure {
 pub(super) struct World {
     pub(super) workers: usize,
     pub(super) takes: Takes,
-    /// From this second on, bookings take another time.
+    /// The second at which the duration of bookings changes, and their new duration.
     pub(super) later: Option<(f64, Takes)>,
     /// The time of a ticket or a cancellation, if they need no worker.
     pub(super) others_take: Option<f64>,
-    /// A proxy allows so many calls at once, and answers 503 beyond.
+    /// How many concurrent calls a proxy allows. Further calls get 503.
     pub(super) proxy_allows: usize,
     pub(super) incident: Option<(Failure, Range<f64>)>,
     /// Lookups work during the incident.
     pub(super) spares_lookups: bool,
     pub(super) processes: usize,
     pub(super) concurrency: Concurrency,
-    /// New processes take over once a send after the incident is answered, and no pause holds new
-    /// requests back.
+    /// Replaces the limiters with new ones at `recovered_at`, as a baseline for comparison.
     pub(super) restarts: bool,
     pub(super) callers: Vec<Caller>,
     pub(super) ends_at: f64,
@@ -124,7 +123,8 @@ pub(super) struct Seen {
     pub(super) timed_out: usize,
     /// The callers with a send that failed. Without a lookup, each needs an operator.
     pub(super) unknown: usize,
-    /// The moment that `restarts` describes.
+    /// The first moment after the incident at which a write has succeeded and no circuit breaker
+    /// blocks new requests.
     pub(super) recovered_at: Option<f64>,
 }
 
@@ -149,7 +149,7 @@ struct Progress {
     pauses: u32,
     is_waiting: bool,
     is_unknown: bool,
-    /// A lookup would settle it.
+    /// The system has booked or refused, so a lookup would settle the request.
     is_decided: bool,
 }
 
@@ -165,7 +165,7 @@ struct Run<'a> {
     was_answered_since: bool,
     has_restarted: bool,
     progress: Vec<Progress>,
-    /// When each worker is free, and each place at the proxy.
+    /// When each worker of the booking system becomes free.
     workers: BinaryHeap<Reverse<Duration>>,
     at_proxy: Vec<Duration>,
     seen: Seen,
@@ -271,7 +271,7 @@ impl Run<'_> {
             let item = Lane::new("", caller.item, Kind::Send).item;
             self.gates.iter().any(|gate| gate.pauses.since(item, Circuit::FirstSends).is_some())
         };
-        // The first callers ask for every item.
+        // Checking the first eight callers is enough, because they cover every item.
         if self.world.callers.iter().take(8).any(is_paused) {
             return;
         }
@@ -301,7 +301,7 @@ impl Run<'_> {
         }
     }
 
-    /// Returns how long the call takes, and what the gate makes of an adapter's result.
+    /// Simulates a call. Returns its duration, and its result as the limiter classifies it.
     fn call(&mut self, index: usize) -> (Duration, Call) {
         let (wish, step) = (self.world.callers[index].wish, self.progress[index].step);
         let (took, result) = self.respond(index);
@@ -319,7 +319,7 @@ impl Run<'_> {
         (took, Call { kind: Kind::Send, ending, requests: 1 })
     }
 
-    /// Plays the booking system and its proxy.
+    /// Simulates the response of the booking system and its proxy.
     fn respond(&mut self, index: usize) -> (Duration, Result<(), Fault>) {
         let caller = self.world.callers[index];
         let is_lookup = self.progress[index].step == Step::LookUp;
@@ -358,7 +358,8 @@ impl Run<'_> {
         }
     }
 
-    /// The workers share one queue, and serve it even if the sender has gone.
+    /// Gives a call to the next free worker, and returns the time until it ends. The worker is busy
+    /// even if the caller has timed out.
     fn work(&mut self) -> Duration {
         let free_at = (self.workers.len() == self.world.workers).then(|| self.workers.pop());
         let start = free_at.flatten().map_or(self.now, |Reverse(at)| self.now.max(at));

@@ -38,14 +38,15 @@ pub const WEBHOOKS: &str = "deliver-webhooks";
 /// Schedules have a resolution of one second. Two ticks closer than this come from the library
 /// catching up.
 const LEAST_INTERVAL_MS: i64 = 750;
-/// The library looks for due runs twice a second.
+/// A run counts as missed if the library has not started it after this time. The library polls
+/// twice per second.
 const TICKS_WITHIN: Duration = Duration::from_secs(2);
-/// Beyond its own time limit a run may only wait for the database.
+/// The extra time that a run may wait for the database before it counts as hanging.
 const DATABASE_MAY_TAKE: Duration = Duration::from_secs(60);
 
 /// What a run did.
 struct Report {
-    /// For the log; `None` if nothing was due.
+    /// A summary for the log. `None` if nothing was due.
     sentence: Option<String>,
     /// Whether the booking system left every outcome open. The job itself works, so its run counts
     /// as a success.
@@ -68,7 +69,7 @@ pub struct ScheduledJob {
     running: Arc<Mutex<Option<BootInstant>>>,
     /// After this long a run takes no more work.
     time_limit: Duration,
-    /// No run takes longer unless it hangs.
+    /// A run that takes longer than this counts as hanging, and is abandoned.
     hangs_after: Duration,
     stop: CancellationToken,
 }
@@ -101,7 +102,8 @@ impl ScheduledJob {
                     job.follow(&follower).await?;
                 }
                 let report = job.run_once(&stop).await?;
-                // If only a person can decide, the booking system is not to blame.
+                // Do not report a failure if the booking system has neither lookups nor
+                // deduplication. Unknown outcomes are expected there.
                 let settled_nothing = report.settled_nothing()
                     && job.settler.settings().capabilities.reveal_outcomes();
                 Ok(Report { sentence: report.sentence(), settled_nothing })
@@ -119,7 +121,7 @@ impl ScheduledJob {
         }
     }
 
-    /// As [`ScheduledJob::release`].
+    /// Wraps the cleanup job. `worker` names this process in the table `job_run`.
     #[must_use]
     pub fn cleanup(
         job: DeleteExpiredKeys,
@@ -151,7 +153,7 @@ impl ScheduledJob {
         }
     }
 
-    /// As [`ScheduledJob::release`].
+    /// Wraps the webhook job. `worker` names this process in the table `job_run`.
     #[must_use]
     pub fn webhooks(job: DeliverWebhooks, worker: String, stop: CancellationToken) -> Self {
         let (db, time_limit, hangs_after) =
@@ -190,8 +192,8 @@ impl ScheduledJob {
         }
         *last_began = Some(BootInstant::now());
         let job = self.clone();
-        // A statement must not be cancelled half-way, so a run that hangs is abandoned, not ended.
-        // It holds nothing but leases, which lapse.
+        // Spawn the run, so that a timeout abandons it without cancelling a statement halfway. An
+        // abandoned run holds only leases, which expire.
         let run = tokio::spawn(async move { job.run().await });
         if tokio::time::timeout(self.hangs_after, run).await.is_err() {
             tracing::error!(
@@ -211,7 +213,7 @@ impl ScheduledJob {
         self.run_and_tell().await.is_ok()
     }
 
-    /// As [`ScheduledJob::run`], with a sentence for a person in both cases.
+    /// Like [`ScheduledJob::run`], but returns a summary to print, for a success and for a failure.
     pub(crate) async fn run_and_tell(&self) -> Result<String, String> {
         tracing::debug!(job = self.name, "run started");
         let began = BootInstant::now();

@@ -6,7 +6,7 @@ use tokio::sync::Notify;
 
 use super::*;
 
-/// Longer than anything here takes, however slow the machine.
+/// The timeout of these tests, generous enough for a slow machine.
 const PATIENCE: Duration = Duration::from_secs(60);
 
 const NOTHING_DUE: Report = Report { sentence: None, settled_nothing: false };
@@ -22,7 +22,7 @@ async fn database(folder: &TempDir) -> Database {
     db
 }
 
-/// A job whose n-th run does what `run` says, and how many runs there were.
+/// Returns a job whose n-th run calls `run(n)`, and a counter of its runs.
 async fn job(
     folder: &TempDir,
     run: impl Fn(usize) -> Ending + Send + Sync + 'static,
@@ -46,7 +46,7 @@ async fn job(
     )
 }
 
-/// The next run by schedule, long after the last one.
+/// Triggers a scheduled run as if the last one were long ago.
 async fn tick(job: &ScheduledJob) {
     if let Ok(mut last_began) = job.running.try_lock() {
         *last_began = None;
@@ -77,7 +77,8 @@ async fn a_panic_or_an_error_costs_one_run() {
     assert_eq!(runs.load(Ordering::SeqCst), 4);
 }
 
-/// Otherwise the alert about this job would fire whenever the booking system is away.
+/// Such a run must count as a success. Otherwise the alert for a stuck job would fire in every
+/// outage of the booking system.
 #[tokio::test]
 async fn a_run_counts_even_if_the_booking_system_left_everything_open() {
     let folder = TempDir::new().unwrap();
@@ -131,7 +132,7 @@ async fn a_job_never_overlaps_itself_and_a_burst_is_one_run() {
     assert_eq!(runs.load(Ordering::SeqCst), 1, "it ran while it was running");
     go_on.notify_one();
     first.await.unwrap();
-    // The library makes good for what it missed, all at once.
+    // Simulate the burst of missed ticks that the library fires after a pause.
     *job.running.lock().await = Some(BootInstant::now());
     for _ in 0..5 {
         job.tick().await;
@@ -139,7 +140,7 @@ async fn a_job_never_overlaps_itself_and_a_burst_is_one_run() {
     assert_eq!(runs.load(Ordering::SeqCst), 1, "a burst ran");
 }
 
-/// The library stops every job when one panics in its synchronous part; ours does not get that far.
+/// The library would stop all jobs after a panic, so our wrapper must catch it first.
 #[tokio::test]
 async fn a_job_that_always_panics_stops_neither_itself_nor_the_other() {
     let folder = TempDir::new().unwrap();
